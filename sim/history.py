@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 from pathlib import Path
@@ -19,6 +19,11 @@ from pydantic_core import PydanticSerializationError, from_json, to_json
 
 from sim.errors import BadInput
 
+ATTEMPT_MARK = "sim-attempt"
+"""The operation that sets apart the attempts of what was repeated, with the attempt's ``number``.
+
+A scenario's second or third attempt begins with it. In ``sim verify`` each attempt of a drill's ``turn`` ends with it.
+"""
 _FLUSH_EVERY_S = 0.25
 
 
@@ -113,9 +118,9 @@ class History:
             return self._file.tell() if self._file else 0
 
     def of(self, scenario: str) -> tuple[Observation, ...]:
-        """The observations of one scenario, in order."""
+        """The observations of one scenario's latest attempt, in order."""
         with self._lock:
-            return tuple(o for o in self._observations if o.scenario == scenario)
+            return last_attempt([o for o in self._observations if o.scenario == scenario])
 
     def __iter__(self) -> Iterator[Observation]:
         with self._lock:
@@ -178,6 +183,12 @@ def _object(value: Any) -> dict[str, Any]:
     if not isinstance(value, dict):
         raise TypeError("detail is not an object")
     return value
+
+
+def last_attempt(observations: Sequence[Observation]) -> tuple[Observation, ...]:
+    """Of one scenario's observations, those of the attempt that gave its verdict."""
+    markers = (number for number, observation in enumerate(observations) if observation.op == ATTEMPT_MARK)
+    return tuple(observations[max(markers, default=-1) + 1 :])
 
 
 def only(observations: Iterable[Observation], op: str) -> tuple[Observation, ...]:

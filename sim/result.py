@@ -81,6 +81,7 @@ class Details(TypedDict, total=False):
     documented: str
     found: str
     extent: Mapping[str, float]
+    shortage: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +129,7 @@ class Result:
     users have accepted a failure. ``units``: where a folder has several, those that it is about.
     ``carried_from``: with ``--since``, the earlier run that has measured it.
     ``same_as``: the workload of the same shape that was drilled in its subject's place.
+    ``shortage``: what something outside the run took from it, where that has left a time undecided.
     """
 
     rule: Rule
@@ -150,6 +152,7 @@ class Result:
     units: tuple[str, ...] = ()
     carried_from: str = ""
     same_as: str = ""
+    shortage: str = ""
 
     @property
     def key(self) -> tuple[str, str, str]:

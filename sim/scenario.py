@@ -22,6 +22,7 @@ from sim.history import History, Observation, Outcome
 from sim.released_names import also_called
 from sim.servers.kinds import KINDS
 from sim.servers.protocol import Servers
+from sim.support.contention import Contention, Meter, NoMeter
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerKind
 from sim.topology.requirements import Requirement
@@ -54,7 +55,8 @@ class ScenarioContext:
     """What a scenario works with: the running stack, a clock, seeded randomness, and the history to write.
 
     ``parameters`` are the scenario's own, with this run's values. ``reset`` restores the stack's state just after
-    startup and returns why that failed, else nothing; it is None where the stack belongs to the user.
+    startup and returns why that failed, else nothing; it is None where the stack belongs to the user. ``meter``
+    measures what the run loses to other work on this machine.
     """
 
     scenario: str
@@ -70,6 +72,7 @@ class ScenarioContext:
     given_cluster: ClusterUnderTest | None = None
     reset: Callable[[], str] | None = None
     safeguard: Safeguard = field(default_factory=Safeguard)
+    meter: Meter = field(default_factory=NoMeter)
 
     @property
     def cluster(self) -> ClusterUnderTest:
@@ -117,12 +120,16 @@ Alone = OneOffResult
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """Everything a judge receives: the observations, the topology, and the images that ran."""
+    """Everything a judge receives: one attempt's observations, the topology, and the images that ran.
+
+    ``contention``: what that attempt lost to other work on the machine.
+    """
 
     observations: tuple[Observation, ...]
     topology: Topology
     environment: str
     images: Mapping[str, ResolvedImage]
+    contention: Contention = field(default_factory=Contention)
 
 
 @dataclass(frozen=True, slots=True)

@@ -57,7 +57,7 @@ def and_can_fire(judge: Judge) -> Judge:
         if not asked:
             return verdict
         seen = {o.target: o.detail["value"] for o in asked if o.outcome is Outcome.OK and "value" in o.detail}
-        findings = Findings()
+        findings = Findings.of(evidence)
         findings.inconclusive += [
             f"{server}: the series of its targets were not observed"
             for server in prometheuses(evidence)

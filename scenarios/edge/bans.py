@@ -14,13 +14,10 @@ from functools import partial
 from typing import Any
 
 from sim.actions.faults.terminate import Terminate
-from sim.actions.machine_load import measure_outside_load
-from sim.actions.repeating import repeat
 from sim.backends.probing.calls import Called, Series, Target
 from sim.backends.probing.network import PodNetwork
 from sim.backends.undo import ActiveFault, UndoStep
 from sim.checks import operations as ops
-from sim.checks.findings import busy_machine, is_busy
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.fail2ban.protocol import BanServer
@@ -33,14 +30,13 @@ from ..failover.serving import serves
 from .asking import health
 from .checks.bans import (
     AFTER_RESTART,
-    BANNED_WITHIN_S,
-    ENDS_WITHIN_S,
     FAILING,
     LIFTED,
     OTHERS,
     SERVED_AGAIN,
     WATCHED,
     WITHIN,
+    WITHIN_A_SECOND,
     ban_for,
 )
 from .outages import repeat_doubtful_flood
@@ -51,7 +47,6 @@ _LOGIN, _SCAN, _FLOOD = 401, 404, 429
 _WATCH_S = 30.0
 _PACE_S = 0.05
 _TIMEOUT_S = 20.0
-_ATTEMPTS = 5
 _UNDO = ("fail2ban-client", "reload", "--restart", "--unban")
 
 
@@ -93,19 +88,9 @@ class _Clients:
         addresses = sorted(self.bans.banned().get(self.ban.name, ()))
         self.context.record(ops.BANNED, self.ban.name, Outcome.OK, addresses=addresses, culprit=self.address(_CULPRIT))
 
-    def timed_call(self, within_s: float, failures: Sequence[Series], *watches: tuple[str, Series]) -> str:
-        """Send the culprit's failures and then the watches, and record the machine's load meanwhile.
-
-        Returns why to try again: each watch saw what it waited for, but late, and other processes filled the machine.
-        """
-        outside_share = measure_outside_load(self.context)
-        calls = self.call(_CULPRIT, *((FAILING, one) for one in failures), *watches)
-        share = outside_share()
-        self.context.record(ops.MACHINE_LOAD, "", Outcome.OK, outside_share=share)
-        last_failure, watched = calls[len(failures) - 1][-1], calls[len(failures) :]
-        happened = all(seen[-1].status in series.until for seen, (_, series) in zip(watched, watches, strict=True))
-        late = calls[-1][-1].sent_s - last_failure.sent_s - last_failure.took_s > within_s
-        return busy_machine(share) if happened and late and share and is_busy(share) else ""
+    def fail_and_watch(self, failures: Sequence[Series], *watches: tuple[str, Series]) -> None:
+        """Send the culprit's failures and then the watches, without a pause."""
+        self.call(_CULPRIT, *((FAILING, failure) for failure in failures), *watches)
 
     def health_check(self) -> Series:
         return Series(health(self.context), timeout_s=_TIMEOUT_S)
@@ -170,50 +155,43 @@ def _jail_runs(context: ScenarioContext, status: int) -> bool:
     return jail in running
 
 
-def _until_valid(context: ScenarioContext, status: int, attempt: Callable[[_Clients], str]) -> None:
-    """Repeat an attempt that a busy machine delayed. Each begins with an intent, and each is judged."""
-
-    def once() -> str:
-        context.record(ops.INTENT, "", Outcome.OK, tries=[ops.MACHINE_LOAD])
-        with _clients(context, status) as clients:
-            return attempt(clients)
-
+def _time(context: ScenarioContext, status: int, measure: Callable[[_Clients], None]) -> None:
     if _jail_runs(context, status):
-        repeat(context, "the timing of the ban", once, str, most=_ATTEMPTS)
+        context.record(ops.INTENT, "", Outcome.OK, tries=[WITHIN_A_SECOND])
+        with _clients(context, status) as clients:
+            measure(clients)
 
 
 def guessed_passwords(context: ScenarioContext) -> None:
-    _until_valid(context, _LOGIN, _time_ban)
+    _time(context, _LOGIN, _time_ban)
 
 
 def scanned_paths(context: ScenarioContext) -> None:
-    _until_valid(context, _SCAN, _time_ban)
+    _time(context, _SCAN, _time_ban)
 
 
 def ban_ends(context: ScenarioContext) -> None:
-    _until_valid(context, _SCAN, _time_unban)
+    _time(context, _SCAN, _time_unban)
 
 
-def _time_ban(clients: _Clients) -> str:
+def _time_ban(clients: _Clients) -> None:
     """One client reaches the limit and forges the address of the other, which stays one failure below it."""
     context, ban = clients.context, clients.ban
     few = _failures(context, ban, ban.max_retry - 1)
     enough = _failures(context, ban, ban.max_retry, forged_address=clients.address(_BYSTANDER))
     clients.call(_BYSTANDER, *((WITHIN, one) for one in few), (WITHIN, clients.health_check()))
-    why_again = clients.timed_call(BANNED_WITHIN_S, enough, (WATCHED, clients.watch(until=_SILENT)))
+    clients.fail_and_watch(enough, (WATCHED, clients.watch(until=_SILENT)))
     clients.record_banned()
     clients.call(_BYSTANDER, (OTHERS, clients.health_check()))
-    return why_again
 
 
-def _time_unban(clients: _Clients) -> str:
+def _time_unban(clients: _Clients) -> None:
     """The ban time is shortened to a few seconds."""
     context, ban = clients.context, clients.ban
     shortened_s, configured_s = context.parameters["ban_s"], clients.bans.ban_time_s(ban.name)
     clients.bans.set_ban_time(ban.name, shortened_s)
     context.record(ops.BAN_TIME, ban.name, Outcome.OK, configured_s=configured_s, shortened_s=shortened_s)
-    return clients.timed_call(
-        shortened_s + ENDS_WITHIN_S,
+    clients.fail_and_watch(
         _failures(context, ban, ban.max_retry),
         (WATCHED, clients.watch(until=_SILENT)),
         (SERVED_AGAIN, clients.watch(until=_SERVED, for_s=shortened_s + _WATCH_S)),
@@ -258,7 +236,6 @@ def _flood_until_banned(context: ScenarioContext) -> Mapping[str, Any]:
             timeout_s=_TIMEOUT_S,
             at_once=int(parameters["connections"]),
         )
-        outside_share = measure_outside_load(context)
         (calls,) = clients.network.call(_CULPRIT.full_name, clients.target, [series])
         answered = [one for one in calls if one.status != _SILENT]
         by = [_by(one) for one in answered]
@@ -269,7 +246,6 @@ def _flood_until_banned(context: ScenarioContext) -> Mapping[str, Any]:
             "silent": len(answered) - by.count(RATE_LIMIT) - by.count(GATEWAY),
             "lasted_s": round(ended_s - calls[0].sent_s, 4),
             "slowest_s": round(max((one.took_s for one in answered), default=0.0), 4),
-            "outside_share": outside_share(),
         }
         context.record(ops.FLOOD, series.path, Outcome.OK, actor=_CULPRIT.name, **figures)
         clients.call(_CULPRIT, (WATCHED, clients.watch(until=_SILENT)))

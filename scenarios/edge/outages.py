@@ -11,7 +11,6 @@ from typing import Any
 from sim.actions.faults.kill import Kill
 from sim.actions.faults.pause import Pause
 from sim.actions.faults.together import Together
-from sim.actions.machine_load import measure_outside_load
 from sim.actions.repeating import repeat
 from sim.checks import operations as ops
 from sim.history import Outcome
@@ -133,7 +132,6 @@ def _send_bursts(context: ScenarioContext) -> Mapping[str, Any]:
     answers, slowest_s = Counter[str](), 0.0
     with ExitStack() as opened:
         visitors = [opened.enter_context(closing(ingress.visitor(client))) for client in clients]
-        outside_share = measure_outside_load(context)
         began_s = clock.now_s()
         ends_s = began_s + context.parameters["longest_s"]
         while answers[RATE_LIMIT] < context.parameters["refusals"] and not answers[NOBODY] and clock.now_s() < ends_s:
@@ -151,7 +149,6 @@ def _send_bursts(context: ScenarioContext) -> Mapping[str, Any]:
         "silent": answers[NOBODY],
         "lasted_s": lasted_s,
         "slowest_s": round(slowest_s, 4),
-        "outside_share": outside_share(),
     }
     context.record(ops.FLOOD, path, Outcome.OK, **figures)
     return figures

@@ -5,9 +5,6 @@ from __future__ import annotations
 from contextlib import ExitStack
 
 from sim.actions.faults.kill import Kill
-from sim.actions.machine_load import measure_outside_load
-from sim.checks import operations as ops
-from sim.history import Outcome
 from sim.scenario import Scenario
 
 from .broker_drills import ASYNC, MIXED, OUTAGE_S, POLLING, Drill, broker_drill, no_trouble
@@ -22,11 +19,9 @@ _RAFT_NOTE = "Raft elects the leader: cluster_partition_handling (autoheal) is n
 def kill_follower(drill: Drill) -> None:
     """Kill a follower that the publisher is not connected to: a lost connection would look like an outage."""
     victim = next(node for node in drill.followers if node != drill.pipeline.node)
-    outside_share = measure_outside_load(drill.context)
     with Kill(victim, ready=drill.serves(victim)).inject(drill.context) as killed:
         if killed:
             drill.recover()
-        drill.context.record(ops.MACHINE_LOAD, "", Outcome.OK, outside_share=outside_share())
 
 
 def kill_majority(drill: Drill) -> None:

@@ -100,6 +100,7 @@ def play_in_rounds(context: ScenarioContext, minutes: float, round_minutes: floa
 def _judged_round(targets: Targets, number: int, minutes: float) -> Verdict:
     context = targets.context
     takes_backup = context.topology.backups is not None
+    began_s = context.clock.now_s() - context.origin_s
     context.record(
         ops.ROUND_START, "", Outcome.OK, number=number, clusters=list(cluster_writes(context)), backup=takes_backup
     )
@@ -111,7 +112,9 @@ def _judged_round(targets: Targets, number: int, minutes: float) -> Verdict:
         context.record(ops.GAME, "", Outcome.FAILED, message=f"{type(error).__name__}: {error}", refused=refused)
         context.clock.sleep_s(_AFTER_AN_ERROR_S)
     images = {server.image.component: server.image for server in context.plan.servers}
-    return judge_round(Evidence(tuple(context.history), context.topology, context.plan.environment, images))
+    context.meter.catch_up()
+    contention = context.meter.since(began_s)
+    return judge_round(Evidence(tuple(context.history), context.topology, context.plan.environment, images, contention))
 
 
 def _play(targets: Targets, minutes: float, *, takes_backup: bool) -> None:

@@ -14,8 +14,6 @@ from typing import Any
 from sim.actions.faults.kill import Kill
 from sim.actions.load.pacing import Progress
 from sim.actions.load.probing import Question, probing
-from sim.actions.machine_load import measure_outside_load
-from sim.checks import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
@@ -84,7 +82,6 @@ def _run(key: str, context: ScenarioContext) -> None:
     never = f"{client.prefix}-never"
     absent = client.read(never)
     context.record(CONTROL, never, absent.outcome, **_told(absent))
-    outside_share = measure_outside_load(context)
     with probing(context, {key: Question(client.write, _RATE_PER_S, _WRITERS)}) as loads:
         load = loads[key]
         if not _writes_flow(context, load, _STEADY_DEADLINE_S):
@@ -99,7 +96,6 @@ def _run(key: str, context: ScenarioContext) -> None:
         if recovered and service.named_queues:
             _kill_leader(context, service.named_queues[0], load)
     _read_back(context, client)
-    context.record(ops.MACHINE_LOAD, "", Outcome.OK, outside_share=outside_share())
 
 
 def _kill_leader(context: ScenarioContext, queue: str, load: Progress) -> None:

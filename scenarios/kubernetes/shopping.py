@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from sim.actions.machine_load import measure_outside_load
 from sim.backends.kubernetes.ports.local_ports import local_port
 from sim.backends.kubernetes.resources import DEPLOYMENTS, SERVICES, Object, name_of, namespace_of
 from sim.checks import operations as ops
@@ -52,11 +51,10 @@ class Shop:
         What the block puts into the dictionary is recorded with the phase.
         """
         context, seen = self.context, Object()
-        began_s, outside_share = context.clock.now_s() - context.origin_s, measure_outside_load(context)
+        began_s = context.clock.now_s() - context.origin_s
         with buying(self.sale, self.people, _PAUSE_S, next(self._first_numbers)) as crowd:
             yield seen
             seen["sells_after"] = self._sells(crowd)
-        seen["outside_share"] = outside_share()
         context.record(ops.SHOPPING_PHASE, name, Outcome.OK, actor="rig", control=control, began_s=began_s, **seen)
 
     def _sells(self, crowd: Crowd) -> bool:

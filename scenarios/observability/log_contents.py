@@ -7,7 +7,6 @@ from datetime import datetime
 from functools import partial
 from typing import Final
 
-from sim.actions.machine_load import measure_outside_load
 from sim.checks import operations as ops
 from sim.scenario import ScenarioContext
 from sim.servers.log_protocol import LogEntry, LogStore
@@ -60,12 +59,12 @@ def search(context: ScenarioContext) -> None:
         trace_id, caller = new_trace(context)
         headers = {"traceparent": f"00-{trace_id}-{caller}-01", "X-Forwarded-For": address(context)}
         context.servers.gateway().request("GET", "/api/products?limit=1", headers=headers)
-        began_s, outside_share = context.clock.now_s(), measure_outside_load(context)
+        began_s = context.clock.now_s()
         with recording(context, ops.LOG_SEARCH, trace_id) as record:
             wait_for(context, partial(whole, trace_id))
             waited_s = round(context.clock.now_s() - began_s, 3)
             entries = [{"server": entry.app, "level": entry.level} for entry in found(trace_id)]
-            record(servers=apps, entries=entries, waited_s=waited_s, outside_share=outside_share())
+            record(servers=apps, entries=entries, waited_s=waited_s)
 
 
 def _newest_line_s(store: LogStore, apps: Sequence[str]) -> float | None:

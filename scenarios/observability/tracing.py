@@ -7,7 +7,6 @@ from typing import Any, Final
 
 from sim.actions.faults.kill import Kill
 from sim.actions.faults.pause import Pause
-from sim.actions.machine_load import measure_outside_load
 from sim.checks import operations as ops
 from sim.checks.blast_radius import KINDS
 from sim.errors import SimError
@@ -161,7 +160,7 @@ def _record_trace(
 
     It is not read once more: by then it may have grown by a span whose parent is still on its way.
     """
-    store, began_s, outside_share = _store(context), context.clock.now_s(), measure_outside_load(context)
+    store, began_s = _store(context), context.clock.now_s()
 
     def arrived(found: Trace | None) -> bool:
         return found is not None and whole(found)
@@ -171,7 +170,6 @@ def _record_trace(
             lambda: store.trace(trace_id), context.clock, deadline_s=_ARRIVAL_S, satisfied=arrived, poll_s=_POLL_S
         )
         waited_s = round(context.clock.now_s() - began_s, 3)
-        detail["outside_share"] = outside_share()
     except SimError as error:
         context.record(ops.SPANS, trace_id, Outcome.INDETERMINATE, caller=caller, message=str(error), **detail)
         return

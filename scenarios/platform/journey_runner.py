@@ -5,13 +5,9 @@ from __future__ import annotations
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from http import HTTPStatus
 from typing import Any
 
-from sim.actions.machine_load import outside_load_now
-from sim.actions.repeating import repeat
 from sim.checks import operations as ops
-from sim.checks.findings import busy_machine, is_busy
 from sim.checks.journey import ANONYMOUS, Step, differences, filled, found
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
@@ -19,7 +15,6 @@ from sim.servers.http_protocol import HttpReply
 
 from .shoppers import ADMIN, LOGIN, REGISTER, address, administrator, new_login
 
-_ATTEMPTS = 4
 _POLL_S = 0.1
 _RECORDED_BODY_BYTES = 160
 
@@ -77,7 +72,7 @@ class JourneyRunner:
     def _take(self, step: Step) -> None:
         ends_s = self.context.clock.now_s() + step.within_s
         while True:
-            reply = self._answer(step)
+            reply = self.ask(step, uuid.uuid4().hex)
             document = reply.document()
             seen = {place: found(document, place) for place in step.shows}
             known = {**self.memory, **{name: found(document, place) for name, place in step.keeps.items()}}
@@ -86,18 +81,6 @@ class JourneyRunner:
                 break
             self.context.clock.sleep_s(_POLL_S)
         self._write(step, reply, seen)
-
-    def _answer(self, step: Step) -> HttpReply:
-        """A step that times out on a busy machine is sent again; its key makes that give the first one's result."""
-        key = uuid.uuid4().hex
-
-        def why_again(reply: HttpReply) -> str:
-            if reply.status == step.status or (reply.answered and reply.status != HTTPStatus.GATEWAY_TIMEOUT):
-                return ""
-            share = outside_load_now(self.context)
-            return f"it timed out, and {busy_machine(share)}" if share and is_busy(share) else ""
-
-        return repeat(self.context, step.name, lambda: self.ask(step, key), why_again, most=_ATTEMPTS)
 
     def _write(self, step: Step, reply: HttpReply, seen: Mapping[str, Any]) -> None:
         document = reply.document()

@@ -13,12 +13,9 @@ from sim.actions.faults.partition import Partition
 from sim.actions.faults.recovery import all_serving
 from sim.actions.faults.together import Together
 from sim.actions.load.writing import Entries, put, writing
-from sim.actions.machine_load import measure_outside_load
-from sim.actions.repeating import repeat
 from sim.backends.undo import UndoStep, apply_all
 from sim.checks import operations as ops
 from sim.checks.durability import CONTROL_MARK
-from sim.checks.findings import busy_machine, is_busy
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import Control, Scenario, ScenarioContext
@@ -36,7 +33,6 @@ from .cluster_drill import disrupt_under_load
 _LOAD = Load("key", 40.0, 2, steady_s=1.0)
 _CONTROL_KEYS = 10
 _DEADLINE_S = 30.0
-_FAILOVER_ATTEMPTS = 3
 _PLAIN = WriteMode()
 _WAITING = WriteMode(waits=True)
 _RETRYING = WriteMode(waits=True, retry_s=20.0)
@@ -89,16 +85,9 @@ class _Drill:
         return wait(self.context, lambda: any(shard.master in among for shard in self.cluster.shards()), deadline_s)
 
     def fail_over_to(self, replica: str) -> None:
-        """Redis gives a manual failover up after 5 s. It is repeated only if other processes filled the machine."""
-
-        def attempt() -> str:
-            outside_share = measure_outside_load(self.context)
-            self.cluster.promote(replica)
-            done, share = self.wait_for_master((replica,), _DEADLINE_S / 2), outside_share()
-            self.context.record(ops.FAILBACK, replica, Outcome.OK if done else Outcome.FAILED, outside_share=share)
-            return busy_machine(share) if share and is_busy(share) and not done else ""
-
-        repeat(self.context, f"the failover to {replica}", attempt, str, most=_FAILOVER_ATTEMPTS)
+        self.cluster.promote(replica)
+        done = self.wait_for_master((replica,), _DEADLINE_S / 2)
+        self.context.record(ops.FAILBACK, replica, Outcome.OK if done else Outcome.FAILED)
 
     def lose_the_only_copy(self) -> None:
         """The control. The master still reaches the other masters, so it accepts writes for as long as it takes."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 from sim.actions.faults.pause import Pause
 from sim.actions.load.open_loop import Segment
 from sim.actions.load.publishing import PublishSpec, pipelining
-from sim.actions.machine_load import measure_outside_load
 from sim.checks import operations as ops
 from sim.errors import RigError, SimError
 from sim.history import Outcome
@@ -60,7 +59,6 @@ def _publish(context: ScenarioContext, broker: BrokerCluster, queue: str, segmen
         window=WINDOW,
         body_bytes=BODY_BYTES,
     )
-    outside_share = measure_outside_load(context) if segment.name == MEASURED else lambda: None
     with pipelining(context, broker.pipeline(context.rng.getrandbits(32)), spec) as progress:
         if segment.name == CONTROL:
             _stall(context, broker, queue)
@@ -85,7 +83,6 @@ def _publish(context: ScenarioContext, broker: BrokerCluster, queue: str, segmen
         cpu_share=round(progress.cpu_s / segment.duration_s, 4),
         in_flight_max=progress.in_flight_max,
         confirmed=confirmed,
-        outside_share=outside_share(),
     )
     return confirmed
 

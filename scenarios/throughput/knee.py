@@ -10,7 +10,6 @@ from sim.actions.load.open_loop import Segment
 from sim.actions.load.samples import LoadReport
 from sim.actions.load.shop_engine import ShopEngine
 from sim.actions.load.timed_actions import TimedAction
-from sim.actions.machine_load import measure_outside_load
 from sim.checks import operations as ops
 from sim.checks.statistics.load_history import WARM_UP, Load, loads
 from sim.checks.statistics.load_steps import MOST_STEPS, STEP, Promise, carried, decided, step_name
@@ -110,13 +109,7 @@ class Ladder:
         """Run one step and return the load in the form that the judge reads."""
         if watch is not None:
             watch.begin()
-        outside_share = measure_outside_load(context)
         report = engine.play(segment, watch.actions(self.step_s) if watch is not None else ())
-        if (share := outside_share()) is not None:
-            # The generator's processes are not sim's own, and are no foreign load either.
-            cpus = host.cpus if (host := context.control.host()) else 1
-            share = round(max(0.0, share - report.cpu_share * report.workers / cpus), 3)
-        context.record(ops.MACHINE_LOAD, "", Outcome.OK, step=segment.name, outside_share=share)
         if watch is not None:
             watch.write(report)
         record(context, engine.name, context.servers.gateway().name, report)

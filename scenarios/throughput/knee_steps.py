@@ -5,22 +5,24 @@ from __future__ import annotations
 from dataclasses import replace
 
 from sim.checks import operations as ops
+from sim.checks.attempts import contention_of
 from sim.checks.statistics.load_history import loads
 from sim.checks.statistics.load_steps import STEP, Climb, Promise, climb
 from sim.history import Observation
 from sim.scenario import ScenarioContext
 
 KNEE = "throughput/knee"
-_STEP_NAME = {ops.SEGMENT: "name", ops.INTERVAL: "segment", ops.MACHINE_LOAD: "step"}
+_STEP_NAME = {ops.SEGMENT: "name", ops.INTERVAL: "segment"}
 
 
 def take_over_steps(context: ScenarioContext) -> tuple[Observation, ...]:
     """Copy this run's load steps of ``throughput/knee`` to this scenario's history; return all its observations.
 
-    Empty, without copying, if it did not run or reached no rate that failed: another series of steps may reach one.
+    Empty, without copying, if it did not run, reached no rate that failed, or was kept waiting by something outside the
+    run: another series of steps may do better.
     """
     seen = context.history.of(KNEE)
-    if _climb(context, seen).broken is None:
+    if _climb(context, seen).broken is None or contention_of(seen).shortage():
         return ()
     for o in seen:
         if str(o.detail.get(_STEP_NAME.get(o.op, ""))).startswith(STEP):
@@ -38,4 +40,4 @@ def carried_rates(context: ScenarioContext) -> tuple[float, ...]:
 
 def _climb(context: ScenarioContext, seen: tuple[Observation, ...]) -> Climb:
     objectives = context.topology.gateway.objectives
-    return climb(loads(seen), Promise(objectives.p99_s, objectives.error_share))
+    return climb(loads(seen, context.meter.since(0.0)), Promise(objectives.p99_s, objectives.error_share))

@@ -39,7 +39,7 @@ def judge_alerted(alert: str, *, clears: bool = True, shown: Shown | None = None
 
     def judge(evidence: Evidence) -> Verdict:
         seen = evidence.observations
-        findings = Findings()
+        findings = Findings.of(evidence)
         if shown is not None:
             shown(seen, findings)
             findings.measurement_invalid = bool(findings.inconclusive)
@@ -107,7 +107,7 @@ def _check_state(seen: tuple[Observation, ...], alert: str, name: str, phase: st
     if phase == BEFORE:
         findings.inconclusive.append(f"{name}: {alert} was {state} before the fault was injected")
         return 0
-    findings.failures.append(f"{name}: {alert} was {state} {took_s:.0f} s into the phase {phase} the fault")
+    findings.late_at(f"{name}: {alert} was {state} {took_s:.0f} s into the phase {phase} the fault", last, took_s)
     return int(phase == DURING)
 
 
@@ -134,7 +134,7 @@ def _check_channels(seen: Sequence[Observation], route: AlertRoute, alert: str, 
         return 0
     silent = sorted(set(route.channels) - set(recorded[-1].detail["channels"]))
     if silent:
-        findings.failures.append(f"{', '.join(silent)} got no notification that {alert} is {status}")
+        findings.late(f"{', '.join(silent)} got no notification that {alert} is {status}")
     return int(bool(silent))
 
 

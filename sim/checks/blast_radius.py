@@ -12,6 +12,7 @@ import math
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
@@ -60,7 +61,7 @@ def judge_blast_radius(limits: BlastLimits) -> Callable[[Evidence], Verdict]:
 
     def judge(evidence: Evidence) -> Verdict:
         seen = evidence.observations
-        findings = Findings()
+        findings = Findings.of(evidence)
         found = outages(seen, findings)
         _check_sales(seen, found, findings)
         if found:
@@ -154,9 +155,10 @@ def _check_services(
         if measured.outage_s > max(limits.bound_s, 5 * measured.baseline_s):
             affected.append(kind)
             if kind not in dependent:
-                findings.failures.append(
+                findings.late(
                     f"{kind} had no successful response for {measured.outage_s:.2f} s, "
-                    f"although according to the document it does not depend on {found[0].target}"
+                    f"although according to the document it does not depend on {found[0].target}",
+                    *_longest_gap_s(good_s, from_s),
                 )
     findings.numbers["rto_ms"], findings.numbers["rto_resolution_ms"] = map(to_ms, worst)
     findings.numbers["services_that_suffered"] = float(len(affected))
@@ -166,11 +168,17 @@ def _check_services(
     )
 
 
+def _longest_gap_s(good_s: Sequence[float], from_s: float) -> tuple[float, float]:
+    """The beginning and end of the longest time without a successful response that ends after ``from_s``."""
+    gaps = (gap for gap in pairwise(sorted(good_s)) if gap[1] > from_s)
+    return max(gaps, key=lambda gap: gap[1] - gap[0])
+
+
 def _check_unrecovered(kind: str, asked: Sequence[Observation], from_s: float, findings: Findings) -> None:
     """FAIL if requests continued until the recovery deadline, else UNKNOWN."""
     tried_s = max(o.t_s for o in asked) - from_s
     if tried_s >= RECOVERY_DEADLINE_S:
-        findings.failures.append(f"{kind} did not recover within {RECOVERY_DEADLINE_S:g} s")
+        findings.late(f"{kind} did not recover within {RECOVERY_DEADLINE_S:g} s", from_s, from_s + tried_s)
     else:
         findings.inconclusive.append(f"{kind} did not recover, but was probed for only {tried_s:.1f} s")
 
@@ -182,7 +190,8 @@ def _check_budget(seen: Sequence[Observation], from_s: float, topology: Topology
     share = 1.0 - share_confirmed(asked) if asked else 0.0
     findings.numbers["error_share_percent"] = round(100 * share, 3)
     if share > allowed:
-        findings.failures.append(f"{share:.2%} of {len(asked)} requests failed, the objective allows {allowed:.2%}")
+        line = f"{share:.2%} of {len(asked)} requests failed, the objective allows {allowed:.2%}"
+        findings.requests_failed(line, [call for call in asked if call.outcome is not Outcome.OK])
 
 
 def _pass_reason(numbers: Mapping[str, float], found: Sequence[Outage]) -> str:

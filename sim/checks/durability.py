@@ -55,7 +55,7 @@ def judge_durability(promise: DurabilityPromise) -> Callable[[Evidence], Verdict
     """FAIL on loss beyond the bound, or a partial or uncommitted entry; UNKNOWN where evidence is missing."""
 
     def judge(evidence: Evidence) -> Verdict:
-        findings = Findings()
+        findings = Findings.of(evidence)
         found = check_durability(promise, evidence.observations, findings)
         return findings.verdict(
             lambda numbers: (
@@ -203,7 +203,7 @@ def _check_recovery(
     if math.isfinite(measured.outage_s):
         return
     if until_s - from_s >= RECOVERY_DEADLINE_S:
-        findings.failures.append(f"nothing was acknowledged again within {RECOVERY_DEADLINE_S:g} s")
+        findings.late(f"nothing was acknowledged again within {RECOVERY_DEADLINE_S:g} s", from_s, until_s)
     else:
         findings.inconclusive.append(f"nothing was acknowledged again, tried for {until_s - from_s:.1f} s only")
 

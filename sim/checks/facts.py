@@ -10,11 +10,12 @@ from __future__ import annotations
 import dataclasses
 import json
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from contextvars import ContextVar
+from dataclasses import dataclass, field
 from typing import Any
 
 from sim.checks.causes import absent
-from sim.checks.findings import first_and_count
+from sim.checks.findings import Findings, first_and_count
 from sim.errors import Refused, SimError
 from sim.history import Observation, Outcome, only
 from sim.released_names import CONTEXT, also_takes
@@ -24,6 +25,8 @@ from sim.verdict import Status, Verdict, worst
 
 _POLL_S = 0.05
 _LINE_LENGTH = 160
+_has_given_up = ContextVar("has_given_up", default=False)
+"""Whether :func:`until` has met its deadline within this thread's current question, whose answer may then be late."""
 
 Judge = Callable[[Evidence], Verdict]
 Problem = Callable[[Any, Any], str]
@@ -46,6 +49,8 @@ def ask(context: ScenarioContext, op: str, target: str, question: Callable[[], A
 
     A refusal is an answer: FAILED with its code. No answer is recorded as UNSURE, with the error message.
     """
+    began_s = context.clock.now_s()
+    _has_given_up.set(False)
     try:
         answer = question()
     except Refused as refusal:
@@ -54,6 +59,8 @@ def ask(context: ScenarioContext, op: str, target: str, question: Callable[[], A
     except SimError as error:
         context.record(op, target, Outcome.INDETERMINATE, message=str(error), **detail)
         return None
+    if _has_given_up.get():
+        detail["gave_up_after_s"] = round(context.clock.now_s() - began_s, 3)
     context.record(op, target, Outcome.OK, value=as_json(answer), **detail)
     return answer
 
@@ -65,7 +72,7 @@ def as_json(value: Any) -> Any:
 
 def _plain(value: Any) -> Any:
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+        return {member.name: getattr(value, member.name) for member in dataclasses.fields(value)}
     if isinstance(value, bytes):
         return value.decode("utf-8", "replace")
     if isinstance(value, Mapping):
@@ -95,7 +102,7 @@ class Fact:
         expected = {target: value for target, value in self.expected(evidence).items() if target not in left_out}
         if not expected:
             return Verdict(Status.UNKNOWN, f"the document gives nothing to compare {self.op} with")
-        findings = _Findings()
+        findings = _Findings(contention=evidence.contention)
         asked: dict[str, list[Observation]] = {}
         for observation in only(evidence.observations, self.op):
             asked.setdefault(observation.target, []).append(observation)
@@ -107,7 +114,7 @@ class Fact:
         findings.failures.extend(
             f"{target}: not in the document (section {self.section})" for target in asked if target not in expected
         )
-        return findings.verdict(f"{len(expected)} of {len(expected)}: {self.holds}")
+        return findings.conclude(f"{len(expected)} of {len(expected)}: {self.holds}")
 
     def _check(self, evidence: Evidence, observation: Observation, documented: Any, findings: _Findings) -> None:
         target, detail = observation.target, observation.detail
@@ -131,20 +138,20 @@ class Fact:
             findings.beyond.append(f"{sentence}: {excuse}")
         elif isinstance(problem, Inconclusive):
             findings.inconclusive.append(sentence)
+        elif "gave_up_after_s" in detail:
+            findings.late_at(sentence, observation, detail["gave_up_after_s"])
         else:
             findings.failures.append(sentence)
 
 
-class _Findings:
-    """Sentences by their effect: FAIL, UNKNOWN, cannot be shown with these images, or as documented."""
+@dataclass(slots=True)
+class _Findings(Findings):
+    """With the sentences about what cannot be shown with these images, and what is as documented."""
 
-    def __init__(self) -> None:
-        self.failures: list[str] = []
-        self.inconclusive: list[str] = []
-        self.beyond: list[str] = []
-        self.as_documented: list[str] = []
+    beyond: list[str] = field(default_factory=list)
+    as_documented: list[str] = field(default_factory=list)
 
-    def verdict(self, holds: str) -> Verdict:
+    def conclude(self, holds: str) -> Verdict:
         lines = (*self.failures, *self.inconclusive, *self.beyond)
         numbers = {"as_documented": float(len(self.as_documented)), "otherwise": float(len(lines))}
         if not lines:
@@ -184,7 +191,10 @@ def until(
     context: ScenarioContext, read: Callable[[], Any], satisfied: Callable[[Any], bool], deadline_s: float
 ) -> Any:
     """Reads repeatedly until ``satisfied`` or until ``deadline_s`` has passed. Returns the last answer either way."""
-    return poll(read, context.clock, deadline_s=deadline_s, satisfied=satisfied, poll_s=_POLL_S)
+    answer = poll(read, context.clock, deadline_s=deadline_s, satisfied=satisfied, poll_s=_POLL_S)
+    if not satisfied(answer):
+        _has_given_up.set(True)
+    return answer
 
 
 @also_takes(CONTEXT)

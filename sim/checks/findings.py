@@ -1,10 +1,11 @@
 """Collects what a check finds and turns it into a verdict, by one rule for all checks.
 
 1. Lost, doubled or unreadable data is FAIL, whatever else happened (:meth:`Findings.data_fault`).
-2. A missed time limit is FAIL, unless processes outside the stack were measured to fill the machine meanwhile
-   (:meth:`Findings.late`). The platform's own load and a load that nobody measured excuse nothing.
+2. A missed time limit is FAIL, unless the run was measured to wait for CPU or disk meanwhile, because of something
+   outside it (:meth:`Findings.late`). The run's own load and limits, and a load that nobody measured, excuse nothing.
 3. Failures before a change excuse only as many during it (:meth:`Findings.failed_during`).
-4. An attempt that failed stays failed, however a later one went (:func:`over_attempts`).
+4. An attempt that such contention left undecided is repeated. One that failed stays failed
+   (:mod:`sim.checks.attempts`).
 
 :mod:`sim.checks.judging` holds the first part against interruptions and stand-ins, and lists every repeat.
 """
@@ -13,14 +14,16 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
-from sim.checks.operations import MACHINE_LOAD
-from sim.history import Observation, only
+from sim.history import Observation, Outcome
+from sim.scenario import Evidence
+from sim.support.contention import Contention, Shortage
 from sim.verdict import Status, Verdict
 
-BUSY_SHARE = 0.6
-"""With more than this share of all cores used by processes outside the stack, a delay says nothing about the stack."""
+_CIRCUIT_OPEN = 503
+SLOW_STATUSES = frozenset({0, _CIRCUIT_OPEN, 504})
+"""How the gateway answers for a service that is only slow: not at all, with an open circuit breaker, or timed out."""
 _BY_CHANCE = 0.01
 
 
@@ -30,18 +33,11 @@ class DataFault(str):
     __slots__ = ()
 
 
-def is_busy(outside_share: float | None) -> bool:
-    """Whether the machine may be blamed. ``outside_share`` is None where it was not measured."""
-    return outside_share is not None and outside_share > BUSY_SHARE
-
-
-def last_outside_share(seen: Sequence[Observation]) -> float | None:
-    loads = only(seen, MACHINE_LOAD)
-    return loads[-1].detail.get("outside_share") if loads else None
-
-
-def busy_machine(outside_share: float) -> str:
-    return f"processes outside the stack used {100 * outside_share:.0f} % of the machine's cores"
+def may_have_timed_out(request: Observation) -> bool:
+    """Whether a request that failed may have met a server that was only slow."""
+    if "status" in request.detail:
+        return request.detail["status"] in SLOW_STATUSES
+    return request.outcome is Outcome.INDETERMINATE
 
 
 @dataclass(slots=True)
@@ -57,26 +53,52 @@ class Findings:
     notes: list[str] = field(default_factory=list)
     numbers: dict[str, float] = field(default_factory=dict)
     measurement_invalid: bool = False
+    contention: Contention | None = None
+
+    @classmethod
+    def of(cls, evidence: Evidence) -> Findings:
+        """Findings that can judge a time."""
+        return cls(contention=evidence.contention)
 
     def data_fault(self, *lines: str) -> None:
         self.failures += map(DataFault, lines)
 
-    def late(self, line: str, outside_share: float | None) -> None:
-        """A time limit was missed while processes outside the stack used this share of the cores."""
-        if outside_share is not None and is_busy(outside_share):
-            self.inconclusive.append(f"{line}, but {busy_machine(outside_share)}")
+    def late(self, line: str, from_s: float = -math.inf, to_s: float = math.inf) -> None:
+        """A time limit was missed in that time of the history, or else at some time of the attempt."""
+        if not self.excuse(line, from_s, to_s):
+            self.failures.append(line)
+
+    def late_at(self, line: str, ended: Observation, waited_s: float) -> None:
+        """A wait was too long that ended with this observation."""
+        self.late(line, ended.t_s - waited_s, ended.t_s)
+
+    def requests_failed(self, line: str, failed: Sequence[Observation]) -> None:
+        """These requests failed. They count as late if some timed out, and slowness explains the others as well."""
+        statuses = {request.detail.get("status") for request in failed}
+        if all(map(may_have_timed_out, failed)) and statuses != {_CIRCUIT_OPEN}:
+            sent_s = (request.t_s - (request.detail.get("latency_s") or 0.0) for request in failed)
+            self.late(line, min(sent_s), max(request.t_s for request in failed))
         else:
             self.failures.append(line)
 
-    def failed_during(self, line: str, *, before: tuple[int, int], during: tuple[int, int]) -> None:
-        """Requests failed during a change; ``before`` and ``during`` are (failed, tried) of the same kind of request.
+    def excuse(self, line: str, from_s: float, to_s: float) -> bool:
+        """Make the line inconclusive if something outside the run kept it waiting in that time; returns whether."""
+        if self.contention is None:
+            raise TypeError("a check that judges a time begins with Findings.of(evidence)")
+        shortage = self.contention.shortage(from_s, to_s)
+        if shortage:
+            self.inconclusive.append(Shortage(f"{line}, but {shortage}"))
+        return bool(shortage)
+
+    def failed_during(self, line: str, failed: Sequence[Observation], tried: int, *, before: tuple[int, int]) -> None:
+        """Of the requests ``tried`` during a change, these failed; ``before`` is (failed, tried) before the change.
 
         They are the change's, unless as many can fail by chance at the rate at which they failed before it.
         """
-        if before[0] and _chance_of_as_many(before, during) > _BY_CHANCE:
+        if before[0] and _chance_of_as_many(before, (len(failed), tried)) > _BY_CHANCE:
             self.inconclusive.append(f"{line}, but {before[0]} of {before[1]} had failed before already")
         else:
-            self.failures.append(line)
+            self.requests_failed(line, failed)
 
     def verdict(self, holds: Callable[[Mapping[str, float]], str]) -> Verdict:
         """``holds`` builds the sentence for a PASS from the numbers."""
@@ -88,15 +110,6 @@ class Findings:
         if self.inconclusive or failures:
             return Verdict(Status.UNKNOWN, first_and_count(self.inconclusive or failures), lines, self.numbers)
         return Verdict(Status.PASS, holds(self.numbers), lines, self.numbers)
-
-
-def over_attempts(verdicts: Sequence[Verdict]) -> Verdict:
-    """The verdict of a scenario that was tried several times: that of the first FAIL, else of the last attempt."""
-    decisive = next((verdict for verdict in verdicts if verdict.status is Status.FAIL), verdicts[-1])
-    if len(verdicts) == 1:
-        return decisive
-    each = (f"attempt {number}: {one.status}: {one.reason}" for number, one in enumerate(verdicts, start=1))
-    return replace(decisive, evidence=(*decisive.evidence, *each))
 
 
 def first_and_count(lines: Sequence[str]) -> str:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.findings import first_and_count
+from sim.checks.findings import Findings, first_and_count, may_have_timed_out
 from sim.checks.intents import is_owed
 from sim.history import Observation, only
 from sim.scenario import Evidence
@@ -151,9 +151,8 @@ def judge_journey(
         if memory:
             memory = {**(unnamed or {}), **memory}
         owed = [step for step in steps if step.name in answers or is_owed(step.name, added, evidence.observations)]
-        failures: list[str] = []
-        inconclusive: list[str] = []
-        successes: list[str] = []
+        findings, follows_a_delay = Findings.of(evidence), False
+        failures, inconclusive, successes = findings.failures, findings.inconclusive, list[str]()
         places = {_FAILED: failures, _INCONCLUSIVE: inconclusive, _PASSED: successes}
         for step in owed:
             answer = answers.get(step.name)
@@ -162,7 +161,13 @@ def judge_journey(
                 continue
             memory |= answer.detail.get("kept", {})
             place, line = _check(step, answer, memory)
-            places[place].append(f"{step.name}: {line}")
+            line = f"{step.name}: {line}"
+            if place != _PASSED and not follows_a_delay and _is_excused(step, answer, line, findings):
+                follows_a_delay = True  # the later steps build on this one
+            elif place == _FAILED and follows_a_delay:
+                inconclusive.append(line)
+            else:
+                places[place].append(line)
         numbers = {"steps": float(len(owed)), "as_they_must_be": float(len(successes))}
         latencies_s = [float(o.detail["latency_s"]) for o in answers.values() if o.detail.get("latency_s")]
         if latencies_s:
@@ -175,6 +180,13 @@ def judge_journey(
         return passed(f"{len(successes)} steps: {holds}", *successes, numbers=numbers)
 
     return judge
+
+
+def _is_excused(step: Step, answer: Observation, line: str, findings: Findings) -> bool:
+    """Whether a step timed out, or waited in vain for an effect, while something outside the run kept it waiting."""
+    waited_s = step.within_s + answer.detail.get("latency_s", 0.0)
+    may_be_late = bool(step.within_s) or may_have_timed_out(answer)
+    return may_be_late and findings.excuse(line, answer.t_s - waited_s, answer.t_s)
 
 
 def _check(step: Step, answer: Observation, memory: Mapping[str, Any]) -> tuple[str, str]:

@@ -15,6 +15,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from sim.checks import causes
+from sim.checks.attempts import attempts_of, over_attempts, with_shortage
 from sim.checks.operations import ABSENT, RIG_FAULT, SERVER_DOWN
 from sim.checks.subjects import subject_of
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
@@ -49,11 +50,11 @@ _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status
 
 def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
     """Judge one scenario. Never raises, whatever its judge does."""
-    for partial_stack in only(evidence.observations, ABSENT):
-        scenario = scenario.among(partial_stack.detail["kinds"])
+    attempts = attempts_of(evidence)
+    verdicts, their_causes = zip(*(judge_attempt(scenario, attempt) for attempt in attempts), strict=True)
+    verdict, cause = over_attempts(verdicts), their_causes[-1]
+    scenario = _as_it_ran(scenario, evidence)
     fidelity = fidelity_of(scenario, evidence.images)
-    verdict, cause = _verdict(scenario, evidence, fidelity)
-    verdict = causes.with_repeats(causes.with_absent(verdict, evidence.observations), evidence.observations)
     times_s = [o.t_s for o in evidence.observations if math.isfinite(o.t_s)]
     return ScenarioResult(
         name=scenario.name,
@@ -75,6 +76,20 @@ def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
         cause=_clean(cause),
         about=subject_of(scenario, evidence, [i for kind in scenario.rests_on for i in _ran(kind, evidence.images)]),
     )
+
+
+def judge_attempt(scenario: Scenario, attempt: Evidence) -> tuple[Verdict, str]:
+    """The verdict of one attempt, and its cause where that is not the claim's own."""
+    scenario = _as_it_ran(scenario, attempt)
+    verdict, cause = _verdict(scenario, attempt, fidelity_of(scenario, attempt.images))
+    verdict = with_shortage(verdict, attempt.contention)
+    return causes.with_repeats(causes.with_absent(verdict, attempt.observations), attempt.observations), cause
+
+
+def _as_it_ran(scenario: Scenario, evidence: Evidence) -> Scenario:
+    for partial_stack in only(evidence.observations, ABSENT):
+        scenario = scenario.among(partial_stack.detail["kinds"])
+    return scenario
 
 
 def fidelity_of(scenario: Scenario, images: Mapping[str, ResolvedImage]) -> Fidelity:

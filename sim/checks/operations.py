@@ -39,6 +39,8 @@ Each operation waits for an answer, so a gap between successful ones is an outag
 """
 
 # About the run itself.
+CONTENTION = "sim-contention"
+"""What an attempt lost to something outside the run, as ``periods`` (:mod:`sim.support.contention`)."""
 RIG_FAULT = "rig-fault"
 """A failure of sim itself; its ``detail`` has a ``message``."""
 SERVER_DOWN = "server-down"
@@ -262,8 +264,6 @@ JAIL = "jail"
 """Fail2Ban does not run the jail ``target``; ``running`` are those that it does."""
 BAN_TIME = "ban-time"
 """How long the jail ``target`` bans: ``configured_s``, and ``shortened_s`` for as long as the scenario runs."""
-MACHINE_LOAD = "machine-load"
-"""The ``outside_share`` of all cores (:mod:`sim.actions.machine_load`) while a ban or a load ``step`` was timed."""
 CERTIFICATE_STATUS = "certificate-status"
 """The ``status`` that the ACME server reports for ``serial``; ``phase``. ``monitored``: Prometheus has its metric."""
 

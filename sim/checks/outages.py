@@ -34,8 +34,10 @@ def check_came_back(heal: Observation, findings: Findings) -> None:
     if heal.outcome is Outcome.OK:
         return
     line = f"{heal.target} did not recover: {heal.detail.get('evidence', '')}"
-    if "container" in heal.detail:
-        findings.late(line, heal.detail.get("outside_share"))
+    if heal.detail.get("container") == "running":
+        findings.late(line, heal.t_s, heal.t_s + heal.detail.get("effect_after_s", 0.0))
+    elif "container" in heal.detail:
+        findings.failures.append(line)
     else:
         findings.inconclusive.append(line)
 

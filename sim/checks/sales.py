@@ -176,7 +176,7 @@ def judge_last_items(attempts: int, items: int) -> Any:
     """
 
     def judge(evidence: Evidence) -> Verdict:
-        findings = Findings()
+        findings = Findings.of(evidence)
         found = check_sales(evidence.observations, findings, may_stay_reserved=0)
         faults, doubts = findings.failures, findings.inconclusive
         if found is None:

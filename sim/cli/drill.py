@@ -18,7 +18,7 @@ from sim.cli import options
 from sim.cli.run_view import DRILLS, run_output
 from sim.cli.spinner import say
 from sim.errors import BadInput
-from sim.history import read_history
+from sim.history import last_attempt, read_history
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, read_record, read_text
 from sim.report.printable import shortened
 from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown, runbook
@@ -202,7 +202,7 @@ def _ask(scenario: Scenario, stack: str) -> None:
 def _write_runbook(directory: Path, record: Record, scenario: Scenario) -> None:
     result = next(r for r in record.scenarios if r.name == scenario.name)
     path = directory / TOPOLOGY_FILE
-    seen = [o for o in read_history(directory / HISTORY_FILE) if o.scenario == scenario.name]
+    seen = last_attempt([o for o in read_history(directory / HISTORY_FILE) if o.scenario == scenario.name])
     sections = runbook(record, result, seen, parse_topology(read_text(path), str(path)))
     title = f"Runbook: {scenario.name}"
     (directory / MARKDOWN_FILE).write_text(as_markdown(title, sections), encoding="utf-8")

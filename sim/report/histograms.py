@@ -12,7 +12,7 @@ from urllib.parse import quote
 
 from sim.checks.operations import INTERVAL, SEGMENT
 from sim.checks.statistics.histogram import Latencies
-from sim.history import Observation
+from sim.history import ATTEMPT_MARK, Observation
 
 FOLDER = "latency"
 _HEADER = (
@@ -27,6 +27,8 @@ def histogram_files(observations: Iterable[Observation]) -> dict[str, str]:
     files: dict[str, str] = {}
     logs: dict[str, list[str]] = {}
     for o in observations:
+        if o.op == ATTEMPT_MARK:  # the files are those of the last
+            logs.pop(_file_name(o.scenario), None)
         if o.op not in {INTERVAL, SEGMENT} or "hdr" not in o.detail:
             continue
         try:

@@ -17,7 +17,7 @@ from sim.checks import leadership
 from sim.checks import operations as ops
 from sim.checks.judging import collector_paused
 from sim.checks.statistics.load_steps import Promise
-from sim.history import Observation
+from sim.history import ATTEMPT_MARK, Observation
 from sim.record import Record
 from sim.report import run_details
 from sim.report.charts import isolation, operations, platform_diagram, thumbnails
@@ -176,7 +176,9 @@ def _by_scenario(record: Record, observations: Iterable[Observation]) -> dict[st
     series: dict[str, list[Observation]] = {name: [] for name in names}
     with collector_paused():
         for observation in observations:
-            if observation.op in _SHOWN and observation.scenario in series:
+            if observation.op == ATTEMPT_MARK and observation.scenario in series:
+                series[observation.scenario].clear()  # the charts are those of the attempt that gave the verdict
+            elif observation.op in _SHOWN and observation.scenario in series:
                 series[observation.scenario].append(observation)
     return series
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import os
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
@@ -34,6 +35,7 @@ from sim.record import (
     StartupSpan,
 )
 from sim.report.write import point_latest, write_run
+from sim.run.attempts import images_of
 from sim.run.lanes import Step
 from sim.run.scenario_runner import ScenarioRunner
 from sim.run.session import Session
@@ -126,11 +128,6 @@ def result_of(stack: StackUnderTest, runtime: str, results: tuple[ScenarioResult
     )
 
 
-def images_of(plan: Plan) -> dict[str, ResolvedImage]:
-    """Component → the image that it runs."""
-    return {image.component: image for image in (*(server.image for server in plan.servers), *plan.cluster_parts)}
-
-
 @dataclass(frozen=True, slots=True)
 class Run:
     """The settings of one run.
@@ -183,11 +180,13 @@ class Run:
         """
         self.begin()
         began_s, history = self.clock.now_s(), History(self.history, self.listen)
-        session = Session(
-            ScenarioRunner(self.document.topology, stack, self.clock, self.seed, history, began_s - from_s, self.resets)
+        runner = ScenarioRunner(
+            self.document.topology, stack, self.clock, self.seed, history, began_s - from_s, self.resets
         )
+        session = Session(runner)
         interrupt: KeyboardInterrupt | None = None
         try:
+            session.start_metering(os.getpid())
             for step in steps:
                 session.run(step, announce)
             session.record_signals()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import random
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field, replace
@@ -15,9 +14,11 @@ from sim.checks.causes import AFTER, BEFORE, INTERRUPTED
 from sim.checks.operations import ABSENT, RESET, RIG_FAULT
 from sim.clock import Clock
 from sim.errors import SimError
-from sim.history import History, Observation, Outcome
+from sim.history import ATTEMPT_MARK, History, Observation, Outcome
+from sim.run.attempts import conclude_attempt, random_stream
 from sim.run.needed_servers import NeededServers
 from sim.scenario import Scenario, ScenarioContext
+from sim.support.contention import Meter, NoMeter
 from sim.topology.model import Topology
 from sim.topology.names import deployment_names
 
@@ -27,7 +28,8 @@ class ScenarioRunner:
     """The conditions of one run. ``seed`` alone determines every random choice of every scenario.
 
     ``resets``: reset the stack between scenarios where needed. Off where the stack belongs to the user.
-    ``beside_others``: other scenarios run at the same time.
+    ``beside_others``: other scenarios run at the same time. ``undecided``: the scenarios whose last attempt contention
+    has left so, with what was short.
     """
 
     topology: Topology
@@ -39,6 +41,9 @@ class ScenarioRunner:
     resets: bool = False
     beside_others: bool = False
     needed: NeededServers = field(default_factory=NeededServers)
+    meter: Meter = field(default_factory=NoMeter)
+    attempt: int = 1
+    undecided: dict[str, str] = field(default_factory=dict)
 
     def run(self, scenarios: Sequence[Scenario], announce: Callable[[Scenario, int, int], None]) -> None:
         """Run the scenarios in order. An error in one ends only that scenario, not the run."""
@@ -62,12 +67,12 @@ class ScenarioRunner:
 
         No scenario runs on a stack that was only partly reset.
         """
-        problem = self._reset(changed_by)
+        problem = self.reset_after(changed_by)
         for scenario in scenarios if problem else ():
             self._context(scenario).record(RIG_FAULT, "", Outcome.FAILED, message=problem)
         return not problem
 
-    def _reset(self, changed_by: str) -> str:
+    def reset_after(self, changed_by: str) -> str:
         """Reset the stack and record the result under its own scenario name.
 
         Returns why the stack is not fresh, else empty.
@@ -112,14 +117,19 @@ class ScenarioRunner:
             servers=self.stack.servers,
             control=self.stack.control,
             clock=self.clock,
-            # A separate random stream per scenario name: adding a scenario does not change the choices of others.
-            rng=random.Random(f"{self.seed}/{scenario.name}"),  # noqa: S311 - reproducible, not secret
+            rng=random_stream(self.seed, scenario.name, self.attempt),
             history=self.history,
             origin_s=self.origin_s,
             parameters=scenario.parameters,
             given_cluster=self.stack.cluster if isinstance(self.stack, OnCluster) else None,
             reset=self._reset_unrecorded if self.resets else None,
+            meter=self.meter,
         )
+
+    def run_again(self, scenario: Scenario, attempt: int, why: str) -> bool:
+        """:meth:`run_one` as a further attempt, with the same choices."""
+        self._context(scenario).record(ATTEMPT_MARK, "", Outcome.OK, number=attempt, why=why)
+        return replace(self, attempt=attempt).run_one(scenario)
 
     def run_one(self, scenario: Scenario) -> bool:
         """Run one scenario. False when sim failed on the way, because the stack may then have changed.
@@ -135,11 +145,7 @@ class ScenarioRunner:
         except Stopped as stop:
             context.record(RIG_FAULT, "", Outcome.FAILED, message=str(stop), stopped=True)
             return True
-        absent: list[str] = [kind for kind in scenario.needs if not plan.of_kind(kind)]
-        if scenario.all_services:
-            up = {server.app for server in plan.servers}
-            absent += [name for name in deployment_names(self.topology) if name not in up]
-        if absent:
+        if absent := self._absent(scenario):
             context.record(RIG_FAULT, "", Outcome.FAILED, message=f"this stack has no {', '.join(absent)}")
             return True
         if scenario.absent_servers:
@@ -150,6 +156,7 @@ class ScenarioRunner:
         if isinstance(self.stack, OnCluster):
             self.needed.wait_until_ready(scenario, context, self.stack)
             context = self._context(scenario)  # with the addresses that the pods have now
+        began_s = self.clock.now_s() - self.origin_s
         recorder = FailureRecorder(self.stack, self.clock, self.history, self.origin_s)
         # Beside others, requests that fail are not those of a scenario that sends none.
         unwatched, whole = self.beside_others and "gateway" not in scenario.needs, False
@@ -162,7 +169,18 @@ class ScenarioRunner:
         if not whole:
             self.needed.forget()
         self.needed.record_down(scenario, context, AFTER, self._follow_pods)
+        if shortage := conclude_attempt(scenario, context, began_s):
+            self.undecided[scenario.name] = shortage
         return whole
+
+    def _absent(self, scenario: Scenario) -> list[str]:
+        """The kinds of servers and the services that it needs, and that the stack lacks."""
+        plan = self.stack.plan
+        absent: list[str] = [kind for kind in scenario.needs if not plan.of_kind(kind)]
+        if scenario.all_services:
+            up = {server.app for server in plan.servers}
+            absent += [name for name in deployment_names(self.topology) if name not in up]
+        return absent
 
     def _follow_pods(self) -> None:
         if isinstance(self.stack, OnCluster):

@@ -3,22 +3,36 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 
 from sim.actions.failed_requests.monitoring import record_signals
+from sim.backends.containers.contention.meter import metering
 from sim.clock import Clock
 from sim.run.lanes import Step, run_together
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Scenario
+from sim.support.contention import MOST_ATTEMPTS
 
 
 @dataclass(slots=True)
 class Session:
-    """Runs steps one after another, and resets the stack before a step where the one before has changed it."""
+    """Runs steps one after another, and resets the stack before a step where the one before has changed it.
+
+    A scenario that contention has left undecided is repeated after its step.
+    """
 
     runner: ScenarioRunner
     _changed_by: str = ""
     begun: list[Scenario] = field(default_factory=list)
+    _opened: ExitStack = field(default_factory=ExitStack)
+
+    def start_metering(self, run_pid: int) -> None:
+        """Measure contention until the session is closed. ``run_pid``: the run's process, a worker's parent."""
+        stack = self.runner.stack
+        if not stack.servers.modelled and stack.control.host() is not None:
+            meter = self._opened.enter_context(metering(stack.id, run_pid, self.runner.origin_s))
+            self.runner = replace(self.runner, meter=meter)
 
     def run(self, step: Step, announce: Callable[[Scenario], None]) -> bool:
         """False when sim failed on the way, so that servers may be missing."""
@@ -34,6 +48,25 @@ class Session:
             whole = run_together(step, runner.stack, runner.clock, announce, self._run_beside_others)
         reasons = (runner.reset_reason(scenario, whole=whole) for scenario in reversed(step))
         self._changed_by = next(filter(None, reasons), "")
+        for scenario in step:
+            whole = self._repeat_while_undecided(scenario, whole=whole)
+        return whole
+
+    def _repeat_while_undecided(self, scenario: Scenario, *, whole: bool) -> bool:
+        """Each further attempt has the stack to itself, in the state that the first one found.
+
+        A stack that may not be reset is in that state only if the attempt before has undone all that it did.
+        """
+        runner = self.runner
+        for attempt in range(2, MOST_ATTEMPTS + 1):
+            shortage = runner.undecided.pop(scenario.name, "")
+            if not shortage or scenario.runs_first or not (whole or runner.resets):
+                break
+            if runner.resets and runner.reset_after(scenario.name):
+                self._changed_by = scenario.name
+                return False
+            whole = runner.run_again(scenario, attempt, shortage)
+            self._changed_by = runner.reset_reason(scenario, whole=whole)
         return whole
 
     def _run_beside_others(self, scenario: Scenario, clock: Clock) -> bool:
@@ -46,6 +79,7 @@ class Session:
 
     def close(self) -> None:
         try:
+            self._opened.close()
             self.runner.stack.control.release()
         finally:
             self.runner.history.close()

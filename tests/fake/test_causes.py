@@ -1,4 +1,4 @@
-"""What a run does about servers that are down, a part of a stack, a busy machine, and requests that time out."""
+"""What a run does about servers that are down, a part of a stack, and requests that time out."""
 
 from __future__ import annotations
 
@@ -9,10 +9,7 @@ from typing import Any, cast
 import pytest
 
 from scenarios import SCENARIOS
-from scenarios.platform import journey_runner
 from scenarios.platform.last_items import last_items
-from sim.actions.faults.by_hand import context_on
-from sim.actions.machine_load import measure_outside_load
 from sim.backends.interface import FoundStack
 from sim.backends.preparing import StackOptions, TopologyFile
 from sim.backends.table import BACKENDS
@@ -106,23 +103,6 @@ def test_nothing_to_try_on_a_part_of_a_stack_is_bad_input() -> None:
         _on_a_stack_with_auth("platform/auth")
 
 
-@pytest.mark.parametrize(("own_s", "other_s", "share"), [(1.9, 0.0, 0.0), (0.2, 1.6, 0.8)])
-def test_the_stacks_own_cpu_time_is_no_outside_load(
-    monkeypatch: pytest.MonkeyPatch, own_s: float, other_s: float, share: float
-) -> None:
-    run = FakePlatformRun(SCENARIOS["conformance/cache-answer"], only=("redis",))
-    control, host, usage = run.platform.control, run.platform.control.host(), run.platform.control.usage("redis")
-    assert host is not None
-
-    spent_s: dict[str, float] = {}
-    monkeypatch.setattr(control, "host", lambda: replace(host, cpus=2, busy_s=sum(spent_s.values())))
-    monkeypatch.setattr(control, "usage", lambda name: replace(usage, cpu_s=spent_s.get(name, 0.0)))
-    outside_share = measure_outside_load(context_on(run.platform, topology(), run.clock))
-    run.clock.sleep_s(1.0)
-    spent_s |= {"redis": own_s, "another process": other_s}
-    assert outside_share() == share
-
-
 def test_checkouts_whose_answers_timed_out_are_settled_and_shown(monkeypatch: pytest.MonkeyPatch) -> None:
     """The first three checkouts take effect, and their customers get 504."""
     run = FakePlatformRun(last_items(shoppers=15, items=10))
@@ -140,23 +120,3 @@ def test_checkouts_whose_answers_timed_out_are_settled_and_shown(monkeypatch: py
     assert result.verdict is Status.PASS, result.evidence
     assert result.reason.endswith("(after 3 repeats)")
     assert (result.numbers["accepted"], result.numbers["unsure"]) == (10, 0)
-
-
-@pytest.mark.parametrize(("outside_share", "status"), [(0.9, Status.PASS), (0.1, Status.FAIL)])
-def test_a_step_of_a_journey_that_timed_out_is_sent_again_on_a_busy_machine_only(
-    monkeypatch: pytest.MonkeyPatch, outside_share: float, status: Status
-) -> None:
-    """The first registration takes effect, so a second without its key would be refused."""
-    run = FakePlatformRun(SCENARIOS["platform/addresses"])
-    gateway = type(run.platform.servers.gateway())
-    request, time_outs = gateway.request, [504]
-
-    def lose_answer(self: Any, method: str, path: str, **options: Any) -> Any:
-        reply = request(self, method, path, **options)
-        return replace(reply, status=time_outs.pop(), body=b"{}") if path.endswith("/register") and time_outs else reply
-
-    monkeypatch.setattr(gateway, "request", lose_answer)
-    monkeypatch.setattr(journey_runner, "outside_load_now", lambda _: outside_share)
-    result = run.execute()
-    assert result.verdict is status, result.evidence
-    assert result.reason.endswith("(after 1 repeat)") is (status is Status.PASS)

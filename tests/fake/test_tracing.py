@@ -110,7 +110,7 @@ def test_late_span_fails_unless_other_processes_filled_the_machine(
     run = FakePlatformRun(_BY_NAME["observability/tracing-delay"])
     run.execute()
     spans = [o for o in run.observations if o.op == SPANS]
-    assert {(o.detail["limit_s"], "outside_share" in o.detail) for o in spans} == {(2.0, True)}
+    assert {o.detail["limit_s"] for o in spans} == {2.0}
     late = (replace(o, detail={"counted": True, "complete": True, **detail}) for o in spans)
     assert run.judged(late).verdict is verdict
 

@@ -21,7 +21,7 @@ from sim.verdict import Verdict
 
 def judge_calm(evidence: Evidence) -> Verdict:
     """FAIL when an alert fires though nothing was broken. After a recent fault a firing alert is only noted."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     asked = only(evidence.observations, ops.ACTIVE_ALERTS)
     seen = {o.target: o.detail["value"] for o in asked if o.outcome is Outcome.OK}
     rules = [rule.name for rule in evidence.topology.monitoring.prometheus.rules]

@@ -7,8 +7,9 @@ from dataclasses import replace
 from itertools import pairwise
 
 from sim.checks import operations as ops
+from sim.checks.attempts import over_attempts
 from sim.checks.facts import Judge, shown
-from sim.checks.findings import Findings, over_attempts
+from sim.checks.findings import Findings
 from sim.checks.intents import is_owed
 from sim.checks.outages import outages
 from sim.checks.recovery import lasted
@@ -27,7 +28,9 @@ SERVED_AGAIN, AFTER_RESTART, LIFTED = "served again", "after the restart", "lift
 BANNED_WITHIN_S = 1.0
 ENDS_WITHIN_S = 2.0
 _FIRST_BOUND_S = 2.0
-"""The bound on a ban's delay in runs that did not record the machine's load yet."""
+"""The bound on a ban's delay in runs that did not set out to show a shorter one."""
+WITHIN_A_SECOND = "machine-load"
+"""That intent, by the name that released histories have."""
 _WHOLE_SECONDS_S = 1.0
 """Fail2Ban counts a ban in whole seconds from the last failure."""
 
@@ -49,7 +52,7 @@ def _answered_s(o: Observation) -> float:
 
 
 def _in_a_running_jail(judge: Judge) -> Judge:
-    """Judges each attempt by itself; one begins with an intent."""
+    """A history of release 0.4 may have several attempts, each of which begins with an intent."""
 
     def judge_attempts(evidence: Evidence) -> Verdict:
         seen = evidence.observations
@@ -61,18 +64,9 @@ def _in_a_running_jail(judge: Judge) -> Judge:
     return judge_attempts
 
 
-def _owes_load(evidence: Evidence) -> bool:
-    return is_owed(ops.MACHINE_LOAD, {ops.MACHINE_LOAD}, evidence.observations)
-
-
-def _check_load_recorded(evidence: Evidence, findings: Findings) -> None:
-    if _owes_load(evidence) and not only(evidence.observations, ops.MACHINE_LOAD):
-        findings.inconclusive.append("the machine's load was not recorded")
-
-
-def _late(evidence: Evidence, line: str, findings: Findings) -> None:
-    loads = only(evidence.observations, ops.MACHINE_LOAD)
-    findings.late(line, loads[-1].detail.get("outside_share") if loads else None)
+def _ban_limit_s(evidence: Evidence) -> float:
+    is_strict = is_owed(WITHIN_A_SECOND, {WITHIN_A_SECOND}, evidence.observations)
+    return BANNED_WITHIN_S if is_strict else _FIRST_BOUND_S
 
 
 def _check_refused(
@@ -83,7 +77,11 @@ def _check_refused(
     if not watched or since_s is None:
         findings.inconclusive.append(f"no request was sent {after}")
     elif refused is None:
-        findings.failures.append(f"{_answered_s(watched[-1]) - since_s:.1f} s {after}, the client is still served")
+        findings.late(
+            f"{_answered_s(watched[-1]) - since_s:.1f} s {after}, the client is still served",
+            since_s,
+            _answered_s(watched[-1]),
+        )
     return refused
 
 
@@ -120,17 +118,16 @@ def _check_banned(evidence: Evidence, findings: Findings) -> None:
 
 def judge_banned_in_time(status: int) -> Callable[[Evidence], Verdict]:
     def judge(evidence: Evidence) -> Verdict:
-        findings, ban = Findings(), ban_for(evidence.topology, status)
+        findings, ban = Findings.of(evidence), ban_for(evidence.topology, status)
         last = _last_failure(evidence, ban, findings)
         since_s = None if last is None else _answered_s(last)
         refused = _check_refused(_of(evidence, WATCHED), since_s, findings, "after its last failure")
         if refused is not None and since_s is not None:
             banned_after_s = max(0.0, refused.t_s - since_s)
             findings.numbers["banned_after_ms"] = round(banned_after_s * 1000, 1)
-            if banned_after_s > (BANNED_WITHIN_S if _owes_load(evidence) else _FIRST_BOUND_S):
-                _late(evidence, f"the ban came {banned_after_s:.2f} s after the last failure", findings)
+            if banned_after_s > _ban_limit_s(evidence):
+                findings.late_at(f"the ban came {banned_after_s:.2f} s after the last failure", refused, banned_after_s)
             _check_banned(evidence, findings)
-        _check_load_recorded(evidence, findings)
         within = [o for o in _of(evidence, WITHIN) if o.detail["status"] == status]
         if len(within) != ban.max_retry - 1:
             findings.inconclusive.append(f"the other client failed {len(within)} times, not {ban.max_retry - 1}")
@@ -144,7 +141,7 @@ def judge_banned_in_time(status: int) -> Callable[[Evidence], Verdict]:
 
 @_in_a_running_jail
 def judge_ban_ends(evidence: Evidence) -> Verdict:
-    findings, times = Findings(), only(evidence.observations, ops.BAN_TIME)
+    findings, times = Findings.of(evidence), only(evidence.observations, ops.BAN_TIME)
     if not times:
         findings.inconclusive.append("the ban time was not recorded")
         return findings.verdict(lambda _: "")
@@ -160,7 +157,11 @@ def judge_ban_ends(evidence: Evidence) -> Verdict:
     if not again or last is None:
         findings.inconclusive.append("no request was sent once the ban was over")
     elif served is None:
-        findings.failures.append(f"{again[-1].t_s - last.t_s:.1f} s after its last failure the client is still banned")
+        findings.late(
+            f"{again[-1].t_s - last.t_s:.1f} s after its last failure the client is still banned",
+            last.t_s,
+            again[-1].t_s,
+        )
     else:
         lasted_s = served.t_s - _answered_s(last)
         findings.numbers |= {"wanted_s": wanted_s, "lasted_ms": round(lasted_s * 1000, 1)}
@@ -168,8 +169,7 @@ def judge_ban_ends(evidence: Evidence) -> Verdict:
         if _answered_s(served) - last.t_s < wanted_s - _WHOLE_SECONDS_S:
             findings.failures.append(ended)
         elif lasted_s > wanted_s + ENDS_WITHIN_S:
-            _late(evidence, ended, findings)
-    _check_load_recorded(evidence, findings)
+            findings.late_at(ended, served, lasted_s)
     return findings.verdict(lambda n: f"a ban of {n['wanted_s']:.0f} s ended after {lasted(n['lasted_ms'])}")
 
 
@@ -179,7 +179,7 @@ def _bans(evidence: Evidence) -> tuple[Ban, ...]:
 
 @_in_a_running_jail
 def judge_ban_outlives_restart(evidence: Evidence) -> Verdict:
-    findings = Findings()
+    findings = Findings.of(evidence)
     found = outages(evidence.observations, findings)
     if not any(o.detail["by"] == NOBODY for o in _of(evidence, WATCHED)):
         findings.inconclusive.append("the client was not banned before the restart")
@@ -195,7 +195,7 @@ def judge_ban_outlives_restart(evidence: Evidence) -> Verdict:
 
 @_in_a_running_jail
 def judge_flood(evidence: Evidence) -> Verdict:
-    findings = Findings()
+    findings = Findings.of(evidence)
     check_flood(evidence, findings)
     ban, floods = ban_for(evidence.topology, 429), only(evidence.observations, ops.FLOOD)
     enough = bool(floods) and floods[-1].detail["refused"] >= ban.max_retry

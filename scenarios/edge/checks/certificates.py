@@ -47,7 +47,7 @@ def judge_issued(evidence: Evidence) -> Verdict:
 
 
 def judge_renewed(evidence: Evidence) -> Verdict:
-    findings = Findings()
+    findings = Findings.of(evidence)
     if _check_requests(evidence, findings, DURING):
         _check_renewal(evidence, findings, BEFORE, DURING)
     return findings.verdict(
@@ -59,7 +59,7 @@ def judge_renewed(evidence: Evidence) -> Verdict:
 
 
 def judge_authority_away(evidence: Evidence) -> Verdict:
-    findings = Findings()
+    findings = Findings.of(evidence)
     found = outages(evidence.observations, findings)
     if _check_requests(evidence, findings, DURING, AFTER):
         new = _check_renewal(evidence, findings, DURING, AFTER)
@@ -108,9 +108,7 @@ def _check_renewal(evidence: Evidence, findings: Findings, before: str, phase: s
     if refused is not None:
         findings.failures.append(f"the {refused.detail['refused_by']} refused: {refused.detail['reason']}")
     elif new is None:
-        findings.failures.append(
-            f"not renewed: {left_s:.0f} s before it expires, the old certificate is still presented"
-        )
+        findings.late(f"not renewed: {left_s:.0f} s before it expires, the old certificate is still presented")
     return new
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings, is_busy
+from sim.checks.findings import Findings
 from sim.checks.outages import outages
 from sim.checks.recovery import lasted
 from sim.history import Observation, Outcome, only
@@ -22,7 +22,7 @@ CLOSED_S = 5.0
 """A circuit breaker that closes lets more and more requests through, for no longer than this."""
 _MUST_CLOSE_S = 20.0
 _STALL_SHARE = 0.1
-"""Of the most that may be admitted: the excess that a stall may explain without a busy machine."""
+"""Of the most that may be admitted: the excess that a stall may explain without contention."""
 _ENOUGH_ERRORS = 20
 """Refused connections, after which a circuit breaker must have opened."""
 
@@ -39,7 +39,7 @@ def _check_control(visits: Sequence[Observation], findings: Findings) -> None:
 
 def judge_unhealthy_gateway(evidence: Evidence) -> Verdict:
     """A request that hung was sent to the frozen pod: every other pod and Traefik itself answer at once."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     outages(evidence.observations, findings)
     _check_control(_of(evidence, BEFORE), findings)
     during, after = _of(evidence, DURING), _of(evidence, AFTER)
@@ -48,15 +48,19 @@ def judge_unhealthy_gateway(evidence: Evidence) -> Verdict:
     if not during:
         findings.inconclusive.append("no request was sent while the pod failed its health check")
     if hung:
-        findings.failures.append(f"{len(hung)} of {len(during)} requests went to the pod that fails its health check")
+        findings.late(
+            f"{len(hung)} of {len(during)} requests went to the pod that fails its health check",
+            hung[0].t_s,
+            hung[-1].t_s + hung[-1].detail["took_s"],
+        )
     if False in found:
         findings.numbers["noticed_after_ms"] = found[False].detail["after_s"] * 1000
     else:
         findings.inconclusive.append("the ingress was not asked which pods it uses")
     if True in found and not found[True].detail["up"]:
-        findings.failures.append(f"{found[True].target} is healthy again and gets no requests")
+        findings.late(f"{found[True].target} is healthy again and gets no requests")
     elif after and after[-1].detail["by"] != GATEWAY:
-        findings.failures.append(f"once the pod is healthy again, {after[-1].detail['by']} answers")
+        findings.late(f"once the pod is healthy again, {after[-1].detail['by']} answers")
     elif not after:
         findings.inconclusive.append("no request was sent once the pod was healthy again")
     return findings.verdict(
@@ -65,7 +69,7 @@ def judge_unhealthy_gateway(evidence: Evidence) -> Verdict:
 
 
 def judge_circuit_breaker(evidence: Evidence) -> Verdict:
-    findings = Findings()
+    findings = Findings.of(evidence)
     outages(evidence.observations, findings)
     _check_control(_of(evidence, BEFORE), findings)
     during, after = _of(evidence, DURING), _of(evidence, AFTER)
@@ -83,7 +87,9 @@ def judge_circuit_breaker(evidence: Evidence) -> Verdict:
     refused_s = max((o.t_s for o in after if o.detail["by"] != GATEWAY), default=after[0].t_s)
     waited_s = refused_s - after[0].t_s
     if waited_s > _MUST_CLOSE_S:
-        findings.failures.append(f"{waited_s:.0f} s after the gateway is back, requests are still refused")
+        findings.late(
+            f"{waited_s:.0f} s after the gateway is back, requests are still refused", after[0].t_s, refused_s
+        )
     elif after[-1].t_s - refused_s < 0.9 * CLOSED_S:
         findings.inconclusive.append("the watch ended before the gateway had answered alone for long enough")
     elif opened:
@@ -109,16 +115,18 @@ def _most_admitted(flood: Mapping[str, Any], limit: RateLimit) -> float:
 
 
 def is_doubtful(flood: Mapping[str, Any], limit: RateLimit) -> bool:
+    """Whether a short stall explains the flood's excess, as one may happen on any machine."""
+    return _stall_explains(flood, limit) and _admitted(flood) <= (1 + _STALL_SHARE) * _most_admitted(flood, limit)
+
+
+def _stall_explains(flood: Mapping[str, Any], limit: RateLimit) -> bool:
     """The limiter refused requests and admitted too many, but no more than one stalled request explains.
 
     Traefik uses Go's rate limiter, which reads the time before it takes its lock. A request that stalls in between sets
     the bucket's clock back, and the tokens of that time are given out twice.
     """
-    most = _most_admitted(flood, limit)
-    excess, explained = _admitted(flood) - most, limit.requests_per_s * flood.get("slowest_s", 0.0)
-    if not is_busy(flood.get("outside_share")):
-        explained = min(explained, _STALL_SHARE * most)
-    return bool(flood["refused"] and 0 < excess <= explained)
+    excess = _admitted(flood) - _most_admitted(flood, limit)
+    return bool(flood["refused"] and 0 < excess <= limit.requests_per_s * flood.get("slowest_s", 0.0))
 
 
 def check_flood(evidence: Evidence, findings: Findings) -> None:
@@ -135,6 +143,8 @@ def check_flood(evidence: Evidence, findings: Findings) -> None:
         open_ = findings.inconclusive if flood is floods[-1] else findings.notes
         if is_doubtful(flood, limit):
             open_.append(f"{over}; a request that stalled in Traefik's rate limiter could explain that")
+        elif _stall_explains(flood, limit):
+            findings.late(over)
         elif admitted > most:
             findings.failures.append(over)
         elif not flood["refused"]:
@@ -143,7 +153,7 @@ def check_flood(evidence: Evidence, findings: Findings) -> None:
 
 
 def judge_rate_limit(evidence: Evidence) -> Verdict:
-    findings, neighbours = Findings(), _of(evidence, NEIGHBOUR)
+    findings, neighbours = Findings.of(evidence), _of(evidence, NEIGHBOUR)
     check_flood(evidence, findings)
     hit = [o for o in neighbours if o.detail["by"] == RATE_LIMIT]
     if hit:
@@ -160,7 +170,7 @@ def judge_rate_limit(evidence: Evidence) -> Verdict:
 
 def judge_killed(evidence: Evidence) -> Verdict:
     """The outage lasts from the last answer before the kill took effect to the first one after it."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     found = outages(evidence.observations, findings)
     visits = only(evidence.observations, ops.INGRESS_REQUEST)
     _check_control(_of(evidence, BEFORE), findings)
@@ -171,7 +181,7 @@ def judge_killed(evidence: Evidence) -> Verdict:
     if not _of(evidence, AFTER):
         findings.inconclusive.append("no request was sent once the ingress controller ran again")
     elif found and visits[-1].detail["by"] != GATEWAY:
-        findings.failures.append(f"the ingress controller runs again, and {visits[-1].detail['by']} answers")
+        findings.late(f"the ingress controller runs again, and {visits[-1].detail['by']} answers")
     elif found and back:
         findings.numbers["closed_ms"] = round((min(back) - found[0].from_s) * 1000, 1)
     return findings.verdict(lambda n: f"the platform could not be reached for {lasted(n['closed_ms'])}")

@@ -110,7 +110,7 @@ def judge_access_log(evidence: Evidence) -> Verdict:
     """Each answered request is logged once, with its status and client."""
     sent = only(evidence.observations, ops.INGRESS_REQUEST)
     logs = only(evidence.observations, ops.ACCESS_LOG)
-    findings = Findings()
+    findings = Findings.of(evidence)
     if not sent or not logs:
         findings.inconclusive.append("no requests were sent" if not sent else "the access log was not read")
     lines = Counter(_line(*line) for o in logs for line in o.detail["lines"])
@@ -139,7 +139,7 @@ def _shown(line: tuple[str, int, str]) -> str:
 
 def judge_no_other_way(evidence: Evidence) -> Verdict:
     """The real ingress controller connects, all others only once the policies are lifted."""
-    tried, findings = only(evidence.observations, ops.GATEWAY_CONNECTION), Findings()
+    tried, findings = only(evidence.observations, ops.GATEWAY_CONNECTION), Findings.of(evidence)
     ingress = evidence.topology.ingress
     own = f"{ingress.namespace}/" if ingress else "/"
     for o in tried:

@@ -65,7 +65,7 @@ def judge_broker_drill(promise: Promise) -> Callable[[Evidence], Verdict]:
 
     def judge(evidence: Evidence) -> Verdict:
         seen = evidence.observations
-        findings = Findings()
+        findings = Findings.of(evidence)
         publishes = only(seen, ops.PUBLISH)
         tried = sent(seen)
         tally = message_ledger(seen)
@@ -244,8 +244,10 @@ def _check_leaders(seen: Sequence[Observation], outage: Outage, findings: Findin
     elif not during:
         findings.inconclusive.append("the leader was not observed while the killed node was down")
     elif during[-1].t_s - outage.from_s >= RECOVERY_DEADLINE_S - 1.0:
-        findings.failures.append(
-            f"no new leader within {RECOVERY_DEADLINE_S:g} s: section 6 says election is automatic"
+        findings.late(
+            f"no new leader within {RECOVERY_DEADLINE_S:g} s: section 6 says election is automatic",
+            outage.from_s,
+            during[-1].t_s,
         )
     else:
         findings.inconclusive.append(
@@ -277,9 +279,7 @@ def _check_queue(seen: Sequence[Observation], documented_type: str, findings: Fi
     if after is None:
         findings.inconclusive.append("the queue's members were not seen again after the healing")
     elif after.outcome is not Outcome.OK:
-        findings.failures.append(
-            f"not all members are back: online {', '.join(after.detail.get('online', ())) or 'none'}"
-        )
+        findings.late(f"not all members are back: online {', '.join(after.detail.get('online', ())) or 'none'}")
 
 
 def _check_control(seen: Sequence[Observation], lossy: str, findings: Findings) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings, last_outside_share
+from sim.checks.findings import Findings
 from sim.checks.ledger import named
 from sim.checks.outages import HEAL, Outage
 from sim.checks.recovery import (
@@ -76,7 +76,7 @@ def check_no_gap(seen: Sequence[Observation], found: Sequence[Outage], quiet_ms:
     gap_ms, bound_ms = measured.outage_s * 1000, max(quiet_ms, 5 * measured.baseline_s * 1000)
     if gap_ms > bound_ms:
         line = f"{gap_ms:.0f} ms without a confirm, more than the {bound_ms:.0f} ms allowed as noise"
-        findings.late(line, last_outside_share(seen))
+        findings.late(line, found[0].from_s, max(outage.to_s for outage in found))
 
 
 def check_nothing_confirmed(publishes: Sequence[Observation], found: Sequence[Outage], findings: Findings) -> None:
@@ -102,8 +102,10 @@ def check_resumed(seen: Sequence[Observation], found: Sequence[Outage], findings
     if after_s is None:
         findings.inconclusive.append(f"no confirm was seen after {failed_servers(found)} served again")
     elif after_s > RECOVERY_DEADLINE_S:
-        findings.failures.append(
-            f"no confirm within {RECOVERY_DEADLINE_S:g} s after all nodes served again: it took {after_s:.0f} s"
+        findings.late(
+            f"no confirm within {RECOVERY_DEADLINE_S:g} s after all nodes served again: it took {after_s:.0f} s",
+            served_s,
+            served_s + after_s,
         )
 
 
@@ -139,7 +141,11 @@ def _check_outage(measured: Recovery, found: Sequence[Outage], tried_until_s: fl
     victim = failed_servers(found)
     tried_s = tried_until_s - found[0].from_s
     if measured.outage_s > RECOVERY_DEADLINE_S and tried_s >= RECOVERY_DEADLINE_S:
-        findings.failures.append(f"no confirm again within {RECOVERY_DEADLINE_S:g} s of {found[0].name} of {victim}")
+        findings.late(
+            f"no confirm again within {RECOVERY_DEADLINE_S:g} s of {found[0].name} of {victim}",
+            found[0].from_s,
+            tried_until_s,
+        )
     elif not math.isfinite(measured.outage_s):
         findings.inconclusive.append(
             f"no confirm came after the fault, and the publisher tried for {tried_s:.1f} s only"
@@ -159,4 +165,6 @@ def _check_steadiness(publishes: Sequence[Observation], from_s: float, findings:
     if before < STEADY_SHARE:
         findings.inconclusive.append(f"no steady state before the fault: {before:.0%} of the publishes were confirmed")
     elif after < STEADY_SHARE:
-        findings.failures.append(f"not steady again at the end: {after:.0%} of the publishes were confirmed")
+        findings.late(
+            f"not steady again at the end: {after:.0%} of the publishes were confirmed", last_s - _AFTER_SPAN_S
+        )

@@ -54,7 +54,7 @@ def describe(numbers: Mapping[str, float]) -> str:
 def check_game(evidence: Evidence, in_clusters: Sequence[str] = ()) -> Findings:
     """``in_clusters``: the operations that wrote to clusters."""
     seen = evidence.observations
-    findings = Findings()
+    findings = Findings.of(evidence)
     found = outages(seen, findings, may_miss=True)
     _check_missed_faults(seen, findings)
     del findings.notes[_MOST_NOTES:]

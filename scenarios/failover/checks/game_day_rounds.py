@@ -89,7 +89,7 @@ def _one_line(text: str) -> str:
 
 def _judge_rounds(evidence: Evidence) -> Verdict:
     """The worst round decides. One that was kept in full is judged again from its observations."""
-    seen, findings = evidence.observations, Findings()
+    seen, findings = evidence.observations, Findings.of(evidence)
     summaries = only(seen, ops.ROUND_SUMMARY)
     rounds = {int(o.detail["number"]): o.detail for o in summaries}
     for kept in _kept_rounds(seen):

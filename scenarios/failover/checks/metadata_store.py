@@ -33,7 +33,7 @@ def of_mnesia(judge: Callable[[Evidence], Verdict]) -> Callable[[Evidence], Verd
 
 def judge_minority_declare(evidence: Evidence) -> Verdict:
     """Checks that a minority cannot declare a queue, as Khepri guarantees; UNKNOWN with Mnesia."""
-    seen, findings = evidence.observations, Findings()
+    seen, findings = evidence.observations, Findings.of(evidence)
     kept_in = stores(seen)
     declared = only(seen, ops.DECLARED)
     if kept_in == {MNESIA}:

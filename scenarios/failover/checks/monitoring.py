@@ -19,7 +19,7 @@ SEVERITY = "critical"
 
 
 def judge_missed_alerts(evidence: Evidence) -> Verdict:
-    seen, findings = evidence.observations, Findings()
+    seen, findings = evidence.observations, Findings.of(evidence)
     found = outages(seen, findings, wanted=2)
     routes = evidence.topology.monitoring.alertmanager.routes
     documented = sorted(channel for route in routes if route.severity == SEVERITY for channel in route.channels)
@@ -37,7 +37,8 @@ def judge_missed_alerts(evidence: Evidence) -> Verdict:
         findings.inconclusive.append(f"the sink could not be asked: {during.detail.get('message', '')}")
     else:
         missed = [channel for channel in documented if channel not in during.detail.get("channels", ())]
-        findings.failures += [f"missed: the alert did not arrive by {channel}" for channel in missed]
+        for channel in missed:
+            findings.late(f"missed: the alert did not arrive by {channel}")
         findings.numbers["arrived_after_ms"] = round(float(during.detail.get("took_s", 0.0)) * 1000, 1)
     watched = {str(o.detail.get("phase")): o for o in only(seen, ops.WATCH) if o.outcome is Outcome.OK}
     if BEFORE not in watched or DURING not in watched:

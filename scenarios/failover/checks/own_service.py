@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from itertools import pairwise
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings, last_outside_share
+from sim.checks.findings import Findings
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
@@ -17,7 +17,7 @@ STEADY_WRITES = 10
 """So many acknowledged writes show that the service works: before a fault, and again after it."""
 SETTLE_S = 60.0
 """How long after the last fault an entry may take to be readable and processed."""
-_NOT_FOUND, _TIMEOUT = 404, 504
+_NOT_FOUND = 404
 _SHOWN = 3
 
 
@@ -35,7 +35,8 @@ def judge_own_service(key: str, evidence: Evidence) -> Verdict:
     if not control or control[0].detail["status"] != _NOT_FOUND:
         got = _answer(control[0]) if control else "no answer"
         return unknown(f"reading an entry that was never written gave {got}, not 404: a loss cannot be seen")
-    findings = Findings(numbers={"writes": float(len(writes)), "acknowledged": float(len(acknowledged))})
+    findings = Findings.of(evidence)
+    findings.numbers = {"writes": float(len(writes)), "acknowledged": float(len(acknowledged))}
     _check_entries(findings, seen, acknowledged, has_marker=bool(service.drill.processed))
     if service.database:
         database = evidence.topology.databases[service.database].deployment
@@ -80,7 +81,7 @@ def _check_entries(
         if any(what != "unprocessed" or read.target in overtaken for read in found):
             findings.data_fault(line)
         elif found:
-            findings.late(line, last_outside_share(seen))
+            findings.late_at(line, found[-1], SETTLE_S)
     if open_count := written.count(None) + len(bad) - len(final):
         findings.inconclusive.append(f"{open_count} of {len(written)} acknowledged writes were not read to the end")
     if not has_marker:
@@ -123,9 +124,7 @@ def _check_recovery(
     refused = [write for write in tried if write.outcome is not Outcome.OK and write.detail["status"]]
     if refused and until_s >= deadline_s and any(write.t_s >= until_s for write in writes):
         line = f"{len(good)} of {len(tried)} writes succeeded in {RECOVERY_DEADLINE_S:g} s {when}"
-        # A busy machine explains timeouts, and no other refusal.
-        timed_out = all(write.detail["status"] == _TIMEOUT for write in refused)
-        findings.late(f"{line}: {_answer(refused[-1])}", last_outside_share(seen) if timed_out else None)
+        findings.requests_failed(f"{line}: {_answer(refused[-1])}", refused)
     else:
         findings.inconclusive.append(f"too few writes were answered {when}")
 

@@ -18,6 +18,7 @@ from sim.checks.leadership import OPS, leader_at, leader_terms
 from sim.checks.outages import Outage, outages
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
+from sim.support.contention import Contention
 from sim.verdict import Status, Verdict
 
 KHEPRI, MNESIA = "khepri", "mnesia"
@@ -36,7 +37,7 @@ def with_checks(judge: Callable[[Evidence], Verdict], *checks: Check) -> Callabl
     """
 
     def judged(evidence: Evidence) -> Verdict:
-        verdict, findings = judge(evidence), Findings()
+        verdict, findings = judge(evidence), Findings.of(evidence)
         for check in checks:
             check(evidence.observations, findings)
         more = findings.verdict(lambda _: verdict.reason)
@@ -75,11 +76,9 @@ def auto_healed(*, wanted: bool) -> Check:
         elif wanted and not acted and KHEPRI in stores(seen):
             findings.notes.append("the broker keeps its metadata in Khepri, where nodes rejoin without autoheal")
         elif wanted and not acted:
-            findings.failures.append("a partition longer than the net tick ended and no node auto-healed (section 6)")
+            findings.late("a partition longer than the net tick ended and no node auto-healed (section 6)")
         elif not wanted and acted:
-            findings.failures.append(
-                f"autoheal restarted nodes after a partition shorter than the net tick: {acted[0]}"
-            )
+            findings.late(f"autoheal restarted nodes after a partition shorter than the net tick: {acted[0]}")
         else:
             findings.notes.append(
                 f"autoheal acted on {', '.join(acted)}" if acted else "autoheal had no reason to act, and did not"
@@ -108,9 +107,9 @@ def check_membership(seen: Sequence[Observation], findings: Findings) -> None:
                 f"{o.target} did not report the running members: {o.detail.get('message', '')}"
             )
         elif o.detail.get("partitions"):
-            findings.failures.append(f"{o.target} still sees a partition from {', '.join(o.detail['partitions'])}")
+            findings.late(f"{o.target} still sees a partition from {', '.join(o.detail['partitions'])}")
         elif len(o.detail.get("running", ())) < int(o.detail.get("members", 0)):
-            findings.failures.append(f"{o.target} sees only {', '.join(o.detail['running'])} running")
+            findings.late(f"{o.target} sees only {', '.join(o.detail['running'])} running")
 
 
 def confirmed_before_heal(seen: Sequence[Observation], findings: Findings) -> None:
@@ -122,7 +121,11 @@ def confirmed_before_heal(seen: Sequence[Observation], findings: Findings) -> No
         findings.numbers["confirmed_during_partition"] = float(len(confirmed))
         lasted_s = outage.to_s - outage.effect_s
         if not confirmed and lasted_s >= MAJORITY_DEADLINE_S:
-            findings.failures.append(f"the majority confirmed nothing in {lasted_s:.0f} s while a minority was cut off")
+            findings.late(
+                f"the majority confirmed nothing in {lasted_s:.0f} s while a minority was cut off",
+                outage.effect_s,
+                outage.to_s,
+            )
         elif not confirmed:
             findings.inconclusive.append(
                 f"the majority had confirmed nothing yet when the partition ended after {lasted_s:.1f} s"
@@ -182,7 +185,11 @@ def led_by_majority(seen: Sequence[Observation], findings: Findings) -> None:
         elif not any(outage.effect_s < o.t_s < outage.to_s for o in samples):
             findings.inconclusive.append(f"the leader was not observed while {alone} was unreachable")
         elif any(o.t_s > outage.to_s for o in samples):
-            findings.failures.append(f"{alone} stayed leader while it was separated from the majority of its queue")
+            findings.late(
+                f"{alone} stayed leader while it was separated from the majority of its queue",
+                outage.effect_s,
+                outage.to_s,
+            )
         else:
             findings.inconclusive.append("the leader was not observed after the fault")
 
@@ -211,7 +218,7 @@ def elections_bounded(most: int) -> Check:
         if not found:
             findings.inconclusive.append("the leader was not observed")
         elif changes > most:
-            findings.failures.append(f"the leader changed {changes} times where at most {most} were allowed")
+            findings.late(f"the leader changed {changes} times where at most {most} were allowed")
 
     return check
 
@@ -230,16 +237,15 @@ def no_election_after_rejoin(seen: Sequence[Observation], findings: Findings) ->
         if not any(o.op in OPS and o.outcome is Outcome.OK and o.t_s >= outage.effect_s for o in seen):
             findings.inconclusive.append("the leader was not observed when the node came back")
         elif len(led) > 1:
-            findings.failures.append(f"the leader changed when {outage.target} came back: {', '.join(led)}")
+            findings.late(f"the leader changed when {outage.target} came back: {', '.join(led)}", outage.effect_s)
     if not replicas:
         findings.inconclusive.append("the replicas' log positions were not observed")
         return
     findings.numbers["log_entries"] = float(max(o.detail["entry"] for o in replicas))
-    findings.failures += [
-        f"{o.target} has the log up to {o.detail['entry']} only, another had it up to {o.detail['needed']} before"
-        for o in replicas
-        if o.detail["entry"] < o.detail["needed"]
-    ]
+    for replica in replicas:
+        has, needed = replica.detail["entry"], replica.detail["needed"]
+        if has < needed:
+            findings.late(f"{replica.target} has the log up to {has} only, another had it up to {needed} before")
 
 
 def restarted_one_by_one(servers: int) -> Check:
@@ -259,4 +265,4 @@ def restarted_one_by_one(servers: int) -> Check:
 
 def _outages(seen: Sequence[Observation]) -> tuple[Outage, ...]:
     """The faults in force; the drill's main check already reports missing ones."""
-    return outages(seen, Findings(), wanted=0)
+    return outages(seen, Findings(contention=Contention()), wanted=0)

@@ -36,7 +36,7 @@ def judge_poison(did: str, limit: int) -> Callable[[Evidence], Verdict]:
 
     def judge(evidence: Evidence) -> Verdict:
         seen = evidence.observations
-        findings = Findings()
+        findings = Findings.of(evidence)
         deliveries = only(seen, ops.DELIVERY)
         dead = Counter(str(o.detail["id"]) for o in only(seen, ops.DEAD))
         processed = [o for o in deliveries if o.detail.get("did") == PROCESSED]

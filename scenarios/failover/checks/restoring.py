@@ -9,6 +9,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from sim.checks import operations as ops
+from sim.checks.findings import Findings
 from sim.history import Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict
@@ -24,21 +25,20 @@ def check_restored(judge: Callable[[Evidence], Verdict]) -> Callable[[Evidence],
         seen = {o.target: o for o in only(evidence.observations, ops.REST)}
         took_s = sum(float(o.detail.get("took_s", 0.0)) for o in seen.values())
         verdict = replace(verdict, numbers={**verdict.numbers, "rest_ms": round(took_s * 1000, 1)})
-        unsettled = [
-            f"{what} did not settle after the drill: {o.detail.get('message', '')}"
-            for what, o in seen.items()
-            if o.outcome is Outcome.FAILED
-        ]
-        unseen = [
+        findings = Findings.of(evidence)
+        for what, rest in seen.items():
+            if rest.outcome is Outcome.FAILED:
+                line = f"{what} did not settle after the drill: {rest.detail.get('message', '')}"
+                findings.late_at(line, rest, rest.detail.get("took_s", 0.0))
+        findings.inconclusive += [
             f"whether the {what} settled after the drill was not observed"
             for what in (SERVERS, CLUSTER, QUEUES)
             if what not in seen or seen[what].outcome is Outcome.INDETERMINATE
         ]
-        lines = (*unsettled, *unseen, *verdict.evidence)
-        if unsettled and verdict.status is Status.PASS:
-            return replace(verdict, status=Status.FAIL, reason=unsettled[0], evidence=lines)
-        if unseen and verdict.status is Status.PASS:
-            return replace(verdict, status=Status.UNKNOWN, reason=unseen[0], evidence=lines)
-        return replace(verdict, evidence=lines) if unsettled or unseen else verdict
+        lines = (*findings.failures, *findings.inconclusive, *verdict.evidence)
+        if verdict.status is Status.PASS and (findings.failures or findings.inconclusive):
+            status = Status.FAIL if findings.failures else Status.UNKNOWN
+            return replace(verdict, status=status, reason=lines[0], evidence=lines)
+        return replace(verdict, evidence=lines)
 
     return judged

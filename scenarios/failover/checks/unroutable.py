@@ -19,7 +19,7 @@ _RETURNED = "returned"
 def judge_unroutable(evidence: Evidence) -> Verdict:
     """FAIL when an unroutable message was not returned, or a routable one was; UNKNOWN when one kind was not sent."""
     seen = evidence.observations
-    findings = Findings()
+    findings = Findings.of(evidence)
     routable, unroutable = only(seen, ops.PUBLISH), only(seen, ops.PUBLISH_NOWHERE)
     tally = ledger(routable, only(seen, ops.CONSUME))
     findings.numbers.update({**tally.numbers(), "rto_ms": 0.0, "rpo_ms": 0.0})

@@ -26,12 +26,12 @@ def check_blast_radius(seen: Sequence[Observation], findings: Findings) -> None:
         findings.inconclusive.append("no server outside the zone was probed while it was lost")
     if not returned:
         findings.inconclusive.append("no server of the zone was probed when it was back")
-    findings.failures += [
-        f"{o.target}, of another zone, did not serve while the zone was lost"
-        for o in standing
-        if o.outcome is not Outcome.OK
-    ]
-    findings.failures += [f"{o.target} did not recover" for o in returned if o.outcome is not Outcome.OK]
+    for probe in standing:
+        if probe.outcome is not Outcome.OK:
+            findings.late(f"{probe.target}, of another zone, did not serve while the zone was lost")
+    for probe in returned:
+        if probe.outcome is not Outcome.OK:
+            findings.late(f"{probe.target} did not recover")
 
 
 def budgets_kept(budgets: Mapping[str, DisruptionBudget]) -> Check:
@@ -63,7 +63,7 @@ def budgets_kept(budgets: Mapping[str, DisruptionBudget]) -> Check:
                     )
             elif not allowed:
                 findings.inconclusive.append(f"{o.target} was evicted in violation of its PDB: sim's drain was faulty")
-        silent = [o for o in serving if o.outcome is not Outcome.OK]
-        findings.failures += [f"{o.target} did not serve while the node was drained" for o in silent]
+        for silent in (probe for probe in serving if probe.outcome is not Outcome.OK):
+            findings.late(f"{silent.target} did not serve while the node was drained")
 
     return check

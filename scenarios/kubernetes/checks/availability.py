@@ -82,7 +82,7 @@ def _check_loss(evidence: Evidence, findings: Findings) -> None:
         elif detail["replicas"] > 1 and not detail["survivors"]:
             findings.failures.append(f"{o.target} lost all its pods with {lost}")
         elif detail["replaced_s"] is None:
-            findings.failures.append(
+            findings.late(
                 f"{o.target} still lacked a pod {detail['allowed_s']:.0f} s after the loss of {lost} was noticed"
             )
         else:

@@ -26,7 +26,7 @@ def controlled(check: Check, controls: Sequence[str], evidence: Evidence) -> Fin
     """The trial's findings; inconclusive where a control did not fail, since the check might then pass anything."""
 
     def findings_of(control: str) -> Findings:
-        found = Findings()
+        found = Findings.of(evidence)
         check(replace(evidence, observations=of_control(evidence.observations, control)), found)
         return found
 

@@ -140,7 +140,7 @@ def judge_approval(evidence: Evidence) -> Verdict:
     """Here the control must pass: it shows that waiting for an approval would be seen, and what it takes."""
     findings = controlled(partial(_check, policies_with_approval, _approving), (), evidence)
     variant = of_control(evidence.observations, WITHOUT_SELF_HEAL)
-    other = Findings()
+    other = Findings.of(evidence)
     _check(policies_with_approval, _approving, replace(evidence, observations=variant), other)
     if other.failures or other.inconclusive:
         findings.inconclusive.append(f"{WITHOUT_SELF_HEAL}: {(*other.failures, *other.inconclusive)[0]}")

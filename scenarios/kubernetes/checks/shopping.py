@@ -1,8 +1,7 @@
 """Checks rollouts and a drain by what customers saw, and by the orders that exist afterwards.
 
 Beside the observations of a sale (:mod:`sim.checks.sales`), one ``shopping-phase`` at the end of each phase: when it
-``began_s``, whether the shop ``sells_after`` it, the ``gap`` to a complete rollout (empty: none), the machine's
-``outside_share``, and what was done.
+``began_s``, whether the shop ``sells_after`` it, the ``gap`` to a complete rollout (empty: none), and what was done.
 """
 
 from __future__ import annotations
@@ -11,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings, is_busy
+from sim.checks.findings import Findings
 from sim.checks.known_contradiction import as_known_contradiction
 from sim.checks.sales import BEFORE, check_sales
 from sim.history import Observation, Outcome, only
@@ -62,33 +61,27 @@ def _check_phase(evidence: Evidence, name: str, findings: Findings) -> Observati
         findings.inconclusive.append(f"no {name} was observed while checkouts were succeeding")
         return None
     if phase.detail["gap"]:
-        findings.failures.append(f"after the {name}: {phase.detail['gap']}")
+        findings.late(f"after the {name}: {phase.detail['gap']}", phase.detail["began_s"], phase.t_s)
     if not phase.detail["sells_after"]:
-        findings.failures.append(f"no checkout succeeded after the {name}")
+        findings.late(f"no checkout succeeded after the {name}", phase.detail["began_s"], phase.t_s)
     findings.numbers["checkouts_in_phase"] = len(_checkouts(evidence, phase))
     findings.numbers["phase_s"] = round(phase.t_s - phase.detail["began_s"], 1)
     return phase
 
 
 def _check_undisturbed(evidence: Evidence, phase: Observation, control: str, findings: Findings) -> None:
-    calm, share = _phase(evidence, CALM), phase.detail.get("outside_share")
+    calm = _phase(evidence, CALM)
     before, during = _checkouts(evidence, calm) if calm else [], _checkouts(evidence, phase)
     failed = [o for o in during if _has_failed(o)]
     for line in (f"during the {phase.target}, {line}" for line in _failed_checkouts(evidence, phase)):
-        # A busy machine delays some checkouts. It neither refuses any nor stops most.
-        timed_out = {o.detail["status"] for o in failed} == {HTTPStatus.GATEWAY_TIMEOUT}
-        if timed_out and is_busy(share) and 2 * len(failed) < len(during):
-            findings.late(line, share)
-        else:
-            early = sum(map(_has_failed, before))
-            findings.failed_during(line, before=(early, len(before)), during=(len(failed), len(during)))
+        findings.failed_during(line, failed, len(during), before=(sum(map(_has_failed, before)), len(before)))
     if not failed:
         findings.inconclusive += [f"already before the {phase.target}, {x}" for x in _failed_checkouts(evidence, calm)]
     note_control(findings, control, _failed_checkouts(evidence, _phase(evidence, phase.target, control)))
 
 
 def judge_update(evidence: Evidence) -> Verdict:
-    findings = Findings()
+    findings = Findings.of(evidence)
     if phase := _check_phase(evidence, UPDATE, findings):
         _check_undisturbed(evidence, phase, RECREATE, findings)
         findings.numbers["pods_replaced"] = phase.detail["old_pods"] - phase.detail["old_pods_left"]
@@ -103,7 +96,7 @@ def judge_update(evidence: Evidence) -> Verdict:
 
 
 def _check_failed_rollout(evidence: Evidence) -> Findings:
-    findings = Findings()
+    findings = Findings.of(evidence)
     if phase := _check_phase(evidence, FAILED_ROLLOUT, findings):
         _check_undisturbed(evidence, phase, ALL_AT_ONCE, findings)
         if not phase.detail["stalled"]:
@@ -134,7 +127,7 @@ def judge_unready_rollout(evidence: Evidence) -> Verdict:
 
 def judge_drain(evidence: Evidence) -> Verdict:
     """Checkouts may fail: each database has one pod."""
-    findings, control = Findings(), Findings()
+    findings, control = Findings.of(evidence), Findings.of(evidence)
     if phase := _check_phase(evidence, DRAIN, findings):
         node, evicted = phase.detail["node"], phase.detail["evicted"]
         if not phase.detail["emptied"]:

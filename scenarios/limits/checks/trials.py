@@ -41,7 +41,7 @@ def judge_limits(kinds: Sequence[ServerKind], known: Known | None = None) -> Cal
     """
 
     def judge(evidence: Evidence) -> Verdict:
-        findings = Findings()
+        findings = Findings.of(evidence)
         environments = tuple(evidence.topology.environments)
         tried = {
             (str(o.detail.get("kind")), str(o.detail.get("environment"))): (o.target, o.detail)
@@ -98,11 +98,11 @@ def _check(kind: str, environment: str, found: tuple[str, Mapping[str, Any]], fi
     elif detail.get("state") != "running":
         findings.failures.append(f"{who}: exited with code {detail.get('exit_code')}")
     elif ready_s is None:
-        findings.failures.append(f"{who}: was not ready in time, throttled in {100 * throttled:.0f} % of the periods")
+        findings.late(f"{who}: was not ready in time, throttled in {100 * throttled:.0f} % of the periods")
     elif not asked:
         findings.inconclusive.append(f"{who}: became ready, but no request was sent")
     elif answered < ANSWERED_SHARE * asked:
-        findings.failures.append(f"{who}: answered {answered} of {asked} requests once it was ready")
+        findings.late(f"{who}: answered {answered} of {asked} requests once it was ready")
     else:
         held = f", throttled in {100 * throttled:.0f} % of the periods" if throttled >= THROTTLED_SHARE else ""
         memory = int(detail.get("memory_bytes", 0)) // _MIB

@@ -20,7 +20,7 @@ BEFORE, DURING = "before", "during"
 
 def judge_board(evidence: Evidence) -> Verdict:
     """FAIL when no series turned red; UNKNOWN when one was red before, or the fault had no effect."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     faults = outages(evidence.observations, findings)
     seen = {str(o.detail["phase"]): o for o in only(evidence.observations, ops.PANEL)}
     for phase in (BEFORE, DURING):
@@ -46,6 +46,6 @@ def _compare(before: Observation, during: Observation, findings: Findings) -> No
         findings.inconclusive.append(f"{before.target}: {named} was red before the fault")
     elif not during.detail["red"]:
         waited_s = float(during.detail["after_s"])
-        findings.failures.append(f"{during.target}: nothing turned red within {waited_s:.0f} s of the fault")
+        findings.late_at(f"{during.target}: nothing turned red within {waited_s:.0f} s of the fault", during, waited_s)
     else:
         findings.numbers["shown_after_ms"] = 1000 * float(during.detail["after_s"])

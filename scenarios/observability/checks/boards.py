@@ -25,7 +25,7 @@ def judge_boards(evidence: Evidence) -> Verdict:
     panels = [name for name in dict.fromkeys((*tried, *seen)) if name != CONTROL]
     if not panels:
         return unknown("no panel was asked")
-    findings = Findings()
+    findings = Findings.of(evidence)
     for name in panels:
         _check(name, seen.get(name), findings)
     control = seen.get(CONTROL)

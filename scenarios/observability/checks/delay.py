@@ -12,4 +12,4 @@ FOUND_WITHIN_S: Final = 2.0
 
 def check_delay(looked: Observation, what: str, limit_s: float, findings: Findings) -> None:
     if (waited_s := looked.detail["waited_s"]) > limit_s:
-        findings.late(f"{what} found after {waited_s:g} s", looked.detail.get("outside_share"))
+        findings.late_at(f"{what} found after {waited_s:g} s", looked, waited_s)

@@ -23,11 +23,12 @@ _SLACK: Final = 1.1
 
 def judge_newest_lines(evidence: Evidence) -> Verdict:
     looked, findings = _answered(evidence, ops.LOG_NEWEST)
-    findings.failures += [
-        f"{one.target}: its newest line was not collected within {one.detail['waited_s']:g} s"
-        for one in looked
-        if not one.detail["found"]
-    ]
+    for search in looked:
+        if not search.detail["found"]:
+            waited_s = search.detail["waited_s"]
+            findings.late_at(
+                f"{search.target}: its newest line was not collected within {waited_s:g} s", search, waited_s
+            )
     findings.numbers = {"servers": float(len(looked))}
     return _verdict(findings, looked, "no server's log was looked for", "the newest line of {servers:.0f} servers")
 
@@ -36,11 +37,11 @@ def judge_search(evidence: Evidence) -> Verdict:
     looked, findings = _answered(evidence, ops.LOG_SEARCH)
     for one in looked:
         there = {entry["server"] for entry in one.detail["entries"]}
-        findings.failures += [
-            f"{server}: no line of it is found by the request's trace"
-            for server in one.detail["servers"]
-            if server not in there
-        ]
+        for server in one.detail["servers"]:
+            if server not in there:
+                findings.late_at(
+                    f"{server}: no line of it is found by the request's trace", one, one.detail["waited_s"]
+                )
         findings.failures += [
             f"{entry['server']}: a line of the request was collected without its level"
             for entry in one.detail["entries"]
@@ -89,7 +90,7 @@ def judge_stack_trace(evidence: Evidence) -> Verdict:
     for one in looked:
         parts, text = one.detail["parts"], one.detail["text"]
         if not parts:
-            findings.failures.append(f"{one.target}: its stack trace was not collected")
+            findings.late(f"{one.target}: its stack trace was not collected")
         elif parts != [text]:
             findings.failures.append(
                 f"{one.target}: its stack trace is in {len(parts)} entries, the first: {parts[0]!r}"
@@ -132,7 +133,7 @@ def judge_size(evidence: Evidence) -> Verdict:
 
 def _answered(evidence: Evidence, op: str) -> tuple[list[Observation], Findings]:
     """The observations with an answer; each one without makes the result UNKNOWN."""
-    findings, found = Findings(), only(evidence.observations, op)
+    findings, found = Findings.of(evidence), only(evidence.observations, op)
     findings.inconclusive += [
         f"the collected logs could not be read: {one.detail.get('message', '')}"
         for one in found

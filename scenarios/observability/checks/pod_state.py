@@ -20,7 +20,7 @@ from sim.verdict import Verdict
 
 def judge_pod_state(evidence: Evidence) -> Verdict:
     """FAIL when a value differs. UNKNOWN when the engine's values never changed: constants would pass, too."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     outages(evidence.observations, findings, wanted=0)
     seen = {str(o.detail["phase"]): o for o in only(evidence.observations, ops.POD_STATE)}
     findings.inconclusive += [
@@ -62,7 +62,7 @@ def _compare(phase: str, compared: Observation, findings: Findings) -> None:
 
 def judge_pod_alert(evidence: Evidence) -> Verdict:
     """FAIL when the alert does not fire for the pod by kube-state-metrics' series; UNKNOWN when it did so before."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     outages(evidence.observations, findings)
     seen = {(o.target, o.detail["phase"]): o for o in only(evidence.observations, ops.POD_ALERT)}
     holds = ""

@@ -36,7 +36,7 @@ class WholeTrace:
     services: tuple[str, ...]
 
     def __call__(self, evidence: Evidence) -> Verdict:
-        findings = Findings()
+        findings = Findings.of(evidence)
         orders = only(evidence.observations, ops.CHECKOUT)
         if not any(order.outcome is Outcome.OK for order in orders):
             return unknown("no order was placed")
@@ -47,20 +47,19 @@ class WholeTrace:
         topology = evidence.topology
         expected = (topology.gateway.name, *(topology.services[key].name for key in self.services))
         there = {span["service"] for span in spans}
-        findings.failures += [
-            f"{name}: no span of it is in the order's trace" for name in expected if name not in there
-        ]
-        findings.failures += [
-            f"{span['service']}: {span['operation']} has a parent span that is not in the trace"
-            for span in _orphans(spans, trace.detail["caller"])
-        ]
+        # The spans of one service arrive together, and maybe after the wait for them has ended.
+        for name in expected:
+            if name not in there:
+                findings.late(f"{name}: no span of it is in the order's trace")
+        for span in _orphans(spans, trace.detail["caller"]):
+            findings.late(f"{span['service']}: {span['operation']} has a parent span that is not in the trace")
         findings.numbers = {"spans": float(len(spans)), "services": float(len(there))}
         return findings.verdict(lambda n: f"{n['spans']:.0f} spans of {n['services']:.0f} services in one tree")
 
 
 def judge_broken_context(evidence: Evidence) -> Verdict:
     """The span whose parent was lost must be an orphan, and no other."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     trace = _trace(evidence, findings)
     if trace is None:
         return findings.verdict(lambda _: "")
@@ -78,7 +77,7 @@ def judge_broken_context(evidence: Evidence) -> Verdict:
 
 def judge_failure(evidence: Evidence) -> Verdict:
     """Each of the ``expected`` services must have a failed span, and log lines with the trace's id."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     asked = only(evidence.observations, ops.CALL)
     if not any(int(o.detail.get("status", 0)) >= _FAILED for o in asked):
         return unknown("no request failed")
@@ -89,7 +88,7 @@ def judge_failure(evidence: Evidence) -> Verdict:
     lines = {o.target: int(o.detail["lines"]) for o in only(evidence.observations, ops.TRACE)}
     for name in trace.detail["expected"]:
         if name not in failed:
-            findings.failures.append(f"{name}: the trace has no failed span of it")
+            findings.late(f"{name}: the trace has no failed span of it")
         if name not in lines:
             findings.inconclusive.append(f"{name}: its log was not read")
         elif not lines[name]:
@@ -101,7 +100,7 @@ def judge_failure(evidence: Evidence) -> Verdict:
 
 
 def judge_delay(evidence: Evidence) -> Verdict:
-    findings = Findings()
+    findings = Findings.of(evidence)
     counted = [o for o in only(evidence.observations, ops.SPANS) if o.detail.get("counted")]
     if not counted:
         return unknown("no request was traced")
@@ -109,7 +108,9 @@ def judge_delay(evidence: Evidence) -> Verdict:
         if trace.outcome is not Outcome.OK:
             findings.inconclusive.append(f"the store did not answer: {trace.detail.get('message', '')}")
         elif not trace.detail["complete"]:
-            findings.failures.append(f"{trace.target}: not found after {trace.detail['waited_s']:g} s")
+            findings.late_at(
+                f"{trace.target}: not found after {trace.detail['waited_s']:g} s", trace, trace.detail["waited_s"]
+            )
         else:
             check_delay(trace, f"{trace.target}:", trace.detail.get("limit_s", _FIRST_LIMIT_S), findings)
     waited_s = [float(trace.detail["waited_s"]) for trace in counted if trace.outcome is Outcome.OK]
@@ -119,7 +120,7 @@ def judge_delay(evidence: Evidence) -> Verdict:
 
 def judge_silent_collector(evidence: Evidence) -> Verdict:
     """Compares paired medians. UNKNOWN when the confidence interval includes the limit."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     windows: dict[str, dict[int, Mapping[str, Any]]] = {ANSWERING: {}, SILENT: {}}
     for window in only(evidence.observations, ops.LATENCIES):
         if window.target in windows:
@@ -128,7 +129,7 @@ def judge_silent_collector(evidence: Evidence) -> Verdict:
     refused = {phase: sum(found[pair]["refused"] for pair in pairs) for phase, found in windows.items()}
     timed = [pair for pair in pairs if all(found[pair]["taken_s"] for found in windows.values())]
     if refused[SILENT] and not refused[ANSWERING]:
-        findings.failures.append(f"{refused[SILENT]} requests were not answered while the collector was silent")
+        findings.late(f"{refused[SILENT]} requests were not answered while the collector was silent")
     elif refused[ANSWERING]:
         findings.inconclusive.append(
             f"{refused[ANSWERING]} requests were not answered although the collector was there"
@@ -141,7 +142,7 @@ def judge_silent_collector(evidence: Evidence) -> Verdict:
     findings.numbers = {"slower": round(ratio.value, 3), "slower_at_most": round(ratio.upper, 3)}
     slower = f"{ratio.value:.2f} times as long ({ratio.lower:.2f} to {ratio.upper:.2f})"
     if ratio.lower > MOST_SLOWER:
-        findings.failures.append(f"without an answering collector a request takes {slower}")
+        findings.late(f"without an answering collector a request takes {slower}")
     elif ratio.upper > MOST_SLOWER:
         findings.inconclusive.append(f"the noise hides whether requests slow down: {slower}")
     return findings.verdict(lambda _: f"with a silent collector a request takes {slower}")
@@ -155,7 +156,7 @@ def _trace(evidence: Evidence, findings: Findings) -> Observation | None:
     elif found.outcome is not Outcome.OK:
         findings.inconclusive.append(f"the trace store did not answer: {found.detail.get('message', '')}")
     elif not found.detail["spans"]:
-        findings.failures.append("the store has no span of the request")
+        findings.late("the store has no span of the request")
     else:
         return found
     return None

@@ -20,7 +20,7 @@ def judge_commit_kills(points: int) -> Callable[[Evidence], Verdict]:
         left = [int(o.detail["left"]) for o in kills]
         between = sum(count > 0 for count in left)
         # A checkout retried after a restart may find its basket empty; its reservation then expires.
-        findings = Findings()
+        findings = Findings.of(evidence)
         found = check_sales(evidence.observations, findings)
         if found is None:
             return verdict_of(findings.failures, findings.inconclusive, "", {"kills": float(len(kills))})

@@ -55,7 +55,7 @@ def judge_cluster(promise: ClusterPromise, *own_checks: Check) -> Callable[[Evid
     """``own_checks`` add what is special about one scenario."""
 
     def judge(evidence: Evidence) -> Verdict:
-        findings, seen = Findings(), evidence.observations
+        findings, seen = Findings.of(evidence), evidence.observations
         check_membership(seen, findings)
         found = check_durability(
             DurabilityPromise(promise.what, promise.control), seen, findings, faults=promise.injections
@@ -91,7 +91,7 @@ def check_membership(seen: Sequence[Observation], findings: Findings) -> None:
 def check_rejoined(listed: Observation, findings: Findings) -> None:
     if listed.outcome is not Outcome.OK:
         line = f"{listed.target} still lacks a node {listed.detail['waited_s']:.0f} s after the fault ended"
-        findings.failures.append(line)
+        findings.late_at(line, listed, listed.detail["waited_s"])
 
 
 def _check_writes(
@@ -111,17 +111,19 @@ def _check_writes(
                 f"{len(acknowledged)} {promise.what} acknowledged without a quorum: {named(acknowledged)}"
             )
     elif len(acknowledged) < LEAST_WRITES:
-        missed = to_s - from_s >= RECOVERY_DEADLINE_S and not acknowledged
-        (findings.failures if missed else findings.inconclusive).append(
-            f"the remaining nodes acknowledged {len(acknowledged)} {promise.what} in {to_s - from_s:.0f} s"
-        )
+        line = f"the remaining nodes acknowledged {len(acknowledged)} {promise.what} in {to_s - from_s:.0f} s"
+        if to_s - from_s >= RECOVERY_DEADLINE_S and not acknowledged:
+            findings.late(line, from_s, to_s)
+        else:
+            findings.inconclusive.append(line)
 
 
 def _check_none_failed(promise: ClusterPromise, writes: Sequence[Observation], findings: Findings) -> None:
     if failed := [o for o in writes if o.outcome is not Outcome.OK]:
-        findings.failures.append(
+        findings.requests_failed(
             f"{len(failed)} writes of {promise.what} failed, the first at {failed[0].t_s:.2f} s: "
-            f"{failed[0].detail.get('message', 'no answer')}"
+            f"{failed[0].detail.get('message', 'no answer')}",
+            failed,
         )
 
 

@@ -13,7 +13,7 @@ _LEAST = 7
 
 
 def judge_damages(evidence: Evidence) -> Verdict:
-    findings, seen = Findings(), evidence.observations
+    findings, seen = Findings.of(evidence), evidence.observations
     tried = [o for o in only(seen, ops.DAMAGE) if o.detail["damage"]]
     control = [o for o in only(seen, ops.DAMAGE) if not o.detail["damage"]]
     for one in tried:

@@ -125,7 +125,7 @@ def _numbers(findings: Findings, found: Mapping[str, _Restored], lost_at_s: floa
 
 def judge_backup_in_use(evidence: Evidence) -> Verdict:
     """The control: the rows written after the backup must be missing."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     found = _restored(evidence.observations, findings)
     if found:
         _numbers(findings, found)
@@ -138,7 +138,7 @@ def judge_backup_in_use(evidence: Evidence) -> Verdict:
 
 def judge_dropped_table(evidence: Evidence) -> Verdict:
     """The control is the dump alone, without its binary logs: it must lose rows."""
-    findings, seen = Findings(), evidence.observations
+    findings, seen = Findings.of(evidence), evidence.observations
     found, dropped = _restored(seen, findings), only(seen, ops.DROP)
     if not dropped:
         findings.inconclusive.append("no table was dropped")
@@ -155,7 +155,7 @@ def judge_dropped_table(evidence: Evidence) -> Verdict:
 
 def judge_bad_migration(evidence: Evidence) -> Verdict:
     """Two controls: the migration must have damaged rows, and the dump alone must lose rows."""
-    findings, seen = Findings(), evidence.observations
+    findings, seen = Findings.of(evidence), evidence.observations
     found = _restored(seen, findings)
     migrations = [o for o in only(seen, ops.MIGRATION) if o.detail["damaged"]]
     if not migrations:
@@ -174,7 +174,7 @@ def judge_bad_migration(evidence: Evidence) -> Verdict:
 
 def judge_lost_volume(evidence: Evidence) -> Verdict:
     """The control: the rows written after the last binary log was saved must be missing."""
-    findings, seen = Findings(), evidence.observations
+    findings, seen = Findings.of(evidence), evidence.observations
     found = _restored(seen, findings)
     killed = [o for o in only(seen, ops.FAULT) if o.detail.get("phase") == "inject" and o.outcome is Outcome.OK]
     if not killed:
@@ -195,7 +195,7 @@ def judge_lost_volume(evidence: Evidence) -> Verdict:
 
 def judge_one_instant(evidence: Evidence) -> Verdict:
     """No row in the second database without its pair in the first. The control uses the first one's dump alone."""
-    findings, seen = Findings(), evidence.observations
+    findings, seen = Findings.of(evidence), evidence.observations
     found = _restored(seen, findings)
     if len(found) == 2:
         first, second = found.values()

@@ -18,18 +18,21 @@ def check_promotion(seen: Sequence[Observation], findings: Findings) -> None:
     promotions = only(seen, ops.PROMOTION)
     if not promotions:
         findings.inconclusive.append("no replica was seen to take over")
-    findings.failures += [
-        f"no replica took over from {o.target} within {o.detail['deadline_s']:g} s"
-        for o in promotions
-        if o.outcome is not Outcome.OK
-    ]
+    for promotion in promotions:
+        if promotion.outcome is not Outcome.OK:
+            deadline_s = promotion.detail["deadline_s"]
+            findings.late_at(
+                f"no replica took over from {promotion.target} within {deadline_s:g} s", promotion, deadline_s
+            )
 
 
 def check_retries_sufficed(seen: Sequence[Observation], findings: Findings) -> None:
     if failed := [o for o in only(seen, ops.WRITE) if o.outcome is not Outcome.OK]:
-        findings.failures.append(
+        findings.late(
             f"{len(failed)} writes failed in spite of retries, the first after {failed[0].detail['latency_s']:.0f} s: "
-            f"{failed[0].detail.get('message', 'no answer')}"
+            f"{failed[0].detail.get('message', 'no answer')}",
+            failed[0].t_s - failed[0].detail["latency_s"],
+            failed[-1].t_s,
         )
 
 
@@ -45,7 +48,7 @@ def check_replacement(seen: Sequence[Observation], findings: Findings) -> None:
         findings.inconclusive.append("no failover to the new node was tried")
     elif failback.outcome is not Outcome.OK:
         line = f"the new node {failback.target} did not become master when it was asked to"
-        findings.late(line, failback.detail.get("outside_share"))
+        findings.late(line, replacement.t_s if replacement else 0.0, failback.t_s)
     elif not any(o.outcome is Outcome.OK and o.t_s >= failback.t_s for o in only(seen, ops.INVENTORY)):
         findings.inconclusive.append(f"no keys were read from the new node {failback.target}")
 

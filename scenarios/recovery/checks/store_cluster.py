@@ -38,7 +38,7 @@ def judge_repair(control: str, reads: Reads) -> Callable[[Evidence], Verdict]:
     """``control`` says what was done to lose objects on purpose."""
 
     def judge(evidence: Evidence) -> Verdict:
-        findings, seen = Findings(), evidence.observations
+        findings, seen = Findings.of(evidence), evidence.observations
         down = parity_of(evidence.topology.object_store)
         written = [str(o.detail["id"]) for o in only(seen, ops.WRITE) if o.outcome is Outcome.OK]
         findings.numbers["acknowledged"] = float(len(written))
@@ -77,10 +77,16 @@ def _check_shards(seen: Sequence[Observation], objects: int, findings: Findings)
     elif damaged:
         findings.inconclusive.append(f"{damaged} of the shards on {node} were not damaged")
     elif repaired < objects:
-        findings.failures.append(f"{node} has only {repaired} of its {objects} shards back after {waited_s:.0f} s")
+        findings.late_at(
+            f"{node} has only {repaired} of its {objects} shards back after {waited_s:.0f} s",
+            counted[REPAIRED],
+            waited_s,
+        )
     for o in only(seen, ops.CLUSTER_COMPLETE):
         if o.detail["phase"] == REPAIRED and o.outcome is not Outcome.OK:
-            findings.failures.append(f"a drive is still offline or healing {o.detail['waited_s']:.0f} s later")
+            findings.late_at(
+                f"a drive is still offline or healing {o.detail['waited_s']:.0f} s later", o, o.detail["waited_s"]
+            )
 
 
 def _check_read(listed: Sequence[Observation], written: Sequence[str], when: str, findings: Findings) -> None:

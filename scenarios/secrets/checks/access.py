@@ -21,7 +21,7 @@ _FOREIGN = "reads what is not its own"
 
 def judge_own_secrets(evidence: Evidence) -> Verdict:
     """Every service and every entry; the operator's reads show that the refused entries exist."""
-    findings, everything = Findings(), {entry.path for entry in entries(evidence.topology)}
+    findings, everything = Findings.of(evidence), {entry.path for entry in entries(evidence.topology)}
     answered = {o.actor: o.detail for o in only(evidence.observations, ops.SECRETS_READ)}
     there = set(answered[OPERATOR]["read"]) if OPERATOR in answered else set()
     if everything - there:
@@ -39,12 +39,12 @@ def judge_own_secrets(evidence: Evidence) -> Verdict:
 
 def judge_wide_policy(evidence: Evidence) -> Verdict:
     """The check of :func:`judge_own_secrets` must fail with the wildcard, and pass after it is removed."""
-    findings, widened = Findings(), only(evidence.observations, ops.POLICY_WIDENED)
+    findings, widened = Findings.of(evidence), only(evidence.observations, ops.POLICY_WIDENED)
     reads = only(evidence.observations, ops.SECRETS_READ)
     if not widened or len(reads) != 2:
         findings.inconclusive.append("the entries were not tried both with a widened policy and without")
         return findings.verdict(lambda _: "")
-    service, with_wildcard = widened[-1].actor, Findings()
+    service, with_wildcard = widened[-1].actor, Findings.of(evidence)
     _check_reads(evidence, service, reads[0].detail, with_wildcard)
     _check_reads(evidence, service, reads[1].detail, findings)
     caught = [line for line in with_wildcard.failures if _FOREIGN in line]
@@ -68,7 +68,7 @@ def _check_reads(evidence: Evidence, service: str, detail: Mapping[str, Any], fi
 
 
 def judge_audit(evidence: Evidence) -> Verdict:
-    findings, seen = Findings(), only(evidence.observations, ops.AUDIT)
+    findings, seen = Findings.of(evidence), only(evidence.observations, ops.AUDIT)
     if not seen or not seen[-1].detail["asked"]:
         findings.inconclusive.append("nothing was read, so nothing can be in the audit log")
         return findings.verdict(lambda _: "")
@@ -89,7 +89,7 @@ def judge_audit(evidence: Evidence) -> Verdict:
 
 def judge_exposed(evidence: Evidence) -> Verdict:
     """A service's credential may be only in its readers' environments; any other secret only in those of one app."""
-    findings, seen = Findings(), only(evidence.observations, ops.EXPOSED)
+    findings, seen = Findings.of(evidence), only(evidence.observations, ops.EXPOSED)
     readers: dict[str, set[str]] = defaultdict(set)
     for entry in entries(evidence.topology):
         for secret in entry.secrets:

@@ -20,7 +20,7 @@ _ANSWERS: Mapping[str, str] = {BEFORE: "", SEALED: "503", AWAY: UNANSWERED, AFTE
 
 
 def judge_outage(evidence: Evidence) -> Verdict:
-    findings, seen = Findings(), by_phase(only(evidence.observations, ops.STORE_ANSWER))
+    findings, seen = Findings.of(evidence), by_phase(only(evidence.observations, ops.STORE_ANSWER))
     for phase, wanted in _ANSWERS.items():
         if phase not in seen:
             findings.inconclusive.append(f"{phase}: the store was not asked")
@@ -44,7 +44,7 @@ def _check_consumers(evidence: Evidence, findings: Findings) -> None:
             findings.failures.append(f"{phase}: the existing Secret was lost or changed")
         if phase == AFTER:
             if not detail["ready"]:
-                findings.failures.append(f"{phase}: the new pod is not ready ({detail['waiting'] or 'it was started'})")
+                findings.late(f"{phase}: the new pod is not ready ({detail['waiting'] or 'it was started'})")
         elif not detail["waiting"]:
             findings.failures.append(f"{phase}: the new pod was started without the store")
         elif detail["reason"] != SYNC_ERROR or not detail["message"]:

@@ -50,7 +50,7 @@ def _check_requests(what: str, tried: Sequence[Observation], from_s: float, find
     early, failed = sum(map(_has_failed, before)), [o for o in since if _has_failed(o)]
     if failed:
         line = f"{len(failed)} of {len(since)} {what} failed ({_statuses(failed)})"
-        findings.failed_during(line, before=(early, len(before)), during=(len(failed), len(since)))
+        findings.failed_during(line, failed, len(since), before=(early, len(before)))
     elif early:
         findings.inconclusive.append(f"{early} {what} had failed before anything was changed")
 

@@ -74,7 +74,7 @@ def judge_shared(evidence: Evidence) -> Verdict:
 
 def judge_without_grace(evidence: Evidence) -> Verdict:
     """Shows that the grace period is what keeps the other rotations from failing."""
-    findings, requests = Findings(), by_phase(only(evidence.observations, ops.SHOP_REQUEST))
+    findings, requests = Findings.of(evidence), by_phase(only(evidence.observations, ops.SHOP_REQUEST))
     _check_logins(evidence, ALL_SERVERS, (BEFORE, AFTER), findings)
     pods = only(evidence.observations, ops.POD_CREDENTIALS)
     if not pods:
@@ -98,7 +98,7 @@ def judge_without_grace(evidence: Evidence) -> Verdict:
 
 def _rotation(evidence: Evidence, kinds: Sequence[str], added: Sequence[str]) -> Findings:
     """``added``: the observations that the scenario's first version did not record."""
-    findings, observations = Findings(), evidence.observations
+    findings, observations = Findings.of(evidence), evidence.observations
     _check_logins(evidence, kinds, (BEFORE, BOTH, AFTER), findings)
     if not only(observations, ops.ROLLED):
         findings.inconclusive.append("no pod got the new password")

@@ -12,7 +12,7 @@ from sim.verdict import Verdict
 
 
 def judge_sync(evidence: Evidence) -> Verdict:
-    findings, stored = Findings(), only(evidence.observations, ops.SECRETS_STORED)
+    findings, stored = Findings.of(evidence), only(evidence.observations, ops.SECRETS_STORED)
     if not stored or not stored[-1].detail["secrets"]:
         findings.inconclusive.append("the store was not searched for the stack's credentials")
     else:

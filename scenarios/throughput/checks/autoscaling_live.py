@@ -72,7 +72,7 @@ def judge_autoscaling(evidence: Evidence) -> Verdict:
     syncs = [o.detail for o in only(evidence.observations, ops.SYNC)]
     if conditions is None or not syncs:
         return unknown("no HPA decision was recorded")
-    findings = Findings()
+    findings = Findings.of(evidence)
     try:
         _check_decisions(evidence, conditions, syncs, findings)
         _check_replicas_over_time(evidence, conditions, syncs, findings)
@@ -168,7 +168,7 @@ def _check_pods(changes: Sequence[Observation], syncs: Sequence[Mapping[str, Any
         findings.inconclusive.append("no pod creation is on record")
     never = [name for name in created if name not in ready and _lived_long_enough(name, syncs)]
     if never:
-        findings.failures.append(f"{', '.join(never)} never became ready")
+        findings.late(f"{', '.join(never)} never became ready")
     if ready:
         findings.numbers["ready_after_max_s"] = round(max(ready.values()), 3)
         findings.notes.append(
@@ -228,6 +228,10 @@ def _check_load(segments: Sequence[Observation], seconds: Sequence[Observation],
         if errors:
             what, count = max(errors.items(), key=lambda item: int(item[1]))
             failures = sum(map(int, errors.values()))
-            findings.failures.append(f"{failures} of {due} requests failed during {name}: {what} ({count})")
+            findings.late(
+                f"{failures} of {due} requests failed during {name}: {what} ({count})",
+                o.t_s - o.detail.get("duration_s", 0.0),
+                o.t_s,
+            )
     silent = [o for o in seconds if int(o.detail["due"]) > 0 and not int(o.detail["answered"])]
     findings.numbers["silent_s"] = float(len(silent))

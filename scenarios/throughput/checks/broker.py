@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings, busy_machine, is_busy
+from sim.checks.findings import Findings
 from sim.checks.statistics.percentiles import Bounded, bounded_percentile, fewest_samples
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
@@ -36,7 +36,7 @@ LATE_BOUND_S = 0.1
 def judge_throughput(evidence: Evidence) -> Verdict:
     """FAIL on errors or a 99th percentile surely above the bound; UNKNOWN when generator or samples leave it open."""
     seen = evidence.observations
-    findings = Findings()
+    findings = Findings.of(evidence)
     segments = {str(o.detail.get("name")): o for o in only(seen, ops.SEGMENT)}
     publishes = only(seen, ops.PUBLISH)
     measured = segments.get(MEASURED)
@@ -45,7 +45,7 @@ def judge_throughput(evidence: Evidence) -> Verdict:
     else:
         findings.measurement_invalid = _check_generator(measured.detail, findings)
         _check_rate(measured.detail, publishes, findings)
-        _check_latency(publishes, _number(measured.detail, "outside_share"), findings)
+        _check_latency(publishes, findings)
     if WARM_UP not in segments:
         findings.inconclusive.append("no warm-up is on record: the measurement may include start-up effects")
     _check_stored(seen, segments.values(), findings)
@@ -89,12 +89,14 @@ def _check_rate(measured: Mapping[str, object], publishes: Sequence[Observation]
     findings.numbers["errors"] = float(len(errors))
     if errors:
         said = str(errors[0].detail.get("message", "")) or errors[0].outcome.value
-        findings.failures.append(f"{len(errors)} of {len(publishes)} messages were not confirmed, the first: {said}")
+        findings.requests_failed(
+            f"{len(errors)} of {len(publishes)} messages were not confirmed, the first: {said}", errors
+        )
     elif confirmed < ACHIEVED_SHARE * due:
         findings.inconclusive.append(f"{confirmed} confirmed of {due:.0f} due: less than {100 * ACHIEVED_SHARE:g} %")
 
 
-def _check_latency(publishes: Sequence[Observation], outside_share: float, findings: Findings) -> None:
+def _check_latency(publishes: Sequence[Observation], findings: Findings) -> None:
     taken_s = sorted(latencies_s(publishes))
     findings.numbers["samples"] = float(len(taken_s))
     if not taken_s:
@@ -107,10 +109,10 @@ def _check_latency(publishes: Sequence[Observation], outside_share: float, findi
     findings.numbers["max_ms"] = _ms(taken_s[-1])
     late = bounded_percentile(sorted(lateness_s(publishes)), 0.99)
     findings.numbers["generator_late_p99_ms"] = _ms(late.value)
-    _check_bounds(slow, late.value, len(taken_s), outside_share, findings)
+    _check_bounds(slow, late.value, len(taken_s), _span_s(publishes), findings)
 
 
-def _check_bounds(slow: Bounded, late_s: float, samples: int, outside_share: float, findings: Findings) -> None:
+def _check_bounds(slow: Bounded, late_s: float, samples: int, span_s: tuple[float, float], findings: Findings) -> None:
     bound = f"{LATENCY_BOUND_S * 1000:.0f} ms"
     if slow.lower is not None:
         findings.numbers["p99_lower_ms"] = _ms(slow.lower)
@@ -121,16 +123,19 @@ def _check_bounds(slow: Bounded, late_s: float, samples: int, outside_share: flo
             f"the 99th percentile is above {bound}, but the generator was starved: it sent up to "
             f"{late_s * 1000:.0f} ms late (99th percentile); free the host's CPU and run again"
         )
-    elif slow.lower is not None and slow.lower > LATENCY_BOUND_S and is_busy(outside_share):
-        findings.inconclusive.append(f"the 99th percentile is above {bound}, but {busy_machine(outside_share)}")
     elif slow.lower is not None and slow.lower > LATENCY_BOUND_S:
-        findings.failures.append(
-            f"the 99th percentile is above {bound}: at least {slow.lower * 1000:.0f} ms with 95 % confidence"
+        findings.late(
+            f"the 99th percentile is above {bound}: at least {slow.lower * 1000:.0f} ms with 95 % confidence", *span_s
         )
     elif slow.upper is None:
         findings.inconclusive.append(f"inconclusive: {samples} samples, a 99th percentile needs {fewest_samples(0.99)}")
     elif slow.upper > LATENCY_BOUND_S:
         findings.inconclusive.append(f"inconclusive: the 99th percentile may be on either side of {bound}")
+
+
+def _span_s(publishes: Sequence[Observation]) -> tuple[float, float]:
+    """From when the first message was due until the last was answered."""
+    return min(publish.detail["intended_s"] for publish in publishes), max(publish.t_s for publish in publishes)
 
 
 def _check_stored(seen: Sequence[Observation], segments: Iterable[Observation], findings: Findings) -> None:

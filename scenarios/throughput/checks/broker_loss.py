@@ -37,9 +37,9 @@ _STEADY_SHARE = 0.8
 
 def judge_broker_loss(evidence: Evidence) -> Verdict:
     """FAIL when service is not restored in time; UNKNOWN without a fault, a steady state before it, or measurements."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     promise = promised(evidence)
-    seen = loads(evidence.observations)
+    seen = loads(evidence.observations, evidence.contention)
     knee = climb(seen, promise).knee
     load = seen.get(LOADED)
     steady = [step for name, step in seen.items() if name.startswith(STEADY)]
@@ -126,7 +126,11 @@ def _check_recovery(load: Load, promise: Promise, fault: Observation, findings: 
     if back_s is None and seen_s < RECOVERY_BOUND_S - 1:
         findings.inconclusive.append(f"service was not back after {seen_s:.0f} s, when the observation ended")
     else:
-        findings.failures.append(f"the objectives were not met again within {RECOVERY_BOUND_S:.0f} s of the kill")
+        findings.late(
+            f"the objectives were not met again within {RECOVERY_BOUND_S:.0f} s of the kill",
+            fault.t_s,
+            fault.t_s + RECOVERY_BOUND_S,
+        )
 
 
 def _recovered_at_s(after: list[Second], promise: Promise) -> float | None:

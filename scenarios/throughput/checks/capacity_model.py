@@ -19,7 +19,7 @@ from sim.checks import operations as ops
 from sim.checks.capacity.demands import Level, TooLittleError
 from sim.checks.capacity.network import Network
 from sim.checks.capacity.stack_model import THE_MACHINE, StackModel, build_stack_model
-from sim.checks.findings import Findings, is_busy
+from sim.checks.findings import Findings
 from sim.checks.statistics.load_history import Load, loads
 from sim.checks.statistics.load_steps import Climb, climb
 from sim.history import Observation, only
@@ -27,6 +27,7 @@ from sim.scenario import Evidence
 from sim.verdict import Verdict, unknown
 
 from .gateway import promised
+from .knee import check_machine
 
 TOLERANCE = 0.25
 COARSE = 2.0
@@ -42,7 +43,7 @@ def judge_capacity_model(evidence: Evidence) -> Verdict:
         return unknown(coarse)
     promise = promised(evidence)
     try:
-        found = climb(loads(evidence.observations), promise)
+        found = climb(loads(evidence.observations, evidence.contention), promise)
         broken_per_s = found.broken.rate_per_s if found.broken is not None else math.inf
         stray = {step.name for step in (*found.uncounted, *found.outvoted)}
         model = build_stack_model(
@@ -52,8 +53,9 @@ def judge_capacity_model(evidence: Evidence) -> Verdict:
         return unknown(f"the costs were not measured: {error}")
     except (KeyError, ValueError, TypeError) as error:
         return unknown(f"the costs cannot be read: {type(error).__name__}: {error}")
-    findings = Findings()
+    findings = Findings.of(evidence)
     _note_costs(model, findings)
+    check_machine(found.broken, findings)
     network = _without_foreign_cores(model, broken_per_s, findings)
     predicted_per_s = network.knee_per_s(promise.p99_s)
     if not 0 < predicted_per_s < math.inf:
@@ -77,9 +79,6 @@ def _without_foreign_cores(model: StackModel, broken_per_s: float, findings: Fin
     findings.notes.append(
         f"other processes used {foreign:.2f} of the machine's {model.cores} cores when the objectives were missed"
     )
-    if is_busy(foreign / model.cores):
-        findings.inconclusive.append(f"the machine was busy with other work: {foreign:.2f} of {model.cores} cores")
-        findings.measurement_invalid = True
     return model.beside(foreign)
 
 

@@ -22,7 +22,7 @@ PIPELINED = "pipelined"
 
 def judge_mysql(evidence: Evidence) -> Verdict:
     """FAIL also when a transaction was only partly applied: there are too few or too many rows."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     _check(evidence, (MEASURED,), findings)
     counted = next((o for o in only(evidence.observations, ops.ROWS) if o.outcome is Outcome.OK), None)
     if counted is None:
@@ -34,14 +34,14 @@ def judge_mysql(evidence: Evidence) -> Verdict:
 
 def judge_broker_delivery(evidence: Evidence) -> Verdict:
     """Latency is end to end: from when a message was due to be published until its consumer received it."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     _check(evidence, (MEASURED,), findings)
     return findings.verdict(_pass_reason("messages"))
 
 
 def judge_object_store(evidence: Evidence) -> Verdict:
     """Reports warp's metrics: operations per second in the median and slowest second, and latency per operation."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     load = _check(evidence, (MEASURED,), findings)
     if load is not None and load.seconds:
         answered = [float(second.answered) for second in load.seconds]
@@ -53,7 +53,7 @@ def judge_object_store(evidence: Evidence) -> Verdict:
 
 def judge_redis(evidence: Evidence) -> Verdict:
     """Both modes, plain and pipelined, must pass; the pipelined one has its own numbers."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     _check(evidence, (MEASURED, PIPELINED), findings)
     return findings.verdict(_pass_reason("round trips"))
 
@@ -68,7 +68,7 @@ def _check(evidence: Evidence, names: Sequence[str], findings: Findings) -> Load
         if load is None or not load.answered:
             findings.inconclusive.insert(0, f"nothing was measured ({name})")
             continue
-        part = findings if name == names[0] else Findings()
+        part = findings if name == names[0] else Findings.of(evidence)
         check_load(load, promised(evidence), part)
         if part is not findings:
             findings.failures += [f"{name}: {line}" for line in part.failures]

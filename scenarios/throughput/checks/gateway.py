@@ -22,7 +22,7 @@ def promised(evidence: Evidence) -> Promise:
 
 def judge_gateway(evidence: Evidence) -> Verdict:
     """FAIL when an objective is surely missed; UNKNOWN when generator, sample size or control leave it open."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     seen = loads(evidence.observations)
     if WARM_UP not in seen:
         findings.inconclusive.append("no warm-up is on record: the measurement may include start-up effects")

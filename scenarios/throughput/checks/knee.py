@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings, is_busy
+from sim.checks.findings import Findings
 from sim.checks.statistics.load_history import Load, loads
 from sim.checks.statistics.load_steps import Climb, Promise, climb
-from sim.history import Observation, Outcome, only
+from sim.history import Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict
 
@@ -21,7 +21,6 @@ from .saturation import (
     SaturationCause,
     as_scraped,
     causes,
-    foreign_cores,
     machine_busy_share,
     slow_by_itself,
 )
@@ -32,11 +31,12 @@ WIDEST = 2.0
 
 def judge_knee(evidence: Evidence) -> Verdict:
     """FAIL when even the lowest rate misses the objectives; UNKNOWN without steps, or without a cause for the knee."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     promise = promised(evidence)
-    seen = loads(evidence.observations)
+    seen = loads(evidence.observations, evidence.contention)
     found = climb(seen, promise)
     _note_steps(found, findings)
+    check_machine(found.broken, findings)
     if not found.steps:
         findings.inconclusive.append("no load step was run")
     elif found.knee is None and found.broken is not None:
@@ -55,18 +55,14 @@ def judge_knee(evidence: Evidence) -> Verdict:
     for step in (found.knee, found.broken):
         if step is not None and step.generator_trouble:
             findings.inconclusive.append(step.generator_trouble[0])
-    _check_machine(evidence.observations, found.broken, findings)
     named = _name_causes(evidence, found, findings)
     held_back = f", limited by {_names(named[:1])}" if named else ""
     return findings.verdict(lambda numbers: _pass_reason(numbers) + held_back)
 
 
-def _check_machine(observations: Sequence[Observation], broken: Load | None, findings: Findings) -> None:
-    """If other processes used the machine when the objectives were missed, the platform is not to blame."""
-    cpus = max((float(o.detail.get("cpus", 0)) for o in only(observations, ops.HOST)), default=0.0)
-    foreign = foreign_cores(observations, broken) if broken is not None else 0.0
-    if cpus and is_busy(foreign / cpus):
-        findings.inconclusive.insert(0, f"the machine was busy with other work: {foreign:.2f} of {cpus:.0f} cores")
+def check_machine(broken: Load | None, findings: Findings) -> None:
+    """A rate that was missed while something outside the run kept it waiting is not the platform's knee."""
+    if broken is not None and findings.excuse(f"{broken.rate_per_s:g} requests a second were too many", *broken.span_s):
         findings.measurement_invalid = True
 
 

@@ -40,7 +40,7 @@ def check_load(load: Load, promise: Promise, findings: Findings) -> None:
     due, errors, latencies = load.since(began_s)
     numbers["requests"] = float(due)
     _check_errors(load, (errors, latencies.count + errors), promise, findings)
-    _check_latency(latencies.ordered_s(), promise, findings)
+    _check_latency(load, latencies.ordered_s(), promise, findings)
 
 
 def _settled_s(load: Load, findings: Findings) -> float:
@@ -89,11 +89,19 @@ def _check_errors(load: Load, seen: tuple[int, int], promise: Promise, findings:
     said = note_errors(load, errors, findings)
     bound = f"{100 * promise.error_share:g} %"
     if comparison.status is Status.FAIL:
-        findings.failures.append(f"{errors} of {count} requests failed, significantly more than {bound}: {said}")
+        load_failed(f"{errors} of {count} requests failed, significantly more than {bound}: {said}", load, findings)
     elif comparison.status is Status.UNKNOWN:
         findings.inconclusive.append(
             f"inconclusive: {errors} errors of {count}, {bound} allowed; {_needed(comparison)}"
         )
+
+
+def load_failed(line: str, load: Load, findings: Findings) -> None:
+    """The load missed its objectives. That counts as late, unless a request was refused for another reason."""
+    if load.may_have_timed_out:
+        findings.late(line, *load.span_s)
+    else:
+        findings.failures.append(line)
 
 
 def note_errors(load: Load, errors: int, findings: Findings) -> str:
@@ -106,7 +114,7 @@ def note_errors(load: Load, errors: int, findings: Findings) -> str:
     return said
 
 
-def _check_latency(ordered_s: list[float], promise: Promise, findings: Findings) -> None:
+def _check_latency(load: Load, ordered_s: list[float], promise: Promise, findings: Findings) -> None:
     numbers = findings.numbers
     comparison = compare_percentile(ordered_s, _SHARE, promise.p99_s)
     if comparison.bounded is None:
@@ -124,8 +132,8 @@ def _check_latency(ordered_s: list[float], promise: Promise, findings: Findings)
         findings.notes.append("the documented alert would fire: the 95th percentile is above 1 s")
     if comparison.status is Status.FAIL:
         lower_ms = numbers["p99_lower_ms"]
-        findings.failures.append(
-            f"the 99th percentile is above {limit}: at least {lower_ms:.0f} ms with 95 % confidence"
+        findings.late(
+            f"the 99th percentile is above {limit}: at least {lower_ms:.0f} ms with 95 % confidence", *load.span_s
         )
     elif comparison.status is Status.UNKNOWN:
         findings.inconclusive.append(

@@ -35,7 +35,7 @@ _SHARE = 0.95
 
 def judge_requests(evidence: Evidence) -> Verdict:
     """FAIL when the documented alert would surely fire, or errors are too many; UNKNOWN where that was not measured."""
-    findings = Findings()
+    findings = Findings.of(evidence)
     seen = evidence.observations
     everything, steps = only(seen, ops.ASKED), {str(o.detail.get("name")): o for o in only(seen, ops.STEP)}
     asked = [o for o in everything if not o.detail.get("neighbour")]
@@ -80,8 +80,8 @@ def _check_errors(asked: Sequence[Observation], allowed: float, findings: Findin
     comparison = compare_share(len(bad), len(asked), allowed)
     said = f"{bad[0].detail.get('route')} answered {bad[0].detail.get('status') or 'nothing'}" if bad else ""
     if comparison.status is Status.FAIL:
-        findings.failures.append(
-            f"{len(bad)} of {len(asked)} requests failed, significantly more than {100 * allowed:g} %: {said}"
+        findings.requests_failed(
+            f"{len(bad)} of {len(asked)} requests failed, significantly more than {100 * allowed:g} %: {said}", bad
         )
     elif comparison.status is Status.UNKNOWN:
         findings.inconclusive.append(
@@ -105,9 +105,7 @@ def _check_latency(asked: Sequence[Observation], findings: Findings) -> None:
     limit = f"{1000 * ALERT_S:.0f} ms"
     if comparison.status is Status.FAIL:
         lower_ms = 1000 * (comparison.bounded.lower or 0.0)
-        findings.failures.append(
-            f"the 95th percentile is above {limit}: at least {lower_ms:.0f} ms with 95 % confidence"
-        )
+        findings.late(f"the 95th percentile is above {limit}: at least {lower_ms:.0f} ms with 95 % confidence")
     elif comparison.status is Status.UNKNOWN:
         findings.inconclusive.append(f"inconclusive: the 95th percentile may be on either side of {limit}")
 

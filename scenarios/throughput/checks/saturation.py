@@ -18,7 +18,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.statistics.load_history import Load
 from sim.history import Observation, Outcome, only
 from sim.topology.model import Topology
 
@@ -116,16 +115,6 @@ def machine_busy_share(observations: Sequence[Observation], step: str) -> float:
     """The busy share of all cores during one step; 0.0 when it was not measured."""
     seen = [o.detail for o in only(observations, ops.HOST) if o.detail.get("step") == step and o.outcome is Outcome.OK]
     return max((_number(detail, "busy_share") for detail in seen), default=0.0)
-
-
-def foreign_cores(observations: Sequence[Observation], step: Load) -> float:
-    """Cores used by neither the platform nor the generator during one step; 0.0 when that was not measured."""
-    of_step = [o for o in observations if o.detail.get("step") == step.name and o.outcome is Outcome.OK]
-    machine = max(
-        (_number(o.detail, "busy_share") * _number(o.detail, "cpus") for o in only(of_step, ops.HOST)), default=0.0
-    )
-    platform = sum(_number(o.detail, "cores") for o in only(of_step, ops.CORES))
-    return max(0.0, machine - platform - step.cpu_share * step.workers)
 
 
 def as_scraped(observations: Sequence[Observation]) -> str:

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import partial
 from types import TracebackType
 from typing import Any, Protocol
 
-from sim.actions.machine_load import outside_load_now
 from sim.backends.control import Control
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.checks.operations import FAULT
@@ -157,8 +156,6 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
         except SimError as error:
             check = EffectCheck(seen=False, evidence=str(error), detail={"rig_error": True} if phase == HEAL else {})
         effect_after_s = round(context.clock.now_s() - began_s, 4)
-        if phase == HEAL and check.detail.get("container") == "running":
-            check = replace(check, detail={**check.detail, "outside_share": outside_load_now(context)})
         context.record_at(
             began_s,
             FAULT,

@@ -124,10 +124,6 @@ class DrilledCluster(Protocol):
         """The CPU time of the machine under the nodes; None if it cannot be read."""
         ...
 
-    def cpu_s(self, pod: Object) -> float:
-        """The pod's CPU time on that machine."""
-        ...
-
 
 def apply_undo(api: KubernetesApi, undo: Undo) -> bool:
     """False where the object is gone or was changed since. Raises SimError."""

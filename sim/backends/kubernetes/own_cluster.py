@@ -142,10 +142,6 @@ class OwnCluster:
     def host(self) -> HostLoad | None:
         return host.load(self._client)
 
-    def cpu_s(self, pod: Object) -> float:
-        usage = self._pods.group(pod).usage() if pod["spec"].get("nodeName") else None
-        return usage.cpu_s if usage else 0.0
-
     def disks_of(self, pods: Sequence[Object], container: str) -> PodDisks:
         """For a power loss of that container's PVCs."""
         return PodDisks(self._client, self._running, pods, container)

@@ -10,6 +10,7 @@ from sim.checks.capacity.demands import TooLittleError
 from sim.checks.capacity.stack_model import calibration_from_history
 from sim.checks.judging import grouped
 from sim.errors import BadInput
+from sim.history import last_attempt
 from sim.record import HISTORY_FILE, RECORD_FILE, Host, read_record
 
 SCENARIO = "throughput/capacity-model"
@@ -20,7 +21,7 @@ def calibration_of_run(directory: Path) -> Calibration:
     record = read_record(directory / RECORD_FILE)
     try:
         return calibration_from_history(
-            grouped(directory / HISTORY_FILE, [SCENARIO])[SCENARIO],
+            last_attempt(grouped(directory / HISTORY_FILE, [SCENARIO])[SCENARIO]),
             measured_at=record.started_at,
             host=host_words(record.host),
             environment=record.environment,

@@ -10,7 +10,7 @@ from sim.checks.judging import grouped
 from sim.checks.operations import PUBLISH
 from sim.checks.statistics.percentiles import percentile
 from sim.checks.statistics.ratios import Ratio, block_ratio
-from sim.history import Outcome, only
+from sim.history import Outcome, last_attempt, only
 
 _SHARES = {"p50_ms": 0.5, "p95_ms": 0.95, "p99_ms": 0.99}
 
@@ -35,7 +35,7 @@ def _latencies_by_second(repeat: Repeat, scenario: str) -> list[list[float]]:
     if not repeat.history.is_file():
         return []
     blocks: dict[int, list[float]] = {}
-    for o in only(grouped(repeat.history, [scenario])[scenario], PUBLISH):
+    for o in only(last_attempt(grouped(repeat.history, [scenario])[scenario]), PUBLISH):
         due_s = o.detail.get("intended_s")
         if o.outcome is Outcome.OK and isinstance(due_s, int | float):
             blocks.setdefault(int(due_s), []).append(o.t_s - due_s)

@@ -9,15 +9,21 @@ request was due.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
-from sim.checks.operations import INTERVAL, MACHINE_LOAD, SEGMENT
+from sim.checks.findings import SLOW_STATUSES
+from sim.checks.operations import INTERVAL, SEGMENT
 from sim.checks.statistics.histogram import Latencies, merged
 from sim.history import Observation, only
+from sim.support.contention import Contention
 
 WARM_UP, MEASURED, CONTROL = "warm-up", "measured", "control"
+
+_STATUS = re.compile(r"(?:: |\()(\d{3})\)?$")
+"""An error's key is the kind of request, and then its HTTP status, or else why there was no answer."""
 
 CPU_SHARE = 0.8
 """Above this the generator measures its own limits (Locust's own warning begins at 90 %)."""
@@ -43,7 +49,7 @@ class Second:
 
 @dataclass(frozen=True, slots=True)
 class Load:
-    """One segment as read from the history. ``outside_share``: of the cores, used outside the stack meanwhile."""
+    """One segment as read from the history. ``is_contended``: something outside the run kept it waiting."""
 
     name: str
     rate_per_s: float
@@ -61,7 +67,18 @@ class Load:
     latencies: Latencies
     seconds: tuple[Second, ...]
     ended_s: float
-    outside_share: float | None = None
+    is_contended: bool = False
+
+    @property
+    def span_s(self) -> tuple[float, float]:
+        """When it began and ended, in the history's time."""
+        return self.ended_s - self.duration_s, self.ended_s
+
+    @property
+    def may_have_timed_out(self) -> bool:
+        """Whether all its errors are such as a server causes that is only slow."""
+        statuses = (_STATUS.search(reason) for reason in self.errors)
+        return all(status is None or int(status[1]) in SLOW_STATUSES for status in statuses)
 
     @property
     def error_count(self) -> int:
@@ -107,7 +124,7 @@ class Load:
         return tuple(found)
 
 
-def loads(observations: Sequence[Observation]) -> dict[str, Load]:
+def loads(observations: Sequence[Observation], contention: Contention | None = None) -> dict[str, Load]:
     """The segments by name, in order. Raises ValueError or KeyError for an invalid history."""
     seconds: dict[str, list[Second]] = {}
     for o in only(observations, INTERVAL):
@@ -122,15 +139,15 @@ def loads(observations: Sequence[Observation]) -> dict[str, Load]:
                 o.t_s,
             )
         )
-    shares = {o.detail.get("step"): o.detail.get("outside_share") for o in only(observations, MACHINE_LOAD)}
-    return {
-        str(o.detail["name"]): _load(o, tuple(seconds.get(str(o.detail["name"]), ())), shares.get(o.detail["name"]))
-        for o in only(observations, SEGMENT)
-        if "hdr" in o.detail
-    }
+    found = {}
+    for segment in only(observations, SEGMENT):
+        if "hdr" in segment.detail:
+            load = _load(segment, tuple(seconds.get(str(segment.detail["name"]), ())))
+            found[load.name] = replace(load, is_contended=bool(contention and contention.shortage(*load.span_s)))
+    return found
 
 
-def _load(observation: Observation, seconds: tuple[Second, ...], outside_share: float | None) -> Load:
+def _load(observation: Observation, seconds: tuple[Second, ...]) -> Load:
     detail: Mapping[str, Any] = observation.detail
     return Load(
         name=str(detail["name"]),
@@ -149,5 +166,4 @@ def _load(observation: Observation, seconds: tuple[Second, ...], outside_share: 
         latencies=Latencies.decoded(str(detail["hdr"])),
         seconds=seconds,
         ended_s=observation.t_s,
-        outside_share=outside_share,
     )

@@ -12,7 +12,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
-from sim.checks.findings import is_busy
 from sim.checks.statistics.load_history import Load, Second
 
 STEP = "step-"
@@ -119,7 +118,7 @@ def climb(seen: Mapping[str, Load], promise: Promise) -> Climb:
         bad = [step for step, answer in answers if answer is False]
         if len(good) <= len(bad):
             return Climb(steps, knee, bad[-1] if bad else None, uncounted, tuple(outvoted))
-        stalls = tuple(step for step in (*outvoted, *bad) if not is_busy(step.outside_share))
+        stalls = tuple(step for step in (*outvoted, *bad) if not step.is_contended)
         if len(stalls) > 1:
             return Climb(steps, knee, stalls[-1], uncounted, tuple(outvoted), stalls)
         knee = good[-1]

@@ -75,7 +75,11 @@ def run_steps(context: Verification, last: Callable[[], None] = lambda: None) ->
 
 def tell_so_far(step: Step, context: Verification) -> None:
     """For a live step that takes minutes."""
-    context.found(step, results_of(step, context, partial(_judged, step, finished=False)))
+    context.found(step, results_of(step, context, partial(judged_so_far, step)))
+
+
+def judged_so_far(step: Step, context: Verification) -> Iterable[Result]:
+    return _judged(step, context, finished=False)
 
 
 def _judged(step: Step, context: Verification, *, finished: bool) -> Iterable[Result]:

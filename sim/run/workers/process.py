@@ -25,7 +25,8 @@ from sim.checks.judging import judge_history
 from sim.errors import EXIT_UNKNOWN, SimError
 from sim.history import History
 from sim.record import ScenarioResult
-from sim.run.execution import images_of, result_of
+from sim.run.attempts import images_of
+from sim.run.execution import result_of
 from sim.run.scenario_runner import ScenarioRunner
 from sim.run.session import Session
 from sim.run.workers.messages import (
@@ -177,6 +178,7 @@ class _Worker:
             request, history = self.assignment.request, History(self.assignment.history)
             given = (request.file.topology, self.new.stack, request.clock, request.seed, history, command.origin_s)
             self.session = Session(ScenarioRunner(*given, resets=True))
+            self.session.start_metering(os.getppid())
         step = tuple(replace(self.table[name], parameters=given) for name, given in command.scenarios.items())
         try:
             with self.interruption.window():

@@ -18,7 +18,8 @@ from sim.checks.operations import RIG_FAULT
 from sim.errors import RigError, SimError
 from sim.history import History, Observation, Outcome
 from sim.record import ScenarioResult, ServerRow
-from sim.run.execution import Run, StackResult, images_of
+from sim.run.attempts import images_of
+from sim.run.execution import Run, StackResult
 from sim.run.lanes import Step
 from sim.run.workers.distribution import StackCondition
 from sim.run.workers.messages import (

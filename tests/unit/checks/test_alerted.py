@@ -11,6 +11,7 @@ from sim.checks.findings import Findings
 from sim.checks.operations import ALERT, ANSWER, INTENT, NOTIFIED, TOLD
 from sim.history import Observation, Outcome
 from sim.verdict import Status
+from tests.unit.samples.contention import QUIET
 from tests.unit.samples.drill_histories import evidence, seen, without
 
 _ALERT, _DATABASE = "DatabaseConnectionFailure", "orders-service-mysql"
@@ -137,7 +138,7 @@ def test_latency_must_be_high_only_during_the_fault_or_it_is_inconclusive(
     during_s: list[float], after_s: list[float], message: str
 ) -> None:
     """Otherwise the alert may have had another cause."""
-    findings = Findings()
+    findings = Findings(contention=QUIET)
     answers = [(DURING, s) for s in during_s] + [(AFTER, s) for s in after_s]
     slow_answers([seen(1, ANSWER, "questions", phase=phase, latency_s=s) for phase, s in answers], findings)
     assert (findings.inconclusive or [""])[0].startswith(message) or message in findings.inconclusive[0]

@@ -13,13 +13,16 @@ from scenarios import SCENARIOS
 from scenarios.kubernetes.checks.shopping import CALM, UPDATE
 from sim.backends.memory.images import fake_images
 from sim.checks import operations as ops
+from sim.checks.attempts import over_attempts
 from sim.checks.causes import INTERRUPTED
-from sim.checks.findings import Findings, over_attempts
+from sim.checks.findings import Findings
 from sim.checks.judging import counts, judge
 from sim.history import Observation, Outcome
 from sim.record import ScenarioResult
 from sim.scenario import Evidence
+from sim.support.contention import Contention, Period
 from sim.verdict import Fidelity, Status, failed, passed
+from tests.unit.samples.contention import BUSY, recorded
 from tests.unit.samples.drill_histories import publish, seen, topology
 
 _MARK = "the-damaged-one"
@@ -107,7 +110,7 @@ _DAMAGES: dict[str, tuple[Callable[[random.Random], list[Observation]], int]] = 
 """The history with that damage, and the fewest checks that read such a ledger."""
 
 _EXCUSES = (
-    seen(0.5, ops.MACHINE_LOAD, outside_share=0.99),
+    recorded(BUSY),
     seen(-1.0, ops.SHOP_REQUEST, "image", Outcome.FAILED, status=503),
     _checkout(-1.0, "early", 504, latency_s=5.0),
     seen(400.0, ops.RIG_FAULT, "", Outcome.FAILED, message="the engine did not answer"),
@@ -154,11 +157,55 @@ def test_every_verdict_names_a_server_that_is_down_lists_each_repeat_and_puts_th
 
 
 @pytest.mark.parametrize(
-    ("outside_share", "status"), [(None, Status.FAIL), (0.0, Status.FAIL), (0.6, Status.FAIL), (0.61, Status.UNKNOWN)]
+    ("lost", "status"),
+    [
+        ((), Status.FAIL),
+        ((Period(0, 20),), Status.FAIL),
+        ((Period(0, 20, cpu=0.02, stolen=0.02, disk=0.04),), Status.FAIL),
+        ((Period(0, 9, cpu=0.9), Period(9, 16), Period(16, 20, disk=0.9)), Status.FAIL),
+        ((Period(0, 20, cpu=0.3),), Status.UNKNOWN),
+        ((Period(0, 20, stolen=0.1),), Status.UNKNOWN),
+        ((Period(10, 14), Period(14, 15, disk=0.9)), Status.UNKNOWN),
+    ],
 )
-def test_only_measured_load_outside_the_stack_excuses_a_delay(outside_share: float | None, status: Status) -> None:
-    findings = Findings()
-    findings.late("it came late", outside_share)
+def test_only_contention_during_the_measurement_excuses_a_delay(lost: tuple[Period, ...], status: Status) -> None:
+    findings = Findings(contention=Contention(lost))
+    findings.late("it came late", 10.0, 15.0)
+    assert findings.verdict(str).status is status
+
+
+@pytest.mark.parametrize(
+    ("lost", "words"),
+    [
+        (Period(0, 1, cpu=0.3, stolen=0.1), "other processes took 40% of the CPU while the run waited for it"),
+        (Period(0, 1, stolen=0.2), "other virtual machines took 20% of the CPU while the run waited for it"),
+        (Period(0, 1, disk=0.5), "something outside the run kept the disk busy for 50% of the time"),
+    ],
+)
+def test_an_undecided_time_says_what_was_short(lost: Period, words: str) -> None:
+    findings = Findings(contention=Contention((lost,)))
+    findings.late("it came late")
+    assert findings.verdict(str).reason == f"it came late, but {words}"
+
+
+def test_a_check_cannot_judge_a_time_without_the_contention() -> None:
+    with pytest.raises(TypeError, match=r"Findings\.of"):
+        Findings().late("it came late")
+
+
+@pytest.mark.parametrize(
+    ("statuses", "status"),
+    [
+        ((504,), Status.UNKNOWN),
+        ((0, 503), Status.UNKNOWN),
+        ((503,), Status.FAIL),
+        ((504, 500), Status.FAIL),
+        ((404,), Status.FAIL),
+    ],
+)
+def test_contention_explains_time_outs_and_the_circuit_that_they_open(statuses: tuple[int], status: Status) -> None:
+    findings = Findings(contention=BUSY)
+    findings.requests_failed("they failed", [_checkout(1.0, "order", answer) for answer in statuses])
     assert findings.verdict(str).status is status
 
 
@@ -168,7 +215,7 @@ def test_a_faulty_instrument_never_turns_a_failure_into_a_pass() -> None:
 
 def test_an_attempt_that_failed_stays_failed_and_each_is_shown() -> None:
     verdict = over_attempts([failed("too late"), passed("in time")])
-    assert (verdict.status, verdict.reason) == (Status.FAIL, "too late")
+    assert (verdict.status, verdict.reason) == (Status.FAIL, "too late (2 attempts)")
     assert verdict.evidence == ("attempt 1: FAIL: too late", "attempt 2: PASS: in time")
 
 
@@ -197,7 +244,7 @@ def _shopping(*, early: int, failing: int, status: int) -> list[Observation]:
     [
         (0, 200, None, Status.FAIL),
         (1, 200, None, Status.FAIL),
-        (0, 200, 0.95, Status.FAIL),
+        (0, 200, 0.95, Status.UNKNOWN),
         (0, 3, 0.2, Status.FAIL),
         (0, 3, 0.95, Status.UNKNOWN),
         (1, 3, 0.2, Status.UNKNOWN),

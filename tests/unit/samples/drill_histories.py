@@ -6,6 +6,7 @@ import functools
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from sim.checks.attempts import attempts_of
 from sim.checks.operations import CONSUME, CONTROL_PUBLISH, PUBLISH
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
@@ -24,7 +25,9 @@ def topology() -> Topology:
 
 
 def evidence(observations: Iterable[Observation]) -> Evidence:
-    return Evidence(tuple(observations), topology(), "development", {})
+    """As a check gets it: with the contention apart from the other observations."""
+    (attempt,) = attempts_of(Evidence(tuple(observations), topology(), "development", {}))
+    return attempt
 
 
 def seen(t_s: float, op: str, target: str = "q", outcome: Outcome = Outcome.OK, **detail: Any) -> Observation:

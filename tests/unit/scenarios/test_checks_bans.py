@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 import pytest
 
@@ -14,17 +15,20 @@ from scenarios.edge.checks.bans import (
     SERVED_AGAIN,
     WATCHED,
     WITHIN,
+    WITHIN_A_SECOND,
     ban_for,
     judge_ban_ends,
     judge_ban_outlives_restart,
     judge_banned_in_time,
     judge_flood,
 )
-from sim.checks.operations import BAN_TIME, BANNED, FAULT, FLOOD, INGRESS_REQUEST, INTENT, MACHINE_LOAD
+from sim.checks.operations import BAN_TIME, BANNED, FAULT, FLOOD, INGRESS_REQUEST, INTENT
 from sim.history import Observation
 from sim.scenario import Evidence
 from sim.servers.traefik.answers import GATEWAY, NO_ROUTE, NOBODY
+from sim.support.contention import Contention
 from sim.verdict import Status, Verdict
+from tests.unit.samples.contention import BUSY, BUSY_WORDS, QUIET, recorded
 from tests.unit.samples.drill_histories import evidence, seen, topology
 
 _SCANS = ban_for(topology(), 404)
@@ -93,8 +97,17 @@ def _flood(*, refused: int = 900, by: str = NOBODY, admitted: int = 400) -> list
     ]
 
 
-def _attempt(history: list[Observation], outside_share: float | None) -> list[Observation]:
-    return [seen(0.0, INTENT, tries=[MACHINE_LOAD]), *history, seen(20.0, MACHINE_LOAD, outside_share=outside_share)]
+def _attempt(history: list[Observation], contention: Contention) -> list[Observation]:
+    return [seen(0.0, INTENT, tries=[WITHIN_A_SECOND]), *history, recorded(contention)]
+
+
+def _released(*attempts: tuple[list[Observation], float]) -> list[Observation]:
+    """Release 0.4 repeated a ban by itself, and recorded the share of the cores that others used."""
+    found = []
+    for number, (history, share) in enumerate(attempts):
+        attempt = [seen(0.0, INTENT, tries=["machine-load"]), *history, seen(20.0, "machine-load", outside_share=share)]
+        found += [replace(line, t_s=line.t_s + 30 * number) for line in attempt]
+    return found
 
 
 _LATE = _banned_in_time(refused_s=1.5)
@@ -117,16 +130,15 @@ _CASES: Sequence[tuple[Callable[[Evidence], Verdict], Status, list[Observation],
     (judge_banned_in_time(404), Status.UNKNOWN, _banned_in_time(failures=3), "only 3 of 30 requests"),
     (judge_banned_in_time(404), Status.UNKNOWN, [], "only 0 of 30"),
     (judge_banned_in_time(404), Status.PASS, _LATE, "banned 1.5 s after"),  # an old run keeps its verdict
-    (judge_banned_in_time(404), Status.FAIL, _attempt(_LATE, 0.3), "the ban came 1.50 s after"),
-    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_LATE, 0.99), "outside the stack used 99 %"),
-    (judge_banned_in_time(404), Status.FAIL, _attempt(_LATE, None), "the ban came 1.50 s after"),
-    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_banned_in_time(), 0.3)[:-1], "load was not recorded"),
-    (judge_banned_in_time(404), Status.PASS, _attempt(_LATE, 1) + _attempt(_banned_in_time(), 1), "700 ms"),
-    (judge_banned_in_time(404), Status.FAIL, _attempt(_banned_in_time(others=NOBODY), 1), "is refused, too"),
-    (judge_ban_ends, Status.UNKNOWN, _attempt(_ban_ended(9.0), 1), "outside the stack used 100 %"),
-    (judge_banned_in_time(404), Status.FAIL, _attempt(_LATE, 0.3) + _attempt(_banned_in_time(), 1), "came 1.50 s"),
-    (judge_banned_in_time(404), Status.FAIL, _attempt(_banned_in_time()[:-3], 1), "still served"),
-    (judge_ban_ends, Status.FAIL, _attempt(_ban_ended(1.0), 1), "ended after 1.0 s"),
+    (judge_banned_in_time(404), Status.FAIL, _attempt(_LATE, QUIET), "the ban came 1.50 s after"),
+    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_LATE, BUSY), BUSY_WORDS),
+    (judge_banned_in_time(404), Status.FAIL, _attempt(_LATE, Contention()), "the ban came 1.50 s after"),
+    (judge_banned_in_time(404), Status.PASS, _released((_LATE, 1), (_banned_in_time(), 1)), "700 ms"),
+    (judge_banned_in_time(404), Status.FAIL, _attempt(_banned_in_time(others=NOBODY), BUSY), "is refused, too"),
+    (judge_ban_ends, Status.UNKNOWN, _attempt(_ban_ended(9.0), BUSY), BUSY_WORDS),
+    (judge_banned_in_time(404), Status.FAIL, _released((_LATE, 0.3), (_banned_in_time(), 1)), "came 1.50 s"),
+    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_banned_in_time()[:-3], BUSY), "still served"),
+    (judge_ban_ends, Status.FAIL, _attempt(_ban_ended(1.0), BUSY), "ended after 1.0 s"),
     (judge_ban_ends, Status.PASS, _ban_ended(3.6), "a ban of 4 s ended after 3.6 s"),
     (judge_ban_ends, Status.FAIL, _ban_ended(1.0), "ended after 1.0 s"),
     (judge_ban_ends, Status.FAIL, _ban_ended(9.0), "ended after 9.0 s"),

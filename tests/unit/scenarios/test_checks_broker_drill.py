@@ -14,6 +14,7 @@ from sim.checks.ledger import ledger, rpo_s
 from sim.checks.outages import outages
 from sim.history import Outcome, only
 from sim.verdict import Status
+from tests.unit.samples.contention import QUIET
 from tests.unit.samples.drill_histories import (
     HEALED_S,
     KILLED_S,
@@ -98,7 +99,7 @@ def test_each_fault_is_paired_with_its_healing() -> None:
         seen(t, "fault", LEADER, name="pause", phase=phase, effect_after_s=0.1)
         for t, phase in ((1.0, "inject"), (2.0, "heal"), (3.0, "inject"), (4.0, "heal"))
     ]
-    findings = Findings()
+    findings = Findings(contention=QUIET)
     found = outages(history, findings, wanted=2)
     assert [(o.from_s, o.effect_s, o.to_s) for o in found] == [(1.0, 1.1, 2.0), (3.0, 3.1, 4.0)]
     assert not findings.inconclusive

@@ -19,6 +19,7 @@ from sim.checks.operations import FAULT, INGRESS_LOAD, TLS
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict
+from tests.unit.samples.contention import QUIET
 from tests.unit.samples.drill_histories import evidence, seen
 
 _HOST = "acme.dev.votredomaine.com"
@@ -119,7 +120,7 @@ def test_what_proves_nothing_is_unknown(
 
 def test_an_alert_is_owed_only_for_a_certificate_that_check_expiry() -> None:
     """And a new one has to come, or the alert clears for nothing."""
-    good, bad, nothing = Findings(), Findings(), Findings()
+    good, bad, nothing = Findings(contention=QUIET), Findings(contention=QUIET), Findings(contention=QUIET)
     check_expiry([_refused(100.0, DURING), _refused(190.0, AFTER), _shown(200.0, AFTER, "B")], good)
     check_expiry([_refused(100.0, DURING), _refused(190.0, AFTER)], bad)
     check_expiry([_shown(100.0, DURING, "A"), _shown(200.0, AFTER, "B")], nothing)

@@ -11,11 +11,12 @@ from sim.checks.findings import Findings
 from sim.checks.operations import DEAD_LETTERING, INTENT, PUBLISH
 from sim.history import Observation, Outcome
 from sim.servers.rabbitmq.policies import dead_letter_strategy, policy_in_force
+from tests.unit.samples.contention import QUIET
 from tests.unit.samples.drill_histories import seen
 
 
 def _findings(*observations: Observation) -> Findings:
-    findings = Findings()
+    findings = Findings(contention=QUIET)
     sent_at_least_once(observations, findings)
     return findings
 

@@ -14,6 +14,8 @@ from sim.scenario import Evidence
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict
 from tests.changed_services import changed_topology
+from tests.unit.samples.contention import BUSY, BUSY_WORDS, QUIET, recorded
+from tests.unit.samples.drill_histories import evidence
 from tests.unit.samples.load_histories import observation, segment, step, without
 
 _TOPOLOGY = load_topology()
@@ -156,9 +158,10 @@ def test_machine_busy_with_other_processes_is_unknown() -> None:
     others = {"cores": {"api-gateway": 0.02}, "host": {"busy_share": 1.0}}
     lowest = [*segment("step-10", rate_per_s=10, seconds=8, slow=40), *step("step-10", **others)]
     for seen in (_history(others), lowest):
-        verdict = _verdict(seen)
+        verdict = judge_knee(evidence([*seen, recorded(BUSY)]))
         assert verdict.status is Status.UNKNOWN
-        assert "busy with other work: 1.38 of 2 cores" in " ".join(verdict.evidence)
+        assert verdict.reason.partition(", and 1 more")[0].endswith(BUSY_WORDS)
+    assert judge_knee(evidence([*lowest, recorded(QUIET)])).status is Status.FAIL
 
 
 def test_knee_within_a_gap_between_the_tested_rates_is_unknown() -> None:

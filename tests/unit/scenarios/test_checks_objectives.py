@@ -10,6 +10,7 @@ from sim.checks.findings import Findings
 from sim.checks.operations import INTERVAL
 from sim.checks.statistics.load_history import MEASURED, loads
 from sim.checks.statistics.load_steps import Promise
+from tests.unit.samples.contention import QUIET
 from tests.unit.samples.load_histories import segment
 
 # What a working object store answered in each second at 45 requests per second, with 4 requests under way on average.
@@ -21,7 +22,7 @@ def _checked(answered: Sequence[int], *, latency_s: float) -> Findings:
         replace(o, detail={**o.detail, "answered": answered[int(o.detail["at_s"])]}) if o.op == INTERVAL else o
         for o in segment(MEASURED, rate_per_s=45, seconds=len(answered), latency_s=latency_s)
     ]
-    findings = Findings()
+    findings = Findings(contention=QUIET)
     check_load(loads(observations)[MEASURED], Promise(1.0, 0.01), findings)
     return findings
 

@@ -8,11 +8,13 @@ from dataclasses import replace
 import pytest
 
 from scenarios.failover.checks.own_service import CONTROL, LEADER, READ, SETTLE_S, WRITE, judge_own_service
-from sim.checks.operations import FAULT, MACHINE_LOAD
+from sim.checks.operations import FAULT
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
+from sim.support.contention import Contention
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict
+from tests.unit.samples.contention import BUSY, QUIET
 from tests.unit.samples.own_programs import EXAMPLE
 
 TOPOLOGY = load_topology(EXAMPLE / "topology.yaml")
@@ -42,8 +44,8 @@ def _history(down: Callable[[float], bool] = lambda t_s: 10 <= t_s < 20) -> list
     ]
 
 
-def _judged(history: list[Observation]) -> Verdict:
-    return judge_own_service("products", Evidence(tuple(history), TOPOLOGY, "development", {}))
+def _judged(history: list[Observation], contention: Contention = QUIET) -> Verdict:
+    return judge_own_service("products", Evidence(tuple(history), TOPOLOGY, "development", {}, contention))
 
 
 def test_a_service_that_recovers_and_keeps_its_writes_passes() -> None:
@@ -77,7 +79,7 @@ def test_a_service_that_does_not_recover_fails(down: Callable[[float], bool], wh
 def test_a_busy_machine_explains_a_late_message_and_no_lost_one(place: int, status: Status) -> None:
     history = _history()
     history[place] = _seen(240, READ, history[place].target, processed=False, after_s=SETTLE_S)
-    assert _judged([*history, _seen(241, MACHINE_LOAD, "", outside_share=0.9)]).status is status
+    assert _judged(history, BUSY).status is status
 
 
 @pytest.mark.parametrize("missing", [CONTROL, LEADER, FAULT, READ])

@@ -29,6 +29,7 @@ from sim.checks.operations import ALERT, WATCH
 from sim.history import Observation, Outcome
 from sim.topology.cluster import DisruptionBudget
 from sim.verdict import Status, Verdict
+from tests.unit.samples.contention import QUIET
 from tests.unit.samples.drill_histories import LEADER, NODES, OTHER, evidence, publish, seen
 
 FAILED, UNSURE = Outcome.FAILED, Outcome.INDETERMINATE
@@ -70,7 +71,7 @@ def log_growth(*entries: int) -> list[Observation]:
 
 
 def status_of(check: Check, observations: Sequence[Observation]) -> Status:
-    findings = Findings()
+    findings = Findings(contention=QUIET)
     check(observations, findings)
     return findings.verdict(lambda _: "holds").status
 

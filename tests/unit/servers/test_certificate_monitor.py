@@ -19,6 +19,7 @@ from sim.servers.certificate_monitor.plan import MONITOR
 from sim.servers.exposition import samples
 from sim.servers.traefik.certificate import issued
 from sim.verdict import Status
+from tests.unit.samples.contention import QUIET
 from tests.unit.samples.drill_histories import seen
 from tests.unit.samples.plan_sample import file, plan
 
@@ -83,7 +84,7 @@ def _history(
 def test_alert_is_due_only_for_a_revoked_certificate_in_use(
     history: Sequence[Observation], wanted: Status, words: str
 ) -> None:
-    findings = Findings()
+    findings = Findings(contention=QUIET)
     check_revocation(history, findings)
     verdict = findings.verdict(lambda _: "")
     assert verdict.status is wanted, verdict

@@ -23,6 +23,7 @@ from sim.services.contract.problem import Problem
 from sim.services.framework.database import Database
 from sim.services.framework.settings import DatabaseSettings
 from sim.topology.model import DatabaseCluster
+from tests.unit.samples.contention import QUIET
 from tests.unit.samples.plan_sample import SUBNET, edited, images, packaged, plan
 
 _ONLY = ("mysql-cluster",)
@@ -116,7 +117,7 @@ def test_split_brain_check(outcome: Outcome, stored: Sequence[str], failure: str
         _seen(15.0, ops.FAULT, phase="heal"),
         _seen(20.0, ops.DIRECT_INVENTORY, whole=stored, broken=[]),
     ]
-    findings = Findings()
+    findings = Findings(contention=QUIET)
     checks.check_no_split_brain(history, findings)
     for expected, found in ((failure, findings.failures), (doubt, findings.inconclusive)):
         assert [expected in line for line in found] == [True] * bool(expected), found

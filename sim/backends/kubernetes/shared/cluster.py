@@ -97,9 +97,6 @@ class SharedCluster:
     def host(self) -> HostLoad | None:
         return None
 
-    def cpu_s(self, pod: Object) -> float:  # noqa: ARG002 - not on this machine
-        return 0.0
-
 
 @contextmanager
 def shared_cluster(api: KubernetesApi, remit: Remit, say: Callable[[str], None]) -> Iterator[SharedCluster]:

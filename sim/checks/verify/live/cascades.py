@@ -7,7 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, busy_note, container_named, counted
+from sim.checks.verify.live.contention import shortage_in, undecided_by
+from sim.checks.verify.live.subjects import Subjects, container_named, counted
 from sim.checks.verify.live.turns import Change, Turn, failed, failures_in_words, turns_in
 from sim.checks.verify.predicted.liveness import CASCADE
 from sim.history import Observation, only
@@ -139,7 +140,7 @@ class _Probe:
         """A busy machine makes probes time out too, but not those of all replicas just while one server is gone."""
         is_everywhere = len(self.killed(turn, held)) >= max(self.wanted, 2)
         only_time_outs = all(each.detail["timed_out"] for each in self.failures(turn))
-        return only_time_outs and not is_everywhere and bool(busy_note(turn.ended.detail))
+        return only_time_outs and not is_everywhere and bool(shortage_in(turn.ended.detail))
 
 
 def _liveness(
@@ -170,8 +171,9 @@ def _liveness(
             subject, message, *evidence, **details | {"severity": Severity.ERROR, "numbers": {"restarted": pods}}
         )
     if fatal:
-        message = f"Its liveness probe timed out and restarted a pod, but {busy_note(fatal[0][0].ended.detail)}."
-        return rule.unknown(subject, message, **details | _NOT_CHECKED)
+        undecided = undecided_by(fatal[0][0].ended.detail)
+        message = f"Its liveness probe timed out and restarted a pod, but {undecided['shortage']}."
+        return rule.unknown(subject, message, **details | undecided | {"origin": Origin.SIM})
     needed = [(held.detail["clients"][subject][probe.container], held.detail["held_s"]) for _, held in faults]
     if short := [each for each in needed if each[0] > each[1]]:
         message = f"Its liveness probe acts only after {short[0][0]:.0f} s, which is longer than sim holds a fault."

@@ -7,9 +7,10 @@ from enum import StrEnum
 from typing import Any
 
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.contention import doubt_of
 from sim.checks.verify.live.drills import by_workload, drills_in
 from sim.checks.verify.live.starts import NETWORK_ERROR
-from sim.checks.verify.live.subjects import Subjects, counted, doubt_of, log_lines
+from sim.checks.verify.live.subjects import Subjects, counted, log_lines
 from sim.checks.verify.live.survives import not_back
 from sim.checks.verify.live.turns import Change
 from sim.checks.verify.predicted.start_order import DEADLOCK, GIVES_UP

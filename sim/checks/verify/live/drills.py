@@ -16,6 +16,7 @@ from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drill_facts import DrillFacts
 from sim.history import Observation, Outcome, only
 from sim.servers.kinds import STORES
+from sim.support.contention import Contention
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +69,7 @@ class Drill:
         if ledger is None or not only(self.seen, ledger_ops.WRITE):
             return None
         within_s = 0.0 if self.facts.replaces_pod or self.facts.drops_unsynced else ledger.crash_loss_s
-        findings = Findings()
+        findings = Findings(contention=Contention())  # only its data faults count
         check_durability(DurabilityPromise(ledger.entries, "a ledger was emptied", within_s), self.seen, findings)
         # That the server did not come back is a result of its own, and no loss.
         findings.inconclusive[:0] = (each for each in findings.failures if not isinstance(each, DataFault))

@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from statistics import median
 
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, busy_note, counted
+from sim.checks.verify.live.contention import shortage_in, undecided_by
+from sim.checks.verify.live.subjects import Subjects, counted
 from sim.checks.verify.live.turns import Change, Turn, all_needs, failed, failures_in_words, how_it_failed, turns_in
 from sim.checks.verify.predicted.readiness import EARLY_TRAFFIC
 from sim.history import Observation, Outcome, only
@@ -88,12 +89,12 @@ def _is_its_own_doing(turn: Turn, subject: str, needs: Collection[str], subjects
 
 
 def _replacement(turn: Turn, subject: str, *, has_policies: bool) -> _Replacement:
-    sent, is_busy = turn.requests_to(subject), bool(busy_note(turn.ended.detail))
+    sent, is_contended = turn.requests_to(subject), bool(shortage_in(turn.ended.detail))
     asked = {(each.detail["port"], each.detail["path"]) for each in sent}
     ends_s = _ends_s(turn, subject)
     # An error status may be passed on from another program, which need not be named in the manifests.
     is_alone = not any(_loses_connections(turn, each) for each in turn.hit if each != subject)
-    may_be_blocked = is_busy and has_policies  # the policies of its servers admit a new pod only after a while
+    may_be_blocked = is_contended and has_policies  # the policies of its servers admit a new pod only after a while
     early = [
         each
         for each in failed(turn.of(ops.FIRST_ANSWER, subject))
@@ -109,7 +110,7 @@ def _replacement(turn: Turn, subject: str, *, has_policies: bool) -> _Replacemen
             unready.append(request)
         elif not failure and (request.detail["probe"] or not is_alone):
             continue  # a pod that stops may fail its readiness probe on purpose
-        elif (failure in _OF_CONNECTIONS and in_time) or (not is_busy and failure != "timeout" and ends_s):
+        elif (failure in _OF_CONNECTIONS and in_time) or (not is_contended and failure != "timeout" and ends_s):
             dropped.append(request)
         else:
             doubtful.append(request)
@@ -161,12 +162,10 @@ def _dropped(subject: str, replacements: Sequence[_Replacement], details: Detail
     elif doubtful:
         message = f"{counted(len(doubtful), 'request')} failed while its pods were replaced"
         message += f" ({_in_numbers([(each, each.doubtful) for each in replacements])})"
-        if busy := next(
-            filter(None, (busy_note(each.turn.ended.detail) for each in replacements if each.doubtful)), ""
-        ):
-            yield DROPPED.unknown(
-                subject, f"{message}, but {busy}.", failures_in_words(doubtful), **details | {"beyond_fidelity": True}
-            )
+        ends = (replacement.turn.ended.detail for replacement in replacements if replacement.doubtful)
+        if contended := next(filter(shortage_in, ends), None):
+            message = f"{message}, but {shortage_in(contended)}."
+            yield DROPPED.unknown(subject, message, failures_in_words(doubtful), **details | undecided_by(contended))
         else:
             yield DROPPED.failed(
                 subject, f"{message}.", failures_in_words(doubtful), **details | {"severity": Severity.WARNING}

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, busy_note, fidelity_of
+from sim.checks.verify.live.contention import shortage_in
+from sim.checks.verify.live.subjects import Subjects, fidelity_of
 from sim.checks.verify.predicted.failover import NO_FAILOVER
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
@@ -33,7 +34,9 @@ def judge_failover(observations: Sequence[Observation], inventory: Inventory) ->
             details |= {"origin": Origin.SIM, "beyond_fidelity": True}
             message = f"No replica took over, but the settings of {found['monitor']} allow {found['allowed_s']:.0f} s."
             yield _RULE.unknown(subject, message, away, **details)
-        elif busy := busy_note(found):
-            yield _RULE.unknown(subject, f"No replica took over, but {busy}.", away, **details)
+        elif shortage := shortage_in(found):
+            yield _RULE.unknown(
+                subject, f"No replica took over, but {shortage}.", away, **details | {"shortage": shortage}
+            )
         else:
             yield _RULE.failed(subject, "No replica takes over from the primary.", away, **details)

@@ -9,7 +9,8 @@ from typing import Any
 
 from sim.checks.recovery import GOOD_WITHIN_S, lasted
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import FOR_A_STAND_IN, Subjects, busy_note
+from sim.checks.verify.live.contention import shortage_in
+from sim.checks.verify.live.subjects import FOR_A_STAND_IN, Subjects
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -82,9 +83,8 @@ def _server(seen: Observation, alike: Sequence[str], subjects: Subjects) -> Resu
         evidence[:0] = (steady["how"], f"in a burst of {how}: {_figures(burst, what)}")
         details["numbers"] = _numbers(steady) | {"burst_per_s": _numbers(burst)["rate_per_s"]}
         return _judged(SLOW_SERVER, subject, steady, what, evidence=evidence, details=details)
-    # The response times of a burst are those of the queue that it has built.
-    floor = replace(_WORKS_AT_ALL, p99_ms=math.inf)
-    if not burst["acknowledged"] or _misses(burst, floor):
+    evidence += _earlier(burst, what)
+    if not burst["acknowledged"] or is_too_slow(burst):
         return _failed(SLOW_SERVER, subject, burst, what, evidence=[how, *evidence], details=details)
     details["mend"] = _NO_OBJECTIVE % subjects.name(subject)
     message = f"No objective; in a burst: {_figures(burst, what)}."
@@ -109,15 +109,19 @@ def _service(seen: Observation, subjects: Subjects) -> Result:
         return _judged(SLOW_SERVICE, subject, load, "answers", evidence=[load["how"]], details=details)
     details["mend"] = _NO_OBJECTIVE % subjects.name(subject)
     message = f"No objective; measured: {_figures(load, 'answers')}."
-    return SLOW_SERVICE.unknown(subject, message, load["how"], **details | _NOT_CHECKED)
+    return SLOW_SERVICE.unknown(subject, message, load["how"], *_earlier(load, "answers"), **details | _NOT_CHECKED)
 
 
 def _judged(
     rule: Rule, subject: str, load: Mapping[str, Any], what: str, *, evidence: Sequence[str], details: Details
 ) -> Result:
-    objective = Objective(**load["objective"]) if load.get("objective") else _WORKS_AT_ALL
+    objective = _objective_of(load)
     limits = f"99 % within {lasted(objective.p99_ms)}, at most {objective.error_share * 100:g} % failed"
-    evidence = [*evidence, f"{'objective' if load.get('objective') else 'default threshold'}: {limits}"]
+    evidence = [
+        *evidence,
+        f"{'objective' if load.get('objective') else 'default threshold'}: {limits}",
+        *_earlier(load, what),
+    ]
     if _misses(load, objective):
         return _failed(rule, subject, load, what, evidence=evidence, details=details)
     good = load["acknowledged"]
@@ -136,12 +140,29 @@ def _failed(
 ) -> Result:
     """A busy machine can make a fast program look slow, but not a slow one fast."""
     message, evidence = f"{_figures(load, what)}.", [*evidence, *filter(None, [load["message"]])]
-    if busy_note(load) and load["acknowledged"]:
-        return rule.unknown(subject, message, *evidence, busy_note(load), **details)
+    if (shortage := shortage_in(load)) and load["acknowledged"]:
+        return rule.unknown(subject, message, *evidence, shortage, **details | {"shortage": shortage})
     if load.get("cpu_share", 0) > _SATURATED and load["acknowledged"]:
         why = f"sim's load generator used {load['cpu_share']:.0%} of a core, and may itself have been too slow"
         return rule.unknown(subject, message, *evidence, why, **details | {"origin": Origin.SIM})
     return rule.failed(subject, message, *evidence, **details)
+
+
+def is_too_slow(load: Mapping[str, Any]) -> bool:
+    """Whether these figures of a burst, a steady rate or an HTTP load miss what is asked of them."""
+    return _misses(load, _objective_of(load))
+
+
+def _objective_of(load: Mapping[str, Any]) -> Objective:
+    if load.get("objective"):
+        return Objective(**load["objective"])
+    # The response times of a burst are those of the queue that it has built.
+    return replace(_WORKS_AT_ALL, p99_ms=math.inf) if "connections" in load else _WORKS_AT_ALL
+
+
+def _earlier(load: Mapping[str, Any], what: str) -> list[str]:
+    attempts = enumerate(load.get("earlier", ()), start=1)
+    return [f"attempt {number}: {_figures(figures, what)}, but {shortage_in(figures)}" for number, figures in attempts]
 
 
 def _misses(load: Mapping[str, Any], objective: Objective) -> bool:

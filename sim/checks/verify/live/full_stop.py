@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.contention import shortage_in
 from sim.checks.verify.live.drills import Drill, by_workload, drills_in
-from sim.checks.verify.live.subjects import Subjects, busy_note, counted, fidelity_of, listed, log_lines
+from sim.checks.verify.live.subjects import Subjects, counted, fidelity_of, listed, log_lines
 from sim.checks.verify.live.survives import not_back
 from sim.checks.verify.predicted.ordered_start import START_DEADLOCK
 from sim.history import Observation, Outcome, only
@@ -35,7 +36,7 @@ def _of_workload(subject: str, drill: Drill, subjects: Subjects) -> Result:
     if drill.healed.outcome is Outcome.OK:
         return _RULE.passed(subject, "All its pods were Ready again after all had stopped.", stopped, **details)
     held = next((each.detail for each in only(drill.seen, ops.HELD_BACK)), None)
-    is_timed_out = cause["reason"] != DEADLOCK and bool(cause.get("doubt") or busy_note(cause))
+    is_timed_out = cause["reason"] != DEADLOCK and bool(cause.get("doubt") or shortage_in(cause))
     if (
         not held
         or not (held["uncreated"] or held["unpublished"])

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.attempts import over_attempts
 from sim.checks.verify.live.buckets import judge_buckets
 from sim.checks.verify.live.cascades import judge_cascades
 from sim.checks.verify.live.cold_start import judge_cold_start
@@ -28,7 +29,7 @@ from sim.checks.verify.live.same_shape import with_same_shapes
 from sim.checks.verify.live.starts import judge_starts
 from sim.checks.verify.live.stopping import judge_stopping
 from sim.checks.verify.live.subjects import is_shared
-from sim.checks.verify.live.survives import judge_survives, of_drills
+from sim.checks.verify.live.survives import judge_survives, of_all_attempts
 from sim.checks.verify.live.upgrade import judge_upgrade
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
@@ -98,13 +99,17 @@ def _judged(step: Step, evidence: Evidence) -> Iterator[Result]:
             yield from judge_needs(seen, inventory)
     elif step is Step.SURVIVES:
         before = [each for each in started if each.op in {ops.CLUSTER, ops.START}]
-        drilled = [*before, *of_drills(evidence.observations)]
+        drilled = [*before, *of_all_attempts(evidence.observations)]
         upgraded = [each for each in evidence.observations if each.scenario == ops.UPGRADE]
         if len(drilled) > len(before) or not upgraded:  # otherwise that was the only drill
-            yield from with_same_shapes(partial(_of_all_drills, drilled), drilled, inventory)
+            yield from over_attempts(partial(_with_same_shapes, inventory), drilled)
         yield from judge_upgrade(upgraded, inventory)
     elif only(seen, ops.HTTP_LOAD) or not (is_shared(seen) or only(seen, ops.LEFT_OUT)):
         yield from judge_fast(seen, inventory)
+
+
+def _with_same_shapes(inventory: Inventory, drilled: Sequence[Observation]) -> list[Result]:
+    return with_same_shapes(partial(_of_all_drills, drilled), drilled, inventory)
 
 
 def _of_all_drills(drilled: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.contention import shortage_in
 from sim.checks.verify.live.drills import Drill, by_workload, drills_in
 from sim.checks.verify.live.durability import WRITES_LOST
-from sim.checks.verify.live.subjects import Subjects, busy_note, fidelity_of
+from sim.checks.verify.live.subjects import Subjects, fidelity_of
 from sim.checks.verify.predicted.partitions import SPLIT_BRAIN
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
@@ -48,7 +49,8 @@ def _rejoined(
             because = f": {found['setting']}" * bool(found["setting"])
             yield _RULE.failed(subject, f"It was still split {when}{because}.", *evidence, **details)
         else:
-            doubt = filter(None, [busy_note(found)])
+            details["shortage"] = shortage_in(found)
+            doubt = filter(None, [details["shortage"]])
             yield _RULE.unknown(
                 subject, f"It was not seen to rejoin as one cluster {when}.", *evidence, *doubt, **details
             )
@@ -58,7 +60,7 @@ def _rejoined(
 
 
 def _is_certain(split: Observation) -> bool:
-    return split.outcome is Outcome.FAILED and bool(split.detail["setting"] or not busy_note(split.detail))
+    return split.outcome is Outcome.FAILED and bool(split.detail["setting"] or not shortage_in(split.detail))
 
 
 def _writes(server: Server, drill: Drill, details: Details) -> Iterator[Result]:

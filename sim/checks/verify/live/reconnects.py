@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, busy_note, log_lines
+from sim.checks.verify.live.contention import shortage_in, undecided_by
+from sim.checks.verify.live.subjects import Subjects, log_lines
 from sim.checks.verify.live.turns import Turn, all_needs, failed, how_it_failed, turns_in
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
@@ -64,8 +65,9 @@ def _stuck(turn: Turn, stuck: Observation, needs: Collection[str], again: Sequen
         evidence.append("sim has not restarted those pods, so they may still be failing")
         details["severity"] = Severity.ERROR if seen["answer"] and seen["answer"]["status"] else Severity.WARNING
     evidence += [f"the same after: {', '.join(dict.fromkeys(again))}"] * bool(again) + log_lines(seen)
-    if how.endswith(("timed out", "not Ready")) and (busy := busy_note(turn.ended.detail)):
-        return NO_RECONNECT.unknown(subject, message, *evidence, busy, place=details["place"], beyond_fidelity=True)
+    if how.endswith(("timed out", "not Ready")) and (shortage := shortage_in(turn.ended.detail)):
+        undecided = undecided_by(turn.ended.detail) | {"place": details["place"]}
+        return NO_RECONNECT.unknown(subject, message, *evidence, shortage, **undecided)
     return NO_RECONNECT.failed(subject, message, *evidence, **details)
 
 

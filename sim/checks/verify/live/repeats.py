@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.attempts import last_attempts
 from sim.checks.verify.live.judging import LIVE_STEPS, Evidence
 from sim.checks.verify.live.turns import all_needs
 from sim.checks.verify.predicted.upgrade import PREFIX as OF_AN_UPGRADE
@@ -49,7 +50,7 @@ class Repeat:
 def repeats_in(evidence: Evidence, results: Iterable[Result]) -> tuple[Repeat, ...]:
     """One for each failure of a live step."""
     # An earlier version has not recorded the option.
-    turns = [each for each in only(evidence.observations, ops.TURN) if "option" in each.detail]
+    turns = [each for each in only(last_attempts(evidence.observations), ops.TURN) if "option" in each.detail]
     needs, inventory = all_needs(evidence.observations), evidence.inventory
     behind = {str(each.id): {str(one.id) for one in each.workloads} for each in inventory.services}
     ids = [each.id for each in inventory.workloads]

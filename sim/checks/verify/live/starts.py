@@ -6,10 +6,10 @@ import re
 from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.contention import shortage_behind
 from sim.checks.verify.live.subjects import (
     FOR_A_STAND_IN,
     Subjects,
-    busy_note,
     container_named,
     counted,
     is_shared,
@@ -225,6 +225,7 @@ def _not_started(seen: Observation, subjects: Subjects, stand_ins: set[str], *, 
         details |= {"origin": Origin.SIM, "beyond_fidelity": True, "mend": "--context, on a cluster that has it."}
         return NOT_STARTED.unknown(seen.target, message, words, **details)
     if doubt := detail.get("doubt") or ("" if shared else next(_doubts(seen, workload, subjects, stand_ins), "")):
+        details["shortage"] = shortage_behind(detail)
         return NOT_STARTED.unknown(seen.target, f"It {meaning} here ({reason}), but {doubt}.", *evidence, **details)
     return NOT_STARTED.failed(seen.target, message, *evidence, **details)
 
@@ -244,8 +245,8 @@ def _doubts(seen: Observation, workload: Workload, subjects: Subjects, stand_ins
 
 def _doubts_of_program(seen: Observation, workload: Workload, subjects: Subjects, stand_ins: set[str]) -> Iterator[str]:
     detail = seen.detail
-    if busy_note(detail) and (not detail["definite"] or detail["reason"] == "Unhealthy"):
-        yield busy_note(detail)
+    if shortage := shortage_behind(detail):
+        yield shortage
     if any(at(each.spec, "securityContext", "privileged") for each in workload.containers):
         yield "it ran without the privileges that it asks for"
     if detail.get("has_made_up_values"):

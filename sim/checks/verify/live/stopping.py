@@ -6,7 +6,8 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, busy_note, container_named, counted
+from sim.checks.verify.live.contention import shortage_in
+from sim.checks.verify.live.subjects import Subjects, container_named, counted
 from sim.checks.verify.live.turns import Change
 from sim.checks.verify.predicted.sigterm import IGNORES_SIGTERM
 from sim.history import Observation, only
@@ -37,11 +38,12 @@ def judge_stopping(observations: Sequence[Observation], inventory: Inventory) ->
             grace_s, drills = killed[0].detail["grace_s"], ", ".join(dict.fromkeys(each.scenario for each in killed))
             message = f"Container {name} did not stop on SIGTERM, and was killed after {grace_s} s."
             evidence = f"exit code 137 at the end of the grace period in {len(killed)} of {counted(len(seen), 'stop')}"
-            busy = [_busy_note_of(each, turn_ends) for each in killed]
+            shortages = [_shortage_of(each, turn_ends) for each in killed]
             # Either it does stop on SIGTERM when it gets the CPU, or its whole node was starved.
-            if all(busy) and (len(killed) < len(seen) or all(_was_late(each, began_s) for each in killed)):
-                message = f"Container {name} was killed after {grace_s} s, but {busy[0]}."
-                yield rule.unknown(subject, message, f"{evidence} ({drills})", **details | {"beyond_fidelity": True})
+            if all(shortages) and (len(killed) < len(seen) or all(_was_late(each, began_s) for each in killed)):
+                message = f"Container {name} was killed after {grace_s} s, but {shortages[0]}."
+                details |= {"shortage": shortages[0], "beyond_fidelity": True}  # a warning would not fail, either
+                yield rule.unknown(subject, message, f"{evidence} ({drills})", **details)
             else:
                 yield rule.failed(subject, message, f"{evidence} ({drills})", **details)
         else:
@@ -53,5 +55,5 @@ def _was_late(killed: Observation, began_s: Mapping[tuple[str, str, str], float]
     return bool(killed.t_s - ending_s > killed.detail["grace_s"] + _LATE_S)
 
 
-def _busy_note_of(end: Observation, turn_ends: Sequence[Observation]) -> str:
-    return next((busy_note(each.detail) for each in turn_ends if each.t_s >= end.t_s), "")
+def _shortage_of(end: Observation, turn_ends: Sequence[Observation]) -> str:
+    return next((shortage_in(each.detail) for each in turn_ends if each.t_s >= end.t_s), "")

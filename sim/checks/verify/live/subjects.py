@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from sim.checks.findings import is_busy
 from sim.checks.verify.live import operations as ops
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
@@ -17,7 +16,6 @@ from sim.verdict import Fidelity
 
 _MOST_NAMES = 4
 
-BUSY = "of this machine's cores busy"
 FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE."
 
 
@@ -68,18 +66,6 @@ def counted(number: float, noun: str) -> str:
 
 def container_named(workload: Workload, name: str) -> Container | None:
     return next((each for each in workload.containers if each.name == name), None)
-
-
-def busy_note(detail: Mapping[str, Any]) -> str:
-    """Why the machine may be to blame for a time-out; empty if it may not."""
-    share = detail.get("outside_share")
-    return f"other processes kept {share:.0%} {BUSY}" if is_busy(share) else ""
-
-
-def doubt_of(cause: Mapping[str, Any]) -> str:
-    """Why a workload that is not Ready for that cause may only be late; empty if it may not."""
-    may_be_slow = busy_note(cause) and (not cause["definite"] or cause["reason"] == "Unhealthy")
-    return str(cause.get("doubt") or (busy_note(cause) if may_be_slow else ""))
 
 
 def log_lines(detail: Mapping[str, Any]) -> list[str]:

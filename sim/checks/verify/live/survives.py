@@ -8,10 +8,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from sim.checks import operations as ledger_ops
 from sim.checks.recovery import lasted
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.attempts import last_attempts
+from sim.checks.verify.live.contention import doubt_of, shortage_behind, shortage_in
 from sim.checks.verify.live.drills import Drill, by_workload, drills_in
 from sim.checks.verify.live.durability import WRITES_LOST, judge_ledger, not_drilled, predicted_loss
 from sim.checks.verify.live.spared import judge_spared, reason_of
-from sim.checks.verify.live.subjects import Subjects, busy_note, doubt_of, is_shared, log_lines
+from sim.checks.verify.live.subjects import Subjects, is_shared, log_lines
 from sim.history import Observation, Outcome, only
 from sim.manifests.audit.rules import budgets
 from sim.manifests.discover.inventory import Inventory
@@ -35,7 +37,7 @@ INTERRUPTED = Rule(
     "A workload with several pods stops answering",
     promise="Workloads with several pods keep answering",
     finds="During a drill, all pods of a replicated workload stopped at once, or it did not answer for 2 s although "
-    "a pod was left. On a busy machine such a gap is not checked.",
+    "a pod was left. If other work on the machine kept the run waiting, such a gap is measured again.",
     reason="The replicas do not give the availability that they are there for: one drain or rollout still causes "
     "downtime.",
     mend="Add a PodDisruptionBudget and topologySpreadConstraints, and roll out with maxUnavailable: 0.",
@@ -87,7 +89,11 @@ _VOLUME_IN_USE = "Use the strategy Recreate, or a StatefulSet: the new pod needs
 
 
 def of_drills(observations: Iterable[Observation]) -> list[Observation]:
-    """Step 5's own, and those of each drill."""
+    """Step 5's own, and those of each drill's last attempt."""
+    return last_attempts(of_all_attempts(observations))
+
+
+def of_all_attempts(observations: Iterable[Observation]) -> list[Observation]:
     return [each for each in observations if each.scenario not in {ops.STARTS, ops.ISOLATED, ops.FAST, ops.UPGRADE}]
 
 
@@ -207,7 +213,7 @@ def not_back(seen: Observation, what: str, details: Details, subjects: Subjects)
     subject, cause = seen.target, seen.detail
     message, evidence = f"{what}: {cause['reason']}.", (cause["message"], *log_lines(cause))
     if doubt := doubt_of(cause):
-        return NO_RETURN.unknown(subject, message, *evidence, doubt, **details)
+        return NO_RETURN.unknown(subject, message, *evidence, doubt, **details | {"shortage": shortage_behind(cause)})
     if cause["reason"] == "Unschedulable" and "anti-affinity" in cause["message"]:
         details |= {"severity": Severity.WARNING, "mend": "Keep a spare node, or set maxUnavailable to 1."}
     elif cause["reason"] == "FailedAttachVolume":
@@ -273,9 +279,9 @@ def _with_several_pods(before: Observation, drill: Drill, subjects: Subjects) ->
         return INTERRUPTED.failed(
             subject, f"{what}; all {before.detail['wanted']} pods were down at once.", *evidence, **details
         )
-    if _NOTICED_S <= outage_s < math.inf and (busy := busy_note(drill.healed.detail)):
-        details["beyond_fidelity"] = True  # all pods restart on this one machine; a warning would not fail, either
-        return INTERRUPTED.unknown(subject, f"{what}, but {busy}.", *evidence, **details)
+    if _NOTICED_S <= outage_s < math.inf and (shortage := shortage_in(drill.healed.detail)):
+        details |= {"shortage": shortage, "beyond_fidelity": True}  # a warning would not fail, either
+        return INTERRUPTED.unknown(subject, f"{what}, but {shortage}.", *evidence, **details)
     if outage_s < _NOTICED_S and before.detail.get("mesh") and not only(drill.seen, ledger_ops.WRITE):
         message = f"{drill.name.capitalize()}: a pod stayed Ready, but no request was sent."
         return INTERRUPTED.unknown(subject, message, *evidence, **details | _NOT_CHECKED)

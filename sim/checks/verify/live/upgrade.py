@@ -9,8 +9,9 @@ from http import HTTPStatus
 from sim.checks import operations as ledger_ops
 from sim.checks.recovery import lasted
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.contention import doubt_of, shortage_behind, shortage_in
 from sim.checks.verify.live.drills import by_workload
-from sim.checks.verify.live.subjects import Subjects, busy_note, counted, doubt_of, log_lines
+from sim.checks.verify.live.subjects import Subjects, counted, log_lines
 from sim.checks.verify.live.turns import after_good_baseline, failures_in_words, how_it_failed
 from sim.checks.verify.predicted import upgrade as predicted
 from sim.history import Observation, Outcome, only
@@ -109,7 +110,7 @@ def _rollout(seen: Observation, subjects: Subjects) -> Result:
     message = f"It starts on an empty cluster, but not over the old version: {cause['reason']}."
     evidence = (cause["message"], *log_lines(cause))
     if doubt := doubt_of(cause):
-        return STALLS.unknown(subject, message, *evidence, doubt, **details)
+        return STALLS.unknown(subject, message, *evidence, doubt, **details | {"shortage": shortage_behind(cause)})
     return STALLS.failed(subject, message, *evidence, **details | _ERROR)
 
 
@@ -186,8 +187,8 @@ def _answers(seen: Observation, subjects: Subjects) -> Result:
         return BREAKS_REQUESTS.passed(subject, "Its pods answer the paths that they answered before.", **details)
     message = f"GET {detail['path']} worked before the upgrade, and still fails {detail['after_s']:.0f} s after it."
     evidence = (f"{detail['pod']}: {how_it_failed(detail)}", *log_lines(detail))
-    if detail["failure"] == "timeout" and busy_note(detail):
-        return BREAKS_REQUESTS.unknown(subject, message, *evidence, busy_note(detail), **details)
+    if detail["failure"] == "timeout" and (shortage := shortage_in(detail)):
+        return BREAKS_REQUESTS.unknown(subject, message, *evidence, shortage, **details | {"shortage": shortage})
     return BREAKS_REQUESTS.failed(subject, message, *evidence, **details)
 
 
@@ -207,8 +208,9 @@ def _downtime(gap: Observation, seen: Sequence[Observation], began_s: float, sub
     elif silent_s >= _NO_ANSWER_S:
         message = f"Its requests failed for {lasted(silent_s * 1000)} while the new version was applied."
         details["mend"] = "Let old and new pods both work during the rollout, and be Ready only when they do."
-        if busy_note(detail) and any(each.detail["failure"] == "timeout" for each in failing):
-            return DOWNTIME.unknown(subject, message, *evidence, busy_note(detail), **details | _NOT_CHECKED)
+        if (shortage := shortage_in(detail)) and any(each.detail["failure"] == "timeout" for each in failing):
+            details["shortage"] = shortage
+            return DOWNTIME.unknown(subject, message, *evidence, shortage, **details | _NOT_CHECKED)
     elif doubtful and doubtful[-1].t_s - doubtful[0].t_s >= _NO_ANSWER_S:
         message = "Its requests failed during the upgrade, but some had done so before it, too."
         return DOWNTIME.unknown(subject, message, failures_in_words(doubtful), **details | _NOT_CHECKED)

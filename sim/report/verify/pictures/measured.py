@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from sim.checks.verify.live.attempts import last_attempts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.report.verify.pictures.blast import Blast, blasts_in
@@ -21,6 +22,7 @@ class Measured:
 
 
 def measured_in(observations: Sequence[Observation], inventory: Inventory, results: Sequence[Result]) -> Measured:
+    observations = last_attempts(observations)
     return Measured(
         connections_in(observations, inventory, results),
         timelines_in(observations, inventory, results),

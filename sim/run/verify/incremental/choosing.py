@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from sim.checks.verify.live.fast import SLOW_SERVER
 from sim.checks.verify.live.repeats import Repeat
 from sim.checks.verify.live.starts import NOT_APPLIED, NOT_STARTED
-from sim.checks.verify.live.subjects import BUSY
 from sim.result import Result, Step
 from sim.run.verify.incremental.carrying import OF_CLIENTS, OF_CONNECTIONS
 from sim.run.verify.incremental.digests import Images
@@ -24,11 +23,13 @@ _OF_QUEUES = frozenset({"queue-on-one-node", "queue-under-replicated"})
 _ON_DEPENDENCIES = ("outage", "hang", "cold-start")
 _REPLACING = ("delete", "drain", "rollout", "kill")
 """One of these hits a dependency too: only a new pod shows a client that keeps an old address."""
+_RELEASED_SHORTAGE = "of this machine's cores busy"
+"""How the results of release 0.4 say that, which have no field for it."""
 
 
 def is_undecided(result: Result) -> bool:
     """What a stand-in cannot show, it cannot show next time either. A machine may be less busy."""
-    was_busy = any(BUSY in each for each in (result.message, *result.evidence))
+    was_busy = bool(result.shortage) or any(_RELEASED_SHORTAGE in line for line in (result.message, *result.evidence))
     return result.status is Status.UNKNOWN and (not result.beyond_fidelity or was_busy)
 
 

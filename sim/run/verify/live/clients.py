@@ -76,7 +76,6 @@ class Clients:
         await_routing(self.platform, self.routes)
         platform, began_s, between = self.platform, recorder.clock.now_s(), self.changes.recorder
         replaced = workloads if facts.is_routine else ()
-        outside_share = platform.measure_outside_load(platform.workloads)
         with ExitStack() as running:
             self.changes.recorder = recorder
             running.callback(setattr, self.changes, "recorder", between)
@@ -94,7 +93,7 @@ class Clients:
                 hit=sorted(map(str, watch.hit)),
                 option=option,
                 facts=asdict(facts),
-                outside_share=outside_share(),
+                contention=platform.contention(watch.fault_s),
             )
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import os
 import re
 import time
 from collections.abc import Callable, Collection, Mapping
@@ -11,12 +10,11 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
 
-from sim.actions.machine_load import SAMPLE_S, OutsideShare, measure_load_outside
 from sim.backends.kubernetes.drilled import DrilledCluster, Provided
 from sim.backends.kubernetes.ephemeral import egress
 from sim.backends.kubernetes.probing.relay import Relay
 from sim.backends.kubernetes.readiness import has_condition
-from sim.backends.kubernetes.resources import PODS, Object, name_of, uid_of
+from sim.backends.kubernetes.resources import PODS, Object, name_of
 from sim.checks.verify.live.starts import NETWORK_ERROR
 from sim.errors import Refused
 from sim.manifests.discover.dependencies import is_program
@@ -29,6 +27,7 @@ from sim.run.verify.live.mesh import mesh_of
 from sim.run.verify.live.recording import Recorder
 from sim.run.verify.live.replication import Replication
 from sim.run.verify.live.view import View
+from sim.support.contention import Contention, Meter, NoMeter
 from sim.support.waiting_text import waiting_text
 from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity, furthest
@@ -69,7 +68,10 @@ class Deployed:
     """What sim has applied to a cluster of its own."""
     delays: dict[ObjectId, Delay] = field(default_factory=dict)
     """Those that its pods have in a shortened form."""
+    meter: Meter = field(default_factory=NoMeter)
+    """Its times are those of the clock."""
     replication: Replication = field(init=False)
+    _waiting_since_s: float = 0.0
 
     def __post_init__(self) -> None:
         self.replication = Replication(self.view, self.relay.endpoint, self.recorder.clock)
@@ -150,23 +152,14 @@ class Deployed:
             "uncreated": self.view.uncreated(workload),
             "log": "\n".join(lines[-_LOG_LINES:]),
             "evidence": next(filter(NETWORK_ERROR.search, reversed(lines)), ""),
-            "outside_share": self._outside_load_now(workload) if cause.may_be_a_time_out else None,
+            "contention": self.contention(self._waiting_since_s) if cause.may_be_a_time_out else [],
         }
 
-    def measure_outside_load(self, workloads: Collection[Workload]) -> OutsideShare:
-        """Start measuring what neither these nor sim use. All pods share this machine, which yours would not."""
-
-        def inside_s() -> dict[str, float]:
-            pods = (pod for workload in workloads for pod in self.view.pods(workload))
-            own_s = sum(os.times()[:4])  # with its children that have ended, such as Locust
-            return {"sim": own_s} | {uid_of(pod): self.cluster.cpu_s(pod) for pod in pods}
-
-        return measure_load_outside(self.recorder.clock, self.cluster.host, inside_s)
-
-    def _outside_load_now(self, workload: Workload) -> float | None:
-        outside_share = self.measure_outside_load([workload])
-        self.recorder.clock.sleep_s(SAMPLE_S)
-        return outside_share()
+    def contention(self, from_s: float, to_s: float = math.inf) -> list[list[float]]:
+        """What the run lost to something outside it between these times of the clock, as a detail of an observation."""
+        lost = self.meter.since(from_s).during(from_s, to_s).mean()
+        origin_s = self.recorder.origin_s
+        return Contention((replace(lost, from_s=lost.from_s - origin_s, to_s=lost.to_s - origin_s),)).rows()
 
     def log(self, workload: Workload, pod: str, container: str, *, previous: bool = False) -> str:
         """The last lines of that run of the container, or else of the other."""
@@ -200,6 +193,7 @@ class Deployed:
         A workload may fail only because it needs another, so a cause counts if it was seen after the last arrival.
         """
         clock, waiting = self.recorder.clock, list(workloads)
+        self._waiting_since_s = clock.now_s()
         waited_s = arrived_s = hopeful_s = 0.0
         arrived_at_s, has_waited = time.time(), False
         while True:

@@ -23,6 +23,7 @@ from sim.manifests.discover.hosts import resolve
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort
 from sim.run.verify.context import LiveOptions
+from sim.run.verify.live.attempts import load_until_decided
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.locust_pods import USERS, load_from_pods, locust_figures
 from sim.run.verify.live.recording import Recorder
@@ -86,22 +87,25 @@ def load_service(platform: Deployed, recorder: Recorder, options: LiveOptions, o
         return
     platform.say(f"sending requests to {target.service.id.name}")
     endpoints = [found for each in backends if (found := platform.cluster.endpoint(each.address, each.port))]
-    outside_share = platform.measure_outside_load(platform.workloads)  # a request may pass through any of them
-    try:
+
+    def load() -> dict[str, Any]:
         if options.workers or not endpoints:
             address = platform.view.address_of(target.service) or backends[0].address
             port = target.port.number if address != backends[0].address else backends[0].port
-            detail = load_from_pods(platform.cluster, f"http://{address}:{port}", (target.host, target.path), options)
+            figures = load_from_pods(platform.cluster, f"http://{address}:{port}", (target.host, target.path), options)
         elif options.locustfile:
-            detail = _locust(options.locustfile, f"http://{endpoints[0]}{target.path.rstrip('/')}")
+            figures = _locust(options.locustfile, f"http://{endpoints[0]}{target.path.rstrip('/')}")
         else:
             rate_per_s = (objective and objective.rate_per_s) or _RATE_PER_S
-            detail = _fixed_rate(recorder, target, endpoints, options.seed, rate_per_s)
+            figures = _fixed_rate(recorder, target, endpoints, options.seed, rate_per_s)
+        return figures | {"objective": objective and asdict(objective)}
+
+    try:
+        detail = load_until_decided(platform, load, before_again=lambda: None)
     except RigError as error:
         recorder.record(ops.HTTP_LOAD, subject, Outcome.FAILED, message=f"{error.what} {error.evidence}")
         return
-    detail["objective"] = objective and asdict(objective)
-    recorder.record(ops.HTTP_LOAD, subject, Outcome.OK, outside_share=outside_share(), **detail)
+    recorder.record(ops.HTTP_LOAD, subject, Outcome.OK, **detail)
 
 
 def _fixed_rate(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import random
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
 from dataclasses import asdict, dataclass, replace
@@ -23,6 +23,7 @@ from sim.history import History, Outcome, only
 from sim.manifests.discover.model import Server, Workload
 from sim.run.verify.context import Verification
 from sim.run.verify.drills.shapes import program_of
+from sim.run.verify.live.attempts import load_until_decided
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.http_load import load_service, steady_figures, target_of
 from sim.run.verify.live.ledgers import first_write, open_ledger, why_not_written
@@ -114,31 +115,39 @@ def rate_settings(server: Server) -> str:
 
 
 def _burst(platform: Deployed, recorder: Recorder, server: Server, objective: Objective | None) -> _Measured | None:
-    subject, clock = str(server.workload.id), recorder.clock
+    subject = str(server.workload.id)
     platform.say(f"writing to {server.workload.name}")
     with closing(open_ledger(platform, server, _LEDGER, direct=True)) as store:
         if refusal := first_write(platform, store):
             recorder.record(ops.RATE, subject, Outcome.FAILED, message=refusal)
             return None
-    aside, restarts = replace(recorder, history=History()), _restarts(platform, server)
-    entries = Entries(ledger_ops.WRITE, subject, _LEDGER, _UNBOUNDED_PER_S, _WRITERS)
-    outside_share = platform.measure_outside_load([server.workload])
+    restarts = _restarts(platform, server)
+    burst = _until_decided(platform, server, partial(_burst_figures, platform, recorder, server))
+    return _Measured(server, objective, restarts, burst)
+
+
+def _until_decided(platform: Deployed, server: Server, load: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+    """Each further attempt finds an empty ledger, since it writes the same entries."""
+    return load_until_decided(platform, load, before_again=partial(_empty_ledgers, platform, [server]))
+
+
+def _burst_figures(platform: Deployed, recorder: Recorder, server: Server) -> dict[str, Any]:
+    aside = replace(recorder, history=History())
+    entries = Entries(ledger_ops.WRITE, str(server.workload.id), _LEDGER, _UNBOUNDED_PER_S, _WRITERS)
     with writing(aside, entries, lambda: open_ledger(platform, server, _LEDGER, direct=True)) as progress:
-        clock.sleep_s(_WARM_UP_S + _MEASURED_S)
+        recorder.clock.sleep_s(_WARM_UP_S + _MEASURED_S)
     from_s = progress.began_s - recorder.origin_s + _WARM_UP_S
     # With those that were under way at the end: the slowest would otherwise be left out.
     writes = [each for each in only(aside.history, ledger_ops.WRITE) if each.t_s >= from_s]
     good = [each for each in writes if each.outcome is Outcome.OK]
-    burst = {
+    return {
         "connections": _WRITERS,
         "duration_s": round(max([from_s + _MEASURED_S, *(each.t_s for each in writes)]) - from_s, 3),
         "acknowledged": len(good),
         "failed": len(writes) - len(good),
         "p99_s": Latencies(each.detail["latency_s"] for each in good).quantile_s(0.99),
         "message": next((each.detail["message"] for each in writes if "message" in each.detail), progress.failure),
-        "outside_share": outside_share(),
     }
-    return _Measured(server, objective, restarts, burst)
 
 
 def _finish(platform: Deployed, recorder: Recorder, together: Sequence[_Measured]) -> None:
@@ -146,8 +155,9 @@ def _finish(platform: Deployed, recorder: Recorder, together: Sequence[_Measured
     workloads = [each.server.workload for each in together]
 
     def finish(measured: _Measured) -> None:
-        server = measured.server
-        steady = measured.objective and _steady(platform, server, measured.objective, workloads)
+        server, steady = measured.server, None
+        if measured.objective:
+            steady = _until_decided(platform, server, partial(_steady, platform, server, measured.objective, workloads))
         recorder.record(
             ops.RATE,
             str(server.workload.id),
@@ -188,11 +198,10 @@ def _steady(platform: Deployed, server: Server, objective: Objective, loaded: Se
         for number, store in enumerate(stores):  # it connects at its first write
             store.write(f"connect-{number}")
         load = DirectLoad([partial(_write, each) for each in stores], platform.recorder.clock, random.Random(0))  # noqa: S311
-        outside_share = platform.measure_outside_load([server.workload])
         figures = steady_figures(load, rate_per_s)
     how = f"{rate_per_s:g} a second for {figures['duration_s']:.0f} s, on {_STEADY_WRITERS} connections"
     how += f", beside {counted(len(loaded) - 1, 'other server')} under the same load" * (len(loaded) > 1)
-    return figures | {"how": how, "objective": asdict(objective), "outside_share": outside_share()}
+    return figures | {"how": how, "objective": asdict(objective)}
 
 
 def _write(store: LedgerStore, number: int) -> str:

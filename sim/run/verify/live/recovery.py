@@ -8,7 +8,6 @@ from functools import partial
 from typing import Any
 
 from sim.actions.load.pacing import Progress
-from sim.actions.machine_load import OutsideShare
 from sim.checks import operations as ledger_ops
 from sim.checks.outages import HEAL, INJECT
 from sim.history import Outcome
@@ -27,13 +26,11 @@ _ROUNDED_S = 1.0
 
 @dataclass(slots=True)
 class Recovery:
-    """``whole_s``: when a workload had all its pods again; ``outside_share``: how busy the machine was until then."""
+    """``whole_s``: when a workload had all its pods again."""
 
     platform: Deployed
     hits: Hits
     answers: Mapping[ObjectId, Sequence[Progress]]
-    measuring: Mapping[ObjectId, OutsideShare]
-    outside_share: dict[ObjectId, float | None] = field(default_factory=dict)
     whole_s: dict[ObjectId, float] = field(default_factory=dict)
 
     def is_done(self, workload: Workload) -> bool:
@@ -41,8 +38,6 @@ class Recovery:
             return False
         if not self.platform.view.is_complete(workload):
             return stays_gone(self.platform, workload)
-        if workload.id in self.measuring and workload.id not in self.outside_share:
-            self.outside_share[workload.id] = self.measuring[workload.id]()
         since_s = self.whole_s.setdefault(workload.id, self.platform.recorder.clock.now_s())
         if not all(each.confirmed_since(since_s) >= _AFTER for each in self.answers[workload.id]):
             return False
@@ -69,8 +64,8 @@ class Recovery:
         elif cause is not None and workload.id in self.whole_s and self.platform.view.is_complete(workload):
             cause = Cause("NotAnswering", "its pods are Ready, but do not answer")
         if cause is None:
-            share = self.outside_share.get(workload.id)
-            detail = {"outside_share": share, **self._real_delay(workload)}
+            contention = self.platform.contention(hit.began_s, self.whole_s[workload.id])
+            detail = {"contention": contention, **self._real_delay(workload)}
             record(self.whole_s[workload.id], outcome=Outcome.OK, name=recorder.part, phase=HEAL, **detail)
         else:
             detail = self.platform.described(workload, cause)

@@ -98,8 +98,7 @@ class Rejoining:
         return split
 
     def record(self, recorder: Recorder) -> Split | None:
-        members = [each.workload for each in self.platform.replication.members(self.server)]
-        began_s, outside_share = recorder.clock.now_s(), self.platform.measure_outside_load(members)
+        began_s = recorder.clock.now_s()
         split = self.wait(_RESTARTS_S if self.server.store.clustering.membership else _REJOINS_S)
         recorder.record(
             ops.REJOINED,
@@ -108,7 +107,7 @@ class Rejoining:
             waited_s=round(recorder.clock.now_s() - began_s, 1),
             message=split.how if split else "",
             setting=split.setting if split else "",
-            outside_share=outside_share() if split and split.may_be_slow else None,
+            contention=self.platform.contention(began_s) if split and split.may_be_slow else [],
         )
         return split
 

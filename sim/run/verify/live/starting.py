@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 import threading
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 
+from sim.backends.containers.contention.meter import metering
 from sim.backends.kubernetes.api import NOT_FOUND, KubernetesApi
 from sim.backends.kubernetes.applying import Applier, in_order
 from sim.backends.kubernetes.cache import Cache
@@ -69,6 +71,8 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         recorder = Recorder(history, clock, clock.now_s(), context.secrets, ops.STARTS, [context.inventory])
         relay = undo.enter_context(relay_in(cluster))
         platform = Deployed(cluster, relay, view, recorder, context.inventory, {}, context.say, context.notes.append)
+        if isinstance(cluster, OwnCluster):
+            platform.meter = undo.enter_context(metering(cluster.id, os.getpid(), origin_s=0.0))
         places = Places(context.inventory.locator)
         context.evidence = lambda: Evidence(tuple(history), reduced(platform.inventory, places), context.topology)
         (_find if cluster.shared else _deploy)(context, platform)

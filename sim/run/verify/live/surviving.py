@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass, replace
+from functools import partial
 
 from sim.actions.load.pacing import Progress
 from sim.actions.load.writing import Entries, writing
@@ -30,6 +31,7 @@ from sim.run.verify.drills.sparing import effect_on, reason_to_spare
 from sim.run.verify.drills.survey import Survey, read_pdbs
 from sim.run.verify.drills.table import chosen_drills, permissions_of
 from sim.run.verify.live import caution
+from sim.run.verify.live.attempts import DrillAttempts
 from sim.run.verify.live.causes import Cause
 from sim.run.verify.live.clients import Clients, Watch, needs_of, observing
 from sim.run.verify.live.deployed import Deployed
@@ -39,7 +41,7 @@ from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.recovery import Recovery, stays_gone, stop_all
 from sim.run.verify.live.sampling import answering_port, sampling
 from sim.run.verify.live.starting import deployed
-from sim.run.verify.steps import tell_so_far
+from sim.run.verify.steps import judged_so_far, tell_so_far
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 
@@ -76,8 +78,9 @@ def survives(context: Verification) -> None:
         if any(each.targets for each in planned):
             with observing(platform, recorder, context.options, survey.needs) as clients:
                 most_percent = remit.limits.error_percent if remit else 100.0
+                attempts = DrillAttempts(platform, partial(judged_so_far, Step.SURVIVES, context))
                 _Run(platform, survey, ledgers, clients, running, most_percent).follow(
-                    planned, lambda: tell_so_far(Step.SURVIVES, context)
+                    planned, attempts, lambda: tell_so_far(Step.SURVIVES, context)
                 )
 
 
@@ -170,7 +173,7 @@ class _Run:
     running: list[Workload]
     most_error_percent: float
 
-    def follow(self, planned: Sequence[Planned], after_drill: Callable[[], None]) -> None:
+    def follow(self, planned: Sequence[Planned], attempts: DrillAttempts, after_drill: Callable[[], None]) -> None:
         platform = self.platform
         programs = (each for each in self.running if not (self.survey.server_of(each) or platform.has_stand_in(each)))
         apart = {each.id for each in programs if each.replicas > 1}
@@ -178,7 +181,8 @@ class _Run:
         for number, (drill, targets) in enumerate(turns, 1):
             if targets := self._still_wanted(drill, targets):
                 platform.say(f"drill {number} of {len(turns)}")
-                self._drill(drill, targets)
+                is_as_before = partial(self._are_all_wanted, drill, targets)
+                attempts.until_decided(drill.name, number, partial(self._drill, drill, targets), is_as_before)
                 after_drill()
         self._settle()
 
@@ -191,6 +195,9 @@ class _Run:
         running = {each.id for each in self.running if str(each.id) not in lost or self._is_disposable(each)}
         return [each for each in targets if each.workload.id in running]
 
+    def _are_all_wanted(self, drill: Drill, targets: Sequence[Target]) -> bool:
+        return len(self._still_wanted(drill, targets)) == len(targets)
+
     def _is_disposable(self, workload: Workload) -> bool:
         return self.platform.cluster.shared and self.survey.allows(Effect.CHANGES_USER_DATA, workload)
 
@@ -202,8 +209,8 @@ class _Run:
             self.platform.recorder.of(ops.SURVIVES).record(ops.DROPPED_OUT, str(workload.id), Outcome.FAILED, **detail)
         self.running = [each for each in self.running if each.id not in causes]
 
-    def _drill(self, drill: Drill, targets: Sequence[Target]) -> None:
-        platform, recorder = self.platform, self.platform.recorder.of(drill.name)
+    def _drill(self, drill: Drill, targets: Sequence[Target], part: str) -> None:
+        platform, recorder = self.platform, self.platform.recorder.of(part)
         if not platform.cluster.shared:
             self._attempt(drill, Attempt(platform, recorder, targets, lambda: None))
             return
@@ -229,7 +236,7 @@ class _Run:
 
     def _attempt(self, drill: Drill, attempt: Attempt) -> None:
         if workloads := attempt.workloads:
-            self.platform.say(f"{drill.name}: {counted(len(workloads), 'workload')}")
+            self.platform.say(f"{attempt.recorder.part}: {counted(len(workloads), 'workload')}")
             with self.clients.watching(attempt.recorder, drill.option, drill.facts, workloads) as watch:
                 recovered = self._disturb_and_restore(drill, attempt, watch)
                 watch.await_programs(self.running, {each.id for each in workloads} - recovered)
@@ -281,13 +288,12 @@ class _Run:
 
             poll(has_baseline, recorder.clock, deadline_s=_BASELINE_S)
             poll(watch.requests.has_baseline, recorder.clock, deadline_s=_ANSWERED_S)
-            others = {each.id: platform.measure_outside_load([each]) for each in workloads if each.replicas > 1}
             attempt.check()
             for workload in workloads:
                 platform.cluster.permit(effect_on(drill, self.survey, workload), workload.namespace)
             if watch.fault_s is None:
                 watch.fault_begins()
-            recovery = Recovery(platform, drill.inject(attempt), answers, others)
+            recovery = Recovery(platform, drill.inject(attempt), answers)
             watch.hit = [known for known, hit in recovery.hits.items() if not hit.refusal]
             causes = {known: hit.gave_up for known, hit in recovery.hits.items() if hit.gave_up}
             awaited = [each for each in workloads if each.id not in causes]

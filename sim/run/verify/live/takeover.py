@@ -54,8 +54,6 @@ class Takeover:
     def wait(self, recorder: Recorder, watchers: Sequence[Watcher], replicas: Sequence[str]) -> str:
         """Returns the one of ``replicas`` that has taken over, if any. Without watchers nobody has promised that."""
         clock, began_s, blocked_s = recorder.clock, recorder.clock.now_s(), math.inf
-        workloads = [each.workload for each in self.cluster.members] + [each.workload for each in watchers]
-        outside_share = self.platform.measure_outside_load(workloads)
         known = [MonitorState(each.monitor.notices_s, each.monitor.retries_s) for each in watchers]
         while True:
             self.check()
@@ -84,7 +82,7 @@ class Takeover:
                 allowed_s=allowed_s,
                 message=cause.obstacle,
                 fix=cause.fix,
-                outside_share=None if successor else outside_share(),
+                contention=self.platform.contention(began_s),
             )
         return successor
 

@@ -93,7 +93,7 @@ def await_answers(new: Deployed, recorder: Recorder, routes: Sequence[Route], wo
     ]
     real = [each for each in workloads if not new.has_stand_in(each) and any(one.leads_to(each) for one in kept)]
     asked = [each for each in real if new.view.ready_pods(each)]
-    clock, waited_s, outside_share = recorder.clock, 0.0, new.measure_outside_load(asked)
+    clock, waited_s = recorder.clock, 0.0
     began_s, failing = clock.now_s(), _failing(new, asked, kept)
     if failing:
         new.say(f"upgrade: waiting until {next(iter(failing)).name} answers again")
@@ -105,7 +105,7 @@ def await_answers(new: Deployed, recorder: Recorder, routes: Sequence[Route], wo
     for workload in asked:
         if detail := dict(failing.get(workload.id, {})):
             detail["log"] = new.log(workload, detail["pod"], workload.containers[0].name)
-            detail |= {"after_s": round(clock.now_s() - began_s, 1), "outside_share": outside_share()}
+            detail |= {"after_s": round(clock.now_s() - began_s, 1), "contention": new.contention(began_s)}
         recorder.record(ops.ANSWERS, str(workload.id), outcome_of(not detail), **detail)
 
 

@@ -147,14 +147,14 @@ class _Upgrade:
                 return requests.has_baseline() and all(len(e.confirmed_sent_s) >= _WRITTEN_BEFORE for e in writers)
 
             poll(has_baseline, recorder.clock, deadline_s=_BASELINE_S)
-            outside_share = after.measure_outside_load(after.workloads)
+            began_s = recorder.clock.now_s()
             recorder.record(ops.UPGRADE_BEGAN, "", Outcome.OK)
             causes = self._apply(awaited)
             poll(lambda: all(each.since_s is None for each in gaps), recorder.clock, deadline_s=_ENDPOINTS_S)
         ready = [each for each in awaited if each.id not in causes and each.id not in self.update.stuck]
         for workload in (each for each in awaited if each.id not in self.update.stuck):
             self._record_rollout(workload, causes.get(workload.id))
-        self._record_gaps(gaps, {each.id for each in ready}, outside_share())
+        self._record_gaps(gaps, {each.id for each in ready}, began_s)
         after.say("upgrade: logging in, and reading the data")
         _for_each(self._read_back, self._on_new_secrets(servers, {each.id for each in ready}))
         services.await_answers(after, recorder, routes.all, [each for each in ready if not each.runs_to_completion])
@@ -232,7 +232,8 @@ class _Upgrade:
             return "its image changes, and sim ran a build of its own in place of the new one"
         return ""
 
-    def _record_gaps(self, gaps: Sequence[services.Gap], ready: Collection[ObjectId], share: float | None) -> None:
+    def _record_gaps(self, gaps: Sequence[services.Gap], ready: Collection[ObjectId], began_s: float) -> None:
+        contention = self.after.contention(began_s)
         needs = {str(known): list(map(str, needed)) for known, needed in needs_of(self.after).items()}
         for gap in gaps:
             behind = [each for each in gap.new.workloads if each.replicas and not each.runs_to_completion]
@@ -247,7 +248,7 @@ class _Upgrade:
                     expected=self._why_expected(
                         gap, {one for each in behind for one in reachable(str(each.id), needs)}
                     ),
-                    outside_share=share,
+                    contention=contention,
                 )
 
     def _why_expected(self, gap: services.Gap, needed: Collection[str]) -> str:

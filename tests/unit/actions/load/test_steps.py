@@ -6,11 +6,10 @@ from typing import Any
 
 import pytest
 
-from sim.checks.operations import MACHINE_LOAD
 from sim.checks.statistics.load_history import loads
 from sim.checks.statistics.load_steps import Climb, Promise, carried, climb, decided, rate_text, step_name
 from sim.history import Observation
-from tests.unit.samples.drill_histories import seen
+from tests.unit.samples.contention import BUSY, QUIET
 from tests.unit.samples.load_histories import segment
 
 _TOO_SLOW = {"slow": 80}
@@ -45,13 +44,11 @@ def test_majority_of_the_steps_at_a_rate_decides_whether_it_was_carried() -> Non
         assert _rates(_climb(_step(20), *steps, _step(80))) == (20, 40)
 
 
-@pytest.mark.parametrize(("outside_share", "rates"), [(None, (40, 60)), (0.1, (40, 60)), (0.9, (60, 80))])
-def test_stall_that_recurs_ends_the_climb_unless_other_processes_explain_it(
-    outside_share: float | None, rates: tuple[int, int]
-) -> None:
+@pytest.mark.parametrize(("contention", "rates"), [(None, (40, 60)), (QUIET, (40, 60)), (BUSY, (60, 80))])
+def test_stall_that_recurs_ends_the_climb_unless_other_processes_explain_it(contention, rates: tuple[int, int]) -> None:
     stalled = [step for rate in (40, 60) for step in (_step(rate, 1, **_TOO_SLOW), _step(rate, 2), _step(rate, 3))]
-    load = [seen(10.0, MACHINE_LOAD, step="step-60", outside_share=outside_share)]
-    assert _rates(_climb(_step(20), *stalled, load, _step(80, **_TOO_SLOW))) == rates
+    history = [line for step in (_step(20), *stalled, _step(80, **_TOO_SLOW)) for line in step]
+    assert _rates(climb(loads(history, contention), Promise())) == rates
 
 
 @pytest.mark.parametrize(

@@ -11,9 +11,11 @@ from scenarios.throughput.checks.capacity_model import judge_capacity_model
 from sim.checks.operations import CLOCK
 from sim.history import Observation
 from sim.scenario import Evidence
+from sim.support.contention import Contention
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict
 from tests.unit.checks.capacity.levels_sample import IDLE_CORES, REQUEST_CPU_S, at_rest, level, limits, seen
+from tests.unit.samples.contention import BUSY, BUSY_WORDS, QUIET
 from tests.unit.samples.load_histories import segment
 
 _TOPOLOGY = load_topology()
@@ -30,9 +32,11 @@ def _step(rate_per_s: int, *, breaks: bool = False, metered: dict[str, Any] | No
     return [*segment(name, rate_per_s=rate_per_s, seconds=8, **slow, **changed), level(rate_per_s, **(metered or {}))]
 
 
-def _judged(*steps: Sequence[Observation], base: Sequence[Observation] | None = None) -> Verdict:
+def _judged(
+    *steps: Sequence[Observation], base: Sequence[Observation] | None = None, contention: Contention = QUIET
+) -> Verdict:
     whole = (_clock(), *limits(), *(at_rest() if base is None else base), *(o for each in steps for o in each))
-    return judge_capacity_model(Evidence(whole, _TOPOLOGY, "development", {}))
+    return judge_capacity_model(Evidence(whole, _TOPOLOGY, "development", {}, contention))
 
 
 def _usual_steps(**broken: Any) -> list[list[Any]]:
@@ -102,9 +106,9 @@ def test_cpu_time_of_other_processes_lowers_the_predicted_knee() -> None:
 
 def test_knee_on_a_machine_busy_with_other_work_is_unknown() -> None:
     """Where the machine's CPU time was not measured, no other work is assumed."""
-    busy = _judged(_step(4), _step(6), _step(9, breaks=True, metered={"foreign_cores": 1.3}))
+    busy = _judged(_step(4), _step(6), _step(9, breaks=True, metered={"foreign_cores": 1.3}), contention=BUSY)
     assert busy.status is Status.UNKNOWN
-    assert "other work" in busy.reason
+    assert BUSY_WORDS in busy.reason
     unseen = [_step(rate, metered={"machine_cores": None}, breaks=rate == 24) for rate in (6, 12, 18, 24)]
     assert _judged(*unseen).status is Status.PASS
 

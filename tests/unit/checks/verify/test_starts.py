@@ -77,7 +77,7 @@ def test_a_failure_has_its_log_and_the_field_to_change() -> None:
 @pytest.mark.parametrize(
     ("workload", "detail", "doubt"),
     [
-        (WEB, {"reason": "Unhealthy", "outside_share": 0.9}, "busy"),
+        (WEB, {"reason": "Unhealthy", "outside_share": 0.9}, "other processes took 90%"),
         (deployment("web", env=env(DB_HOST="db.example.com")), {"log": "no db.example.com"}, "outside the cluster"),
         (deployment("web", env=env(DB_HOST="db")), {}, "points to a stand-in"),
         (WEB, {"log": "connect to db:5432: bad greeting"}, "its log mentions db"),

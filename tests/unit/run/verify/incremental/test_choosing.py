@@ -13,7 +13,6 @@ from sim.checks.verify.live.fast import SLOW_SERVER
 from sim.checks.verify.live.isolated import AS_WRITTEN
 from sim.checks.verify.live.reconnects import NO_RECONNECT
 from sim.checks.verify.live.starts import NOT_STARTED
-from sim.checks.verify.live.subjects import busy_note
 from sim.manifests.read.objects import GENERATED
 from sim.result import Result, Step
 from sim.run.verify.incremental.choosing import Choice
@@ -115,8 +114,11 @@ def test_a_changed_job_changes_the_server_that_it_prepares() -> None:
 
 def test_what_was_undecided_runs_again_but_not_what_a_stand_in_hides() -> None:
     web = subject(_shop()["web"])
-    busy = NO_RECONNECT.unknown(web, "", busy_note({"outside_share": 0.99}), beyond_fidelity=True)
-    for undecided in (NO_RECONNECT.unknown(web, ""), busy):
+    busy = NO_RECONNECT.unknown(web, "", shortage="the CPU", beyond_fidelity=True)
+    released = NO_RECONNECT.unknown(
+        web, "", "other processes kept 99% of this machine's cores busy", beyond_fidelity=True
+    )
+    for undecided in (NO_RECONNECT.unknown(web, ""), busy, released):
         assert _names(_after_editing("", [undecided]).drilled) == {"web"}
     assert not _after_editing("", [NOT_STARTED.unknown(web, "", beyond_fidelity=True)]).needs_cluster
     assert _after_editing("", [AS_WRITTEN.unknown("", "")]).probes_connections
