@@ -24,7 +24,7 @@ from sim.backends.containers.stack import LiveStack
 from sim.backends.preparing import StackOptions, prepare, read_topology_file
 from sim.backends.probing.model import NODE, Edge, Listener, Question, Reach
 from sim.history import History
-from sim.run.execution import images_of
+from sim.run.attempts import images_of
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence
 from sim.topology.load import load_topology

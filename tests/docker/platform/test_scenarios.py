@@ -10,10 +10,8 @@ import pytest
 
 from scenarios import SCENARIOS
 from scenarios.contract import table as contract
-from scenarios.edge import bans, outages
+from scenarios.edge import outages
 from scenarios.edge import table as edge
-from scenarios.edge.checks import bans as ban_checks
-from scenarios.edge.checks import outages as outage_checks
 from scenarios.observability import boards
 from scenarios.platform import gateway_errors
 from scenarios.platform import table as services
@@ -44,17 +42,13 @@ _SCENARIOS = {
     **{scenario.name: scenario for scenario in _EDGE},
     **{scenario.name: scenario for scenario in _FEWER},
 }
-# A ban must last until a busy machine has put it in force, and a flood until it has used up the client's burst.
-_LONGER = {"edge/ban-ends": {"ban_s": 10}, "edge/rate-limit": {"longest_s": DEADLINE_S}}
+# A flood must last until it has used up the client's burst.
+_LONGER = {"edge/rate-limit": {"longest_s": DEADLINE_S}}
 
 
 @pytest.fixture
-def untimed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What must happen may take its time: how soon it does is for a run to measure."""
-    for module in (bans, ban_checks):
-        monkeypatch.setattr(module, "BANNED_WITHIN_S", DEADLINE_S)
-        monkeypatch.setattr(module, "ENDS_WITHIN_S", DEADLINE_S)
-    monkeypatch.setattr(outage_checks, "_MUST_CLOSE_S", DEADLINE_S)
+def stronger_faults(monkeypatch: pytest.MonkeyPatch) -> None:
+    """So that each takes effect. The time limits are the product's own."""
     # The breaker races the health check.
     monkeypatch.setattr(outages, "_KILLS", 6)
     # The longer the burst, the lower the rate that exceeds the limit.
@@ -74,10 +68,12 @@ def _played(stack: LiveStack, scenario: Scenario) -> ScenarioResult:
 _FLOODS = ("edge/ban-floods", "edge/rate-limit", "edge/circuit-breaker", "platform/gateway-errors")
 # In these no checkout may run into the gateway's timeout of 5 s. Beside other work the slowest has taken 3 s.
 _EVERY_CHECKOUT = ("platform/last-items", "secrets/rotation", "secrets/rotation-shared", "secrets/store-away")
-_ALONE = (*_FLOODS, *_EVERY_CHECKOUT)
+# A ban must begin within a second, and end within two.
+_TIMED_BANS = tuple(name for name in _SCENARIOS if name.startswith("edge/ban-"))
+_ALONE = (*_FLOODS, *_EVERY_CHECKOUT, *_TIMED_BANS)
 
 
-@pytest.mark.usefixtures("untimed")
+@pytest.mark.usefixtures("stronger_faults")
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=pytest.mark.alone if name in _ALONE else ()) for name in _SCENARIOS]
 )
