@@ -2982,15 +2982,24 @@ configs:
           {ok, Code} = prim_file:read_file(File),
           {Module, File, Code}
       end,
+      %% This is most of a start's CPU time, and the broker logs nothing before it ends. Where other processes leave a
+      %% twentieth of a core, that silence lasts minutes, and would look like a node that hangs.
+      Report = fun(Module, ReportedAt) ->
+          Now = erlang:monotonic_time(second),
+          case Now - ReportedAt >= 10 of
+              true -> io:format("Still loading code, now ~s~n", [Module]), Now;
+              false -> ReportedAt
+          end
+      end,
       Load = fun
-          Batches([]) -> ok;
-          Batches(Modules) ->
+          Batches([], _) -> ok;
+          Batches([{Next, _} | _] = Modules, ReportedAt) ->
               {Batch, Rest} = lists:split(min(10, length(Modules)), Modules),
               {_, Ended} = spawn_monitor(fun() ->
                   ok =:= (catch code:atomic_load([Read(M, Folder) || {M, Folder} <- Batch, not erlang:module_loaded(M)]))
                       orelse code:ensure_modules_loaded([M || {M, _} <- Batch])
               end),
-              receive {'DOWN', Ended, _, _, _} -> Batches(Rest) end
+              receive {'DOWN', Ended, _, _, _} -> Batches(Rest, Report(Next, ReportedAt)) end
       end,
       Plugins = case file:consult(os:getenv("RABBITMQ_ENABLED_PLUGINS_FILE", "/etc/rabbitmq/enabled_plugins")) of
           {ok, [Enabled]} when is_list(Enabled) -> Enabled;
@@ -2998,7 +3007,7 @@ configs:
       end,
       %% Code from other folders may replace the release's own.
       (os:getenv("RABBITMQ_PLUGINS_DIR", "") ++ os:getenv("RABBITMQ_SERVER_CODE_PATH", "") =:= "")
-          andalso Load(lists:append(maps:values(Needed([rabbit, mnesia | Plugins], #{})))).
+          andalso Load(lists:append(maps:values(Needed([rabbit, mnesia | Plugins], #{}))), erlang:monotonic_time(second)).
   rabbitmq-cluster-server-1-0:
     content: |
       heartbeat = 60
@@ -3373,15 +3382,24 @@ configs:
           {ok, Code} = prim_file:read_file(File),
           {Module, File, Code}
       end,
+      %% This is most of a start's CPU time, and the broker logs nothing before it ends. Where other processes leave a
+      %% twentieth of a core, that silence lasts minutes, and would look like a node that hangs.
+      Report = fun(Module, ReportedAt) ->
+          Now = erlang:monotonic_time(second),
+          case Now - ReportedAt >= 10 of
+              true -> io:format("Still loading code, now ~s~n", [Module]), Now;
+              false -> ReportedAt
+          end
+      end,
       Load = fun
-          Batches([]) -> ok;
-          Batches(Modules) ->
+          Batches([], _) -> ok;
+          Batches([{Next, _} | _] = Modules, ReportedAt) ->
               {Batch, Rest} = lists:split(min(10, length(Modules)), Modules),
               {_, Ended} = spawn_monitor(fun() ->
                   ok =:= (catch code:atomic_load([Read(M, Folder) || {M, Folder} <- Batch, not erlang:module_loaded(M)]))
                       orelse code:ensure_modules_loaded([M || {M, _} <- Batch])
               end),
-              receive {'DOWN', Ended, _, _, _} -> Batches(Rest) end
+              receive {'DOWN', Ended, _, _, _} -> Batches(Rest, Report(Next, ReportedAt)) end
       end,
       Plugins = case file:consult(os:getenv("RABBITMQ_ENABLED_PLUGINS_FILE", "/etc/rabbitmq/enabled_plugins")) of
           {ok, [Enabled]} when is_list(Enabled) -> Enabled;
@@ -3389,7 +3407,7 @@ configs:
       end,
       %% Code from other folders may replace the release's own.
       (os:getenv("RABBITMQ_PLUGINS_DIR", "") ++ os:getenv("RABBITMQ_SERVER_CODE_PATH", "") =:= "")
-          andalso Load(lists:append(maps:values(Needed([rabbit, mnesia | Plugins], #{})))).
+          andalso Load(lists:append(maps:values(Needed([rabbit, mnesia | Plugins], #{}))), erlang:monotonic_time(second)).
   rabbitmq-cluster-server-2-0:
     content: |
       heartbeat = 60
@@ -3764,15 +3782,24 @@ configs:
           {ok, Code} = prim_file:read_file(File),
           {Module, File, Code}
       end,
+      %% This is most of a start's CPU time, and the broker logs nothing before it ends. Where other processes leave a
+      %% twentieth of a core, that silence lasts minutes, and would look like a node that hangs.
+      Report = fun(Module, ReportedAt) ->
+          Now = erlang:monotonic_time(second),
+          case Now - ReportedAt >= 10 of
+              true -> io:format("Still loading code, now ~s~n", [Module]), Now;
+              false -> ReportedAt
+          end
+      end,
       Load = fun
-          Batches([]) -> ok;
-          Batches(Modules) ->
+          Batches([], _) -> ok;
+          Batches([{Next, _} | _] = Modules, ReportedAt) ->
               {Batch, Rest} = lists:split(min(10, length(Modules)), Modules),
               {_, Ended} = spawn_monitor(fun() ->
                   ok =:= (catch code:atomic_load([Read(M, Folder) || {M, Folder} <- Batch, not erlang:module_loaded(M)]))
                       orelse code:ensure_modules_loaded([M || {M, _} <- Batch])
               end),
-              receive {'DOWN', Ended, _, _, _} -> Batches(Rest) end
+              receive {'DOWN', Ended, _, _, _} -> Batches(Rest, Report(Next, ReportedAt)) end
       end,
       Plugins = case file:consult(os:getenv("RABBITMQ_ENABLED_PLUGINS_FILE", "/etc/rabbitmq/enabled_plugins")) of
           {ok, [Enabled]} when is_list(Enabled) -> Enabled;
@@ -3780,7 +3807,7 @@ configs:
       end,
       %% Code from other folders may replace the release's own.
       (os:getenv("RABBITMQ_PLUGINS_DIR", "") ++ os:getenv("RABBITMQ_SERVER_CODE_PATH", "") =:= "")
-          andalso Load(lists:append(maps:values(Needed([rabbit, mnesia | Plugins], #{})))).
+          andalso Load(lists:append(maps:values(Needed([rabbit, mnesia | Plugins], #{}))), erlang:monotonic_time(second)).
   addresses-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${ADDRESSES_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
