@@ -167,6 +167,8 @@ class ScenarioResult:
     cause: str = ""
     shard_missing: bool = False
     """In a merged report: its shard's folder was not given, so nothing is known of it."""
+    attempts: int = 1
+    """More than one where other work on the machine had left it undecided."""
 
     @property
     def group(self) -> str:

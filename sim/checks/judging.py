@@ -74,6 +74,7 @@ def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
         began_s=round(min(times_s, default=0.0), 6),
         ended_s=round(max(times_s, default=0.0), 6),
         cause=_clean(cause),
+        attempts=len(attempts),
         about=subject_of(scenario, evidence, [i for kind in scenario.rests_on for i in _ran(kind, evidence.images)]),
     )
 

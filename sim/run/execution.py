@@ -291,6 +291,9 @@ class Run:
 
 
 def _suspects(results: tuple[ScenarioResult, ...], servers: tuple[ServerRow, ...]) -> tuple[str, ...]:
-    """Servers whose logs may explain a failure: those that do not run, and all of a kind that a failed claim needs."""
-    kinds = {kind for r in results if r.verdict is Status.FAIL for kind in r.needs}
+    """Servers whose logs may explain a failure: those that do not run, and all of a kind that a failed claim needs.
+
+    So may those of a claim that was repeated: a stall that contention excuses can still be the server's own.
+    """
+    kinds = {kind for r in results if r.verdict is Status.FAIL or r.attempts > 1 for kind in r.needs}
     return tuple(s.name for s in servers if s.kind in kinds or s.state not in {"ready", "running"})
