@@ -13,7 +13,7 @@ from typing import Protocol
 MOST_ATTEMPTS = 3
 """How often a measurement is made while contention leaves it undecided."""
 NOTICEABLE_SHARE = 0.05
-"""Of a measurement's time. Below it lie the kernel's own work and the error of its counters."""
+"""Of a measurement's time. A stall of a second in a measurement of twenty reaches it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,6 +10,8 @@ from dataclasses import dataclass, field
 from sim.backends.containers.contention.sampler import OUTSIDE, RUN, SHARED
 from sim.support.contention import Period
 
+_BACKGROUND_SHARE = 0.1
+"""Of the cores. A hypervisor takes up to half of this for a guest's own I/O, and the counters err by a few ticks."""
 _SYNCS_PER_S = 10
 """A server that commits is taken to wait for this many syncs a second, one after another."""
 _SYNC_NOISE_S = 0.01
@@ -54,13 +56,11 @@ class Attribution:
     def between(self, before: Sample, after: Sample) -> Period:
         elapsed_s = after.at_s - before.at_s
         capacity_s = after.cpus * elapsed_s
-        return Period(
-            before.at_s - self.origin_s,
-            after.at_s - self.origin_s,
-            cpu=self._cpu_taken_s(before, after) / capacity_s,
-            stolen=(after.stolen_s - before.stolen_s) / capacity_s,
-            disk=min(1.0, self._disk_taken_s(before, after) / elapsed_s),
-        )
+        cpu, stolen = self._cpu_taken_s(before, after) / capacity_s, (after.stolen_s - before.stolen_s) / capacity_s
+        if cpu + stolen < _BACKGROUND_SHARE:
+            cpu = stolen = 0.0
+        disk = min(1.0, self._disk_taken_s(before, after) / elapsed_s)
+        return Period(before.at_s - self.origin_s, after.at_s - self.origin_s, cpu, stolen, disk)
 
     def _own_part(self, by_owner: Mapping[str, float], stacks: Sequence[str]) -> float:
         def is_own(owner: str) -> bool:

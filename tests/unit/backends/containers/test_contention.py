@@ -31,6 +31,7 @@ def _lost(**counters: object) -> Period:
         pytest.param({"cpu_s_of": {"ours": 1.0}, "cpu_stalled_s": None}, 0.5, id="a kernel without pressure"),
         pytest.param({"cpu_s_of": {"ours": 1.2, RUN: 0.4, SHARED: 0.4}, "cpu_stalled_s": 1.0}, 0.0, id="own load"),
         pytest.param({"cpu_s_of": {"ours": 1.0, OUTSIDE: 1.0}}, 0.0, id="nobody waited"),
+        pytest.param({"cpu_s_of": {"ours": 1.8}, "stolen_s": 0.1, "cpu_stalled_s": 1.0}, 0.0, id="background"),
         pytest.param({"cpu_s_of": {"ours": 0.1}, "idle_s": 1.0, "cpu_stalled_s": 0.9}, 0.0, id="own limit"),
     ],
 )
