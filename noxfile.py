@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 import shutil
 import sysconfig
-from functools import partial
+import xml.etree.ElementTree as ET
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import nox
@@ -23,6 +24,8 @@ _SIDE_BY_SIDE = ("--numprocesses=2", "--dist=loadgroup")
 # In the given order: pytest-xdist would leave the files with one test for last, and one of those is the longest.
 _PURE_SIDE_BY_SIDE = ("--numprocesses=3", "--dist=loadgroup", "--no-loadscope-reorder")
 _ON_SERVERS = Path("tests/docker")
+_SMOKE = _ON_SERVERS / "smoke"
+_GATE = "gate"
 # Only the long tests need any of these, and pytest would rewrite hundreds of their modules in each fresh clone.
 _FEWER_PLUGINS = ("-pno:schemathesis", "-pno:anyio", "-pno:locust")
 # Outside the clone, so that a fresh clone on a warm machine analyses only the source that has changed.
@@ -92,7 +95,7 @@ def verify(session: nox.Session) -> None:
 
 @nox.session(python=_optimised_python())
 def tests(session: nox.Session) -> None:
-    """Lint, types, layers, the pure and in-memory tests, and a smoke test of each capability on one real stack.
+    """Lint, types, layers, the pure and in-memory tests, and smoke tests on one real stack and one real cluster.
 
     ``-- ARGS`` go to pytest alone.
     """
@@ -105,28 +108,60 @@ def tests(session: nox.Session) -> None:
     session.run("lint-imports")
     session.run("pytest", *_FEWER_PLUGINS, *_PURE_SIDE_BY_SIDE, _junit("pure"), "tests/unit", "tests/fake")
     _provision(session)
-    session.run("pytest", *_FEWER_PLUGINS, _junit("smoke"), "tests/docker/smoke")
+    session.run("pytest", *_FEWER_PLUGINS, _junit("smoke"), str(_SMOKE))
 
 
 @nox.session
 def integration(session: nox.Session) -> None:
-    """The long tests on real servers. ``-- GROUP…`` runs some: ``platform``, ``backup``, ``cluster``, …."""
-    groups = [argument for argument in session.posargs if not argument.startswith("-")]
-    options = [argument for argument in session.posargs if argument.startswith("-")]
-    paths = [path for group in groups for path in _paths_of(session, group)] or [str(_ON_SERVERS)]
+    """The long tests on real servers. ``-- gate`` runs each capability once, and ``-- GROUP…`` some groups.
+
+    ``-- --part=N`` runs one part of at most an hour, and ``-- --not-passed`` what has not passed at this commit.
+    """
+    selection = _selection(session, session.posargs)
     _install(session)
     _provision(session)
+    if _GATE in session.posargs:
+        _run_gate(session, selection)
+        return
+    if selection[-1] == str(_ON_SERVERS) and "--not-passed" not in selection:
+        selection.append(f"--ignore={_SMOKE}")  # nox -s tests runs it
     _install_browser(session)
-    # Exit code 5: these groups have no test of that kind.
-    run = partial(session.run, "pytest", *options, *paths, success_codes=(0, 5))
+    passes = {"integration": (*_SIDE_BY_SIDE, "-m", "not alone"), "integration-alone": ("-m", "alone")}
+    _run_long_tests(session, selection, passes)
+
+
+def _selection(session: nox.Session, arguments: Sequence[str]) -> list[str]:
+    """Pytest's arguments for these options and groups; the paths come last."""
+    options = [argument for argument in arguments if argument.startswith("-")]
+    groups = [argument for argument in arguments if not argument.startswith("-") and argument != _GATE]
+    if _GATE in arguments:
+        options += ["-m", _GATE]
+    paths = [path for group in groups for path in _paths_of(session, group)]
+    return [*options, *(paths or [str(_ON_SERVERS)])]
+
+
+def _run_gate(session: nox.Session, selection: Sequence[str]) -> None:
+    """One test at a time, because its drills measure times. A skipped test fails it: its capability went untested."""
+    if skipped := _run_long_tests(session, selection, {_GATE: ()}):
+        session.error(f"The gate has not passed: {skipped} of its tests were skipped. The reasons are above.")
+
+
+def _run_long_tests(session: nox.Session, selection: Sequence[str], passes: Mapping[str, Sequence[str]]) -> int:
+    """Runs pytest once for each pass, and returns the number of skipped tests. Fails unless some test has run."""
     failed = []
-    for part, chosen in (("integration", (*_SIDE_BY_SIDE, "-m", "not alone")), ("integration-alone", ("-m", "alone"))):
+    for name, options in passes.items():
         try:
-            run(*chosen, _junit(part))
-        except CommandFailed:  # after an hour's wait, one failure must not hide the other part's results
-            failed.append(part)
+            # Exit code 5: the selection has no test for this pass.
+            session.run("pytest", *selection, *options, _junit(name), success_codes=(0, 5))
+        except CommandFailed:  # after an hour's wait, one failure must not hide the other pass's results
+            failed.append(name)
     if failed:
         session.error(f"pytest failed in {' and '.join(failed)}: see its output above")
+    cases = [case for name in passes for case in ET.parse(_junit_file(name)).iter("testcase")]  # noqa: S314 - pytest's
+    skipped = [case for case in cases if case.find("skipped") is not None]
+    if len(skipped) == len(cases):
+        session.error("No test has run: the selection is empty, or all of it was skipped.")
+    return len(skipped)
 
 
 def _paths_of(session: nox.Session, group: str) -> list[str]:
@@ -139,12 +174,38 @@ def _paths_of(session: nox.Session, group: str) -> list[str]:
     found = [path for name, path in places.items() if name == group or name.startswith(f"{group}_")]
     if not found:
         known = dict.fromkeys(name.partition("_")[0] for name in places)
-        session.error(f"There is no group {group!r}. The groups: {', '.join(known)}.")
+        session.error(f"There is no group {group!r}. The groups: {', '.join((_GATE, *known))}.")
     return found
 
 
 def _junit(name: str) -> str:
-    return f"--junitxml=reports/tests/{name}.xml"
+    return f"--junitxml={_junit_file(name)}"
+
+
+def _junit_file(name: str) -> str:
+    return f"reports/tests/{name}.xml"
+
+
+@nox.session
+def results(session: nox.Session) -> None:
+    """Lists the long tests that have not passed at this commit, and fails if there are any. Selects as integration."""
+    selection = _selection(session, session.posargs)
+    _install(session)
+    session.run("python", "-m", "tests.integration", "results", *selection)
+
+
+@nox.session
+def parts(session: nox.Session) -> None:
+    """Lists the parts of the long tests, with their durations."""
+    _install(session)
+    session.run("python", "-m", "tests.integration", "parts")
+
+
+@nox.session
+def durations(session: nox.Session) -> None:
+    """Updates the long tests' recorded durations from this clone's results."""
+    _install(session)
+    session.run("python", "-m", "tests.integration", "durations")
 
 
 @nox.session

@@ -22,8 +22,6 @@ from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import SIM
 from tests.unit.samples.repositories import deployment, service
 
-pytestmark = pytest.mark.xdist_group("verify-images")
-
 _LOGIN = {"username": "puller", "password": secrets.token_hex(12)}
 _SERVE = (
     """perl -e 'print "puller:", crypt($ENV{PASSWORD}, q($2b$05$) . "a" x 22), "\\n"' >/tmp/logins"""

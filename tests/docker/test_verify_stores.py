@@ -13,8 +13,6 @@ from sim.servers.kinds import STORES
 from tests.docker.kept import SIM
 from tests.docker.shared_cluster import skip_without_cluster
 
-pytestmark = pytest.mark.xdist_group("verify-stores")
-
 _PASSWORD = "opens-nothing-8d2e"
 _SERVERS = {
     "mysql": ("mysql:8.0", "/var/lib/mysql", {"MYSQL_ROOT_PASSWORD": _PASSWORD}, []),

@@ -1,0 +1,1 @@
+"""What runs the long tests of ``tests/docker``: their groups, results by commit, durations and parts."""

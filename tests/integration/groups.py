@@ -1,0 +1,35 @@
+"""Which tests on real servers belong together: a group runs on one worker and in one part, so its stack starts once."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+ON_SERVERS = Path("tests", "docker")
+SMOKE = "smoke"
+"""The group that ``nox -s tests`` runs."""
+_SWEEPING = ("test_stack", "test_doctor", "test_leftovers", "test_images")
+"""Files that sweep this machine, or leave something on it for a sweep to find: never two of them at a time."""
+
+
+@dataclass(frozen=True, slots=True)
+class LongTest:
+    """``id`` is pytest's node id, without the group that pytest-xdist appends to it."""
+
+    id: str
+    group: str
+
+
+LONG_TEST = pytest.StashKey[LongTest]()
+
+
+def group_of(item: pytest.Item) -> str:
+    """The shared cluster, the test's own ``xdist_group``, or else its folder or file in ``tests/docker``."""
+    if "cluster_state_home" in getattr(item, "fixturenames", ()):
+        return "cluster"
+    if marker := item.get_closest_marker("xdist_group"):
+        return marker.args[0]
+    place = item.path.relative_to(item.config.rootpath / ON_SERVERS).parts[0]
+    return "sweeping" if place.startswith(_SWEEPING) else place
