@@ -15,6 +15,16 @@ from tests.docker.throwaway_engine import needs_a_second_engine
 _DOCUMENTED = {"mysql": "8.0.", "rabbitmq": "3.12.", "redis": "7.4.", "object-store": "RELEASE."}
 
 
+def _assert_the_controls_worked(numbers: dict[str, dict[str, float]]) -> None:
+    """The drill's control loses all of its messages. The load's shows its stall, which a closed loop would hide."""
+    drill, load = numbers["failover/broker-leader"], numbers["throughput/broker"]
+    assert drill["acknowledged"] > drill["lost"] == 0
+    assert drill["control_lost"] == drill["control_acknowledged"] > 0
+    assert drill["rto_ms"] > 0
+    assert load["samples"] >= 299
+    assert load["control_max_ms"] >= 0.9 * load["control_stall_ms"]
+
+
 @needs_a_second_engine
 def test_the_main_job_passes_on_pulled_images(tmp_path: Path) -> None:
     password = secrets.token_hex(12)
@@ -34,13 +44,15 @@ def test_the_main_job_passes_on_pulled_images(tmp_path: Path) -> None:
         assert not engine.client.api.volumes()["Volumes"], "each VOLUME of an image makes one"
 
     report = tmp_path / "reports" / "latest"
-    ran = {image["component"]: image for image in json.loads((report / "record.json").read_text())["images"]}
+    record = json.loads((report / "record.json").read_text())
+    ran = {image["component"]: image for image in record["images"]}
     for name, version in _DOCUMENTED.items():
         assert (ran[name]["fidelity"], ran[name]["version"][: len(version)]) == ("documented", version)
     for name in pulled.keys() - {"base", "mysql"}:  # MySQL runs with an initialised data directory on top
         assert ran[name]["digest"] == pulled[name]
         assert ":pulled-" in ran[name]["used"]
     assert ran["jaeger"]["fidelity"] == "stand-in"
+    _assert_the_controls_worked({scenario["name"]: scenario["numbers"] for scenario in record["scenarios"]})
 
     written = [shown.encode(), *(path.read_bytes() for path in report.rglob("*") if path.is_file())]
     assert not [secret for secret in (password, login) for content in written if secret.encode() in content]

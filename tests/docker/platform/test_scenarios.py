@@ -13,11 +13,9 @@ from scenarios.contract import table as contract
 from scenarios.edge import outages
 from scenarios.edge import table as edge
 from scenarios.observability import boards
-from scenarios.platform import gateway_errors
 from scenarios.platform import table as services
 from scenarios.platform.bad_messages import bad_messages
 from scenarios.platform.commit_kills import orders_killed_at_commit
-from scenarios.platform.last_items import last_items
 from scenarios.secrets import table as secrets
 from sim.backends.containers.stack import LiveStack
 from sim.checks.judging import judge
@@ -32,8 +30,8 @@ from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Status
 from tests.docker.deadlines import DEADLINE_S
 
-# Crowds, floods and kills as they are, only fewer: the full numbers are a run's.
-_FEWER = (last_items(20, 5), bad_messages(600), orders_killed_at_commit(3))
+# Floods and kills as they are, only fewer: the full numbers are a run's.
+_FEWER = (bad_messages(600), orders_killed_at_commit(3))
 # Certificates are renewed once a minute, and run out in three.
 _EDGE = tuple(scenario for scenario in edge.SCENARIOS if not scenario.expected_duration_s)
 _SCENARIOS = {
@@ -51,8 +49,6 @@ def stronger_faults(monkeypatch: pytest.MonkeyPatch) -> None:
     """So that each takes effect. The time limits are the product's own."""
     # The breaker races the health check.
     monkeypatch.setattr(outages, "_KILLS", 6)
-    # The longer the burst, the lower the rate that exceeds the limit.
-    monkeypatch.setattr(gateway_errors, "_BURST", 800)
 
 
 def _played(stack: LiveStack, scenario: Scenario) -> ScenarioResult:
@@ -65,17 +61,26 @@ def _played(stack: LiveStack, scenario: Scenario) -> ScenarioResult:
 
 
 # These must send faster than a limit, which a test beside them could prevent.
-_FLOODS = ("edge/ban-floods", "edge/rate-limit", "edge/circuit-breaker", "platform/gateway-errors")
+_FLOODS = ("edge/ban-floods", "edge/rate-limit", "edge/circuit-breaker")
 # In these no checkout may run into the gateway's timeout of 5 s. Beside other work the slowest has taken 3 s.
-_EVERY_CHECKOUT = ("platform/last-items", "secrets/rotation", "secrets/rotation-shared", "secrets/store-away")
+_EVERY_CHECKOUT = ("secrets/rotation", "secrets/rotation-shared", "secrets/store-away")
 # A ban must begin within a second, and end within two.
 _TIMED_BANS = tuple(name for name in _SCENARIOS if name.startswith("edge/ban-"))
 _ALONE = (*_FLOODS, *_EVERY_CHECKOUT, *_TIMED_BANS)
+# The main job runs these as they are, also in test_registry_main_job.py.
+_IN_THE_MAIN_JOB = {
+    scenario.name for table in (contract, services) for scenario in table.SCENARIOS if scenario.essential
+}
 
 
 @pytest.mark.usefixtures("stronger_faults")
 @pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=pytest.mark.alone if name in _ALONE else ()) for name in _SCENARIOS]
+    "name",
+    [
+        pytest.param(name, marks=pytest.mark.alone if name in _ALONE else ())
+        for name in _SCENARIOS
+        if name not in _IN_THE_MAIN_JOB
+    ],
 )
 def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str) -> None:
     """PASS, with the services marked as stand-ins."""
