@@ -36,8 +36,6 @@ _PROMISED_S = 0.020
 _STEADY, _POLL_S = 10, 0.05
 _STEADY_S, _AFTER_S = (1.0, 1.1), 0.6
 _TIMES, _MOST_TIMES = 3, 6
-_RECOVERS_S = {"publish": 0.1, "call": 0.05}
-"""What a server takes before it serves again: a queue's members see each other, a gateway its broker."""
 _QUEUE, _TABLE, _PREFIX = "sim.recovery", "sim_recovery", "sim.recovery."
 
 
@@ -128,26 +126,39 @@ def _measure(stack: LiveStack, kind: Kind, rng: random.Random) -> tuple[Still, O
     return replace(still, from_s=still.from_s - context.origin_s, to_s=still.to_s - context.origin_s), found
 
 
-@pytest.mark.parametrize("kind", [_messages, _rows, _entries, _objects, _requests])
-def test_a_known_outage_is_measured_to_twenty_milliseconds(stack: LiveStack, kind: Callable[[LiveStack], Kind]) -> None:
-    """Three of a drawn length each, measured beyond what the server itself took to go on.
+def _errors_s(stack: LiveStack, kind: Callable[[LiveStack], Kind]) -> list[float]:
+    """By how much three outages of a drawn length were measured too long. Fails the test if three cannot be measured.
 
-    A host on which answers stall for longer than that without any fault cannot tell, nor one that does not know to half
-    of it for how long the servers stood still. A measurement that says itself that it is coarser is not counted either.
+    A measurement does not count if answers stalled for longer than the promise without any fault, if the outage's true
+    length is not known to half of it, or if it says itself that it is coarser.
     """
     tried, rng = kind(stack), random.Random(kind.__name__)  # noqa: S311 - repeatable, not secret
-    errors_s: list[float] = []
+    errors_s, coarse = [], []
     for _ in range(_MOST_TIMES):
         measured = _measure(stack, tried, rng)
         assert measured is not None, "two operations must succeed before the servers stand still"
         still, seen = measured
-        found = seen.around(still.from_s, still.to_s)
-        if still.most_s - still.least_s <= _PROMISED_S / 2 and max(seen.stall_s, found.resolution_s) <= _PROMISED_S:
+        found, unknown_s = seen.around(still.from_s, still.to_s), still.most_s - still.least_s
+        if unknown_s <= _PROMISED_S / 2 and max(seen.stall_s, found.resolution_s) <= _PROMISED_S:
             errors_s.append(found.rto_s - still.length_s)
+        else:
+            coarse.append({"unknown_s": unknown_s, "stall_s": seen.stall_s, "resolution_s": found.resolution_s})
         if len(errors_s) == _TIMES:
-            break
-    if len(errors_s) < _TIMES:
-        pytest.skip(f"this host is too busy to calibrate {tried.op}")
-    # Too short by nothing, and too long by its own recovery at the most. A slow machine only ever lengthens that.
-    assert statistics.median(errors_s) >= -_PROMISED_S, errors_s
-    assert min(errors_s) <= _PROMISED_S + _RECOVERS_S.get(tried.op, 0.0), errors_s
+            return errors_s
+    pytest.fail(f"Only {len(errors_s)} measurements of {tried.op} were fine enough. Is the machine busy? {coarse}")
+
+
+@pytest.mark.parametrize("kind", [_rows, _entries, _objects])
+def test_a_known_outage_is_measured_to_twenty_milliseconds(stack: LiveStack, kind: Callable[[LiveStack], Kind]) -> None:
+    """The median error of three counts."""
+    errors_s = _errors_s(stack, kind)
+    assert statistics.median(map(abs, errors_s)) <= _PROMISED_S, errors_s
+
+
+@pytest.mark.parametrize(("kind", "recovery_s"), [(_messages, 0.1), (_requests, 0.05)])
+def test_an_outage_behind_a_broker_is_measured_too_long_by_no_more_than_its_recovery_and_twenty_milliseconds(
+    stack: LiveStack, kind: Callable[[LiveStack], Kind], recovery_s: float
+) -> None:
+    """These do not serve again at once: a queue's members must see each other, and a gateway its broker."""
+    errors_s = _errors_s(stack, kind)
+    assert -_PROMISED_S <= statistics.median(errors_s) <= _PROMISED_S + recovery_s, errors_s
