@@ -15,8 +15,9 @@ Sim = Callable[..., str]
 _COMMAND_TIMEOUT_S = 600
 
 
-@pytest.fixture(scope="package")
+@pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+    """Removed before the next file's cluster starts, which needs the cores."""
     with kept_stack(tmp_path_factory.mktemp("state"), f"smoke-{secrets.token_hex(3)}") as started:
         yield started
 
