@@ -59,6 +59,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             status = 503
         self.send_response(status)
         self.send_header("Content-Length", "0")
+        if "ignores-sigterm" in DEFECTS:  # or SIGKILL might cut off a request on a kept connection, a second defect
+            self.send_header("Connection", "close")
         self.end_headers()
 
 

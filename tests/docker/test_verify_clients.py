@@ -6,9 +6,12 @@ import json
 import subprocess
 from pathlib import Path
 
+import pytest
+
 from tests.docker.client_manifests import LIVE, PAUSE, READY, REDIS, Object, job, redis, web, write_manifests
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
+from tests.recordings.kept_runs import keep_run
 
 _RULES = {
     "requests-dropped",
@@ -51,6 +54,7 @@ def _failures(found: dict[tuple[str, str], str]) -> dict[tuple[str, str], str]:
     return {key: each for key, each in found.items() if each == "error" or (each == "warning" and key[0] in _RULES)}
 
 
+@pytest.mark.gate
 def test_a_rollout_under_requests(tmp_path: Path) -> None:
     objects = [
         *web("abrupt", "exits-at-once", READY, 2),
@@ -60,8 +64,8 @@ def test_a_rollout_under_requests(tmp_path: Path) -> None:
     ]
 
     found = _verify(tmp_path, "rollout", objects)
+    keep_run("rollout", tmp_path / "reports" / "latest")
 
-    found.pop(("requests-dropped", "deaf"), None)  # SIGKILL may cut off a request on a kept connection
     assert _failures(found) == {
         ("requests-dropped", "abrupt"): "error",
         ("traffic-before-ready", "early"): "error",
@@ -72,6 +76,7 @@ def test_a_rollout_under_requests(tmp_path: Path) -> None:
     }
 
 
+@pytest.mark.gate
 def test_a_server_goes_away_hangs_and_starts_last(tmp_path: Path) -> None:
     objects = [
         *redis(),
@@ -82,6 +87,7 @@ def test_a_server_goes_away_hangs_and_starts_last(tmp_path: Path) -> None:
     ]
 
     found = _verify(tmp_path, "outage,hang,cold-start", objects)
+    keep_run("outages", tmp_path / "reports" / "latest")
 
     assert _failures(found) == {
         ("does-not-reconnect", "stuck"): "error",
