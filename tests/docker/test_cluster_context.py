@@ -31,6 +31,7 @@ from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
 from tests.docker.shared_cluster import NAME
 from tests.docker.users_data import Server, UsersData
+from tests.recordings.kept_runs import keep_run
 
 _NAMESPACE = "staging"
 _MANIFESTS = Path(__file__).with_name("context_shop.yaml")
@@ -175,6 +176,7 @@ def _outcomes(printed: str) -> dict[tuple[str, str, str, str], dict[str, Any]]:
     }
 
 
+@pytest.mark.gate
 def test_nothing_is_written_without_the_owners_label_or_in_a_dry_run(staging: _Staging) -> None:
     before = staging.kubectl("get", _KINDS, "-o", "jsonpath={.items[*].metadata.uid} {.items[*].metadata.generation}")
     code, printed = staging.verify("--dry-run")
@@ -198,12 +200,14 @@ def test_nothing_is_written_without_the_owners_label_or_in_a_dry_run(staging: _S
     )
 
 
+@pytest.mark.gate
 def test_a_namespaced_account_gets_a_report_and_nothing_is_left(staging: _Staging) -> None:
     (billing,) = staging.running.api.items(PODS, _NAMESPACE, labelSelector="app=billing")
     disposable = ("--disposable", _NAMESPACE)
     code, printed = staging.verify("--json", "--skip", "1", "--url", "http://web/", "--workers", "2", *disposable)
 
     assert code in {0, 1}, printed
+    keep_run("context", staging.folder / "reports/latest")
     results, found = json.loads(printed)["results"], _outcomes(printed)
     assert found.keys() >= {
         ("PASS", "policies-in-force", "", ""),

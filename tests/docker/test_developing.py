@@ -136,6 +136,7 @@ def _row_and_object(stack: str) -> tuple[str, str]:
     return rows.splitlines()[-1], _store(given).get_object(given["AWS_BUCKET"], "mark").read().decode()
 
 
+@pytest.mark.gate
 def test_a_snapshot_brings_back_rows_keys_objects_and_messages(port: int, tmp_path: Path) -> None:
     """In a second stack beside the first, which goes on; a reset returns the second one to the snapshot."""
     assert port
@@ -189,6 +190,7 @@ def _answers(port: int, expected: str) -> None:
             text = requests.get(f"http://127.0.0.1:{port}/health/ready", timeout=5).text
 
 
+@pytest.mark.gate
 def test_a_program_takes_a_services_place_until_ctrl_c(port: int, tmp_path: Path) -> None:
     """With the service's variables, at its address; a saved change is served, and then the stand-in is back."""
     source = tmp_path / "app.py"

@@ -114,6 +114,7 @@ def test_kind_without_a_definition_is_not_checked(api: KubernetesApi, tmp_path: 
     assert "1 SecretStore" in _audit(api, tmp_path, manifest("SecretStore", "a")).not_checked[REFUSED]
 
 
+@pytest.mark.gate
 def test_chart_is_rendered_by_helm_and_refused_at_its_template(api: KubernetesApi, tmp_path: Path) -> None:
     (tmp_path / "templates").mkdir()
     (tmp_path / "Chart.yaml").write_text("apiVersion: v2\nname: shop\nversion: 1.0.0\n")
@@ -123,6 +124,7 @@ def test_chart_is_rendered_by_helm_and_refused_at_its_template(api: KubernetesAp
     assert (finding.rule, finding.place.file, finding.place.line) == (REFUSED, "templates/a.yaml", 6)
 
 
+@pytest.mark.gate
 def test_diff_names_the_updates_that_are_refused_and_no_others(tmp_path: Path) -> None:
     def claim(name: str, size: str) -> str:
         return manifest("PersistentVolumeClaim", name, f"spec: {_CLAIM % size}")

@@ -20,6 +20,7 @@ from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM, kept_stack
+from tests.recordings.kept_runs import keep_run
 
 _PASSWORD = "opens-nothing-41c7"
 _MYSQL = ("mysql:8.0", 3306, "/var/lib/mysql", {"MYSQL_ROOT_PASSWORD": _PASSWORD})
@@ -107,12 +108,14 @@ def found(tmp_path_factory):
     command = [*_verify(folder, _SERVERS, "power-loss,memory"), "--json"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.stdout, done.stderr
+    keep_run("power-loss", folder / "reports" / "latest")
     assert _are_gone(before)
     assert_judged_alike(folder / "reports" / "latest", done.returncode, _PASSWORD)
     results = json.loads(done.stdout)["results"]
     return lambda name, rule: [e for e in results if (e["subject"], e["rule"]) == (f"StatefulSet {name}/store", rule)]
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("name", ["mysql", "mariadb", "postgres", "redis", "rabbitmq"])
 def test_a_server_that_syncs_loses_nothing(found, name):
     (kept,) = found(name, "writes-lost")
@@ -121,6 +124,7 @@ def test_a_server_that_syncs_loses_nothing(found, name):
     assert {each["status"] for each in found(name, "unsafe-flush")} <= {"PASS"}
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize(("name", "severity"), [("mariadb-late", "warning"), ("postgres-never", "critical")])
 def test_one_that_does_not_has_one_finding_with_the_count(found, name, severity):
     (lost,) = found(name, "unsafe-flush")
@@ -129,6 +133,7 @@ def test_one_that_does_not_has_one_finding_with_the_count(found, name, severity)
     assert found(name, "writes-lost") == []
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize(
     ("name", "setting", "instead"),
     [
@@ -147,6 +152,7 @@ def test_where_the_moment_of_the_cut_decides_the_finding_says_what_happened(foun
     assert found(name, "writes-lost") == []
 
 
+@pytest.mark.gate
 def test_a_cache_is_killed_only_if_its_bound_is_not_below_its_limit_and_comes_back(found):
     (evicting,), (refusing,), (killed,) = (
         found(name, "cache-outgrows-limit") for name in ("redis", "redis-refusing", "redis-never")
@@ -158,6 +164,7 @@ def test_a_cache_is_killed_only_if_its_bound_is_not_below_its_limit_and_comes_ba
     assert [each["status"] for each in found("redis-never", "does-not-recover")] == ["PASS"]
 
 
+@pytest.mark.gate
 def test_the_object_store_may_lose_its_latest_uploads_by_design(found):
     assert [each["severity"] for each in found("minio", "unsafe-flush")] == ["warning"]
     assert found("minio", "writes-lost") == []

@@ -274,6 +274,7 @@ def _interrupted(rig: Rig, stack: str, when: Callable[[], bool], number: signal.
     return process.returncode, errors
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_an_interrupted_rig_cleans_up_before_it_leaves(rig: Rig, number: signal.Signals) -> None:
     """Half-way up, with containers there and others to come: exit 130, one line, nothing left when it is gone."""

@@ -15,6 +15,7 @@ from sim.backends.containers import state
 MANUAL = Path(__file__).parents[2] / "docs" / "guides" / "testing.md"
 
 
+@pytest.mark.gate
 def test_every_example_of_the_manual_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     examples = re.findall(r"^```python\n(.*?)^```$", MANUAL.read_text(), re.DOTALL | re.MULTILINE)

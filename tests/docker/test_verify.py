@@ -17,6 +17,7 @@ from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
+from tests.recordings.kept_runs import keep_run
 
 _SHOP = Path(__file__).with_name("verify_shop.yaml")
 _PASSWORD = "opens-nothing-51c7"
@@ -46,6 +47,7 @@ def _own_clusters() -> set[str]:
     return {name for name in state.folders() if name.startswith("verify-")}
 
 
+@pytest.mark.gate
 def test_each_defect_is_found_and_no_other(tmp_path: Path) -> None:
     (tmp_path / "visitors.py").write_text(_LOCUSTFILE)
     load = ("--url", "http://orders", "--locustfile", str(tmp_path / "visitors.py"))
@@ -55,6 +57,7 @@ def test_each_defect_is_found_and_no_other(tmp_path: Path) -> None:
     )
 
     assert done.returncode == 1, done.stderr
+    keep_run("shop", tmp_path / "latest")
     results = json.loads(done.stdout)["results"]
 
     def named(status: str) -> set[tuple[str, str, str]]:
@@ -92,7 +95,9 @@ def test_each_defect_is_found_and_no_other(tmp_path: Path) -> None:
     assert_judged_alike(tmp_path / "latest", 1, _PASSWORD)
 
 
-@pytest.mark.parametrize(("sent", "exit_code"), [(signal.SIGINT, 130), (signal.SIGKILL, -signal.SIGKILL)])
+@pytest.mark.parametrize(
+    ("sent", "exit_code"), [(signal.SIGINT, 130), pytest.param(signal.SIGKILL, -signal.SIGKILL, marks=pytest.mark.gate)]
+)
 def test_nothing_is_left_after_a_signal(tmp_path: Path, sent: signal.Signals, exit_code: int) -> None:
     cache = tmp_path / "cache.yaml"
     cache.write_text("---\n".join(_SHOP.read_text().split("---\n")[:4]))

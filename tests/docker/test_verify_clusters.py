@@ -9,9 +9,8 @@ import pytest
 import yaml
 
 from tests.docker.kept import SIM
+from tests.recordings.kept_runs import keep_run
 from tests.unit.samples.cluster_manifests import PASSWORD, broker, client, redis, sentinels
-
-pytestmark = pytest.mark.xdist_group("verify-clusters")
 
 _QUORUM = {"name": "orders", "arguments": {"x-queue-type": "quorum"}}
 
@@ -76,24 +75,32 @@ def test_an_old_primary_that_cannot_follow_the_new_one_is_an_error(of_redis):
     assert "main-0" in str(_errors(of_redis, "locked-out")["split-brain"]["evidence"])
 
 
-def test_a_broker_with_three_defects_gets_three_errors(tmp_path):
+@pytest.fixture(scope="module")
+def of_brokers(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("brokers")
     queues = ({"name": "tasks"}, {"name": "hints", "durable": False}, _QUORUM)
-    objects = broker(policy="OrderedReady", handling="ignore", queues=queues, waits_for_all=False)
-    results = _verified(tmp_path, "partition,full-stop", objects)
-
-    errors = _errors(results, "shop")
-    assert errors.keys() == {"queue-on-one-node", "split-brain", "restart-deadlock"}
-    assert errors["queue-on-one-node"]["aspect"] == "tasks"
-    assert [each["aspect"] for each in _of(results, "shop", "queue-not-durable")] == ["hints"]
-    assert [each["aspect"] for each in _of(results, "shop", "queue-under-replicated")] == ["orders"]
-
-
-def test_a_healthy_broker_gets_none(tmp_path):
     mirroring = {"name": "all", "pattern": "^tasks$", "definition": {"ha-mode": "all", "ha-sync-mode": "automatic"}}
     results = _verified(
-        tmp_path, "partition,full-stop", broker(queues=({"name": "tasks"}, _QUORUM), policies=(mirroring,))
+        folder,
+        "partition,full-stop",
+        broker("faulty", policy="OrderedReady", handling="ignore", queues=queues, waits_for_all=False),
+        broker("healthy", queues=({"name": "tasks"}, _QUORUM), policies=(mirroring,)),
     )
+    keep_run("brokers", folder / "reports" / "latest")
+    return results
 
-    assert _errors(results, "shop") == {}
+
+@pytest.mark.gate
+def test_a_broker_with_three_defects_gets_three_errors(of_brokers):
+    errors = _errors(of_brokers, "faulty")
+    assert errors.keys() == {"queue-on-one-node", "split-brain", "restart-deadlock"}
+    assert errors["queue-on-one-node"]["aspect"] == "tasks"
+    assert [result["aspect"] for result in _of(of_brokers, "faulty", "queue-not-durable")] == ["hints"]
+    assert [result["aspect"] for result in _of(of_brokers, "faulty", "queue-under-replicated")] == ["orders"]
+
+
+@pytest.mark.gate
+def test_a_healthy_broker_gets_none(of_brokers):
+    assert _errors(of_brokers, "healthy") == {}
     for rule in ("queue-on-one-node", "split-brain", "restart-deadlock"):
-        assert {each["status"] for each in _of(results, "shop", rule)} == {"PASS"}
+        assert {result["status"] for result in _of(of_brokers, "healthy", rule)} == {"PASS"}

@@ -23,6 +23,7 @@ from tests.docker.client_manifests import LIVE, PAUSE, READY, REDIS, Object, job
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
+from tests.recordings.kept_runs import keep_run
 
 _LISTEN = """
 import socket
@@ -181,6 +182,7 @@ def _migration(name: str, **pod: object) -> Object:
     return found
 
 
+@pytest.mark.gate
 def test_it_finds_outages_and_its_jobs_never_reach_production(theirs: _Theirs) -> None:
     private = web("private", "", READY)
     private[0]["spec"]["template"]["spec"]["containers"][0]["image"] = "example.invalid/private:1"
@@ -198,6 +200,7 @@ def test_it_finds_outages_and_its_jobs_never_reach_production(theirs: _Theirs) -
     code, said = theirs.verify(objects, *options, more=_BEYOND_ITS_NAMESPACE)
 
     assert code == 1, said
+    keep_run("deploy", theirs.folder / "reports/verify/latest")
     report = json.loads((theirs.folder / "reports/verify/latest/verify.json").read_text())
     found = {(each["rule"], each["subject"].rpartition("/")[2], each["status"]): each for each in report["results"]}
     errors = {key[:2] for key, each in found.items() if key[2] == "FAIL" and each["severity"] != "warning"}
@@ -242,6 +245,7 @@ def test_a_quota_of_the_cluster_is_not_the_fault_of_the_manifests(theirs: _Their
     assert (process.returncode, "quota: of-the-team" in said) == (3, True), said
 
 
+@pytest.mark.gate
 def test_ctrl_c_removes_what_was_deployed(theirs: _Theirs) -> None:
     with theirs.start(redis(), "--only", "3,5") as process:
         theirs.wait(lambda: theirs.running.api.get(PODS, "shop", "cache-0"))

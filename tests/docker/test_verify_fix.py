@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import subprocess
 
+import pytest
+
 from sim.run.verify.saved import judge_folder
 from tests.docker.kept import SIM
 
@@ -32,6 +34,7 @@ spec: {selector: {app: store}, ports: [{port: 6379}]}
 """
 
 
+@pytest.mark.gate
 def test_a_pvc_is_proved_to_keep_the_keys(tmp_path):
     (tmp_path / "store.yaml").write_text(_REDIS)
     command = [*SIM, "verify", "store.yaml", "--no-topology", "--only", "1,3,5", "--drills", "rollout", "--fix"]

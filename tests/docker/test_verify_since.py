@@ -8,10 +8,13 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.docker.client_manifests import READY, REDIS, job, redis, web, write_manifests
 from tests.docker.kept import SIM
 from tests.docker.shared_cluster import skip_without_cluster
 from tests.docker.test_verify_repeat import IMAGE, build
+from tests.recordings.kept_runs import keep_run
 
 __all__ = ["build"]
 
@@ -19,6 +22,7 @@ _LATEST = "reports/verify/latest"
 _WEB, _CACHE, _OTHER = "Deployment default/web", "StatefulSet default/cache", "Deployment default/other"
 
 
+@pytest.mark.gate
 def test_only_a_rebuilt_client_is_drilled_and_then_no_cluster_starts(
     tmp_path: Path, build: Callable[[str], None]
 ) -> None:
@@ -40,12 +44,14 @@ def test_only_a_rebuilt_client_is_drilled_and_then_no_cluster_starts(
     write_manifests(tmp_path, [*redis(), *program, *web("other", "", READY)])
     build("")
     first, _ = verify()
+    keep_run("healthy", tmp_path / _LATEST)
     first_run = Path(first["report"]).name
     assert result(first, "does-not-reconnect", _WEB)["status"] == "PASS"
 
     build("connects-once")
     write_manifests(tmp_path, [*web("other", "", READY), *program, *redis()])
     second, _ = verify("--since", _LATEST)
+    keep_run("since", tmp_path / _LATEST)
     assert (second["since"]["drilled"], second["since"]["started"]) == ([_WEB], [_WEB, _CACHE])
     broken, other = result(second, "does-not-reconnect", _WEB), result(second, "does-not-recover", _OTHER)
     assert (second["verdict"], broken["status"], broken["carried_from"]) == ("FAIL", "FAIL", "")

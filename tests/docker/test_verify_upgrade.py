@@ -7,10 +7,12 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
+import pytest
 import yaml
 
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
+from tests.recordings.kept_runs import keep_run
 
 Object = dict[str, Any]
 _OLD_PASSWORD, _NEW_PASSWORD = "opens-nothing-3b1f", "opens-nothing-77ac"
@@ -79,6 +81,7 @@ def manifests(*, is_new: bool) -> list[Object]:
     ]
 
 
+@pytest.mark.gate
 def test_each_harmful_change_is_found_and_no_other(tmp_path: Path) -> None:
     old, new, reports = tmp_path / "old.yaml", tmp_path / "new.yaml", tmp_path / "reports"
     for file in (old, new):
@@ -93,6 +96,7 @@ def test_each_harmful_change_is_found_and_no_other(tmp_path: Path) -> None:
     )
 
     assert done.returncode == 1, done.stderr
+    keep_run("upgrade", reports / "latest")
     results = [each for each in json.loads(done.stdout)["results"] if each["rule"].startswith("upgrade-")]
 
     def named(status: str) -> set[tuple[str, str]]:
