@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from functools import lru_cache
 from importlib import resources
 from pathlib import Path
 
@@ -83,21 +84,28 @@ def topology_text(path: Path | None = None) -> str:
 
 def parse_topology(text: str, source: str) -> Topology:
     """Parse a topology. ``source`` is the file's name in error messages. Raises BadInput."""
+    parsed = _parsed(text)
+    if isinstance(parsed, list):
+        refuse(source, text, parsed)
+    return parsed
+
+
+@lru_cache(maxsize=8)
+def _parsed(text: str) -> Topology | list[Problem]:
+    """The topology, or what is wrong with it. Cached, because a command reads the same text from several files."""
     document = read_marked(text)
     problems = document.problems or _kind_problems(document) or _extend(document)
     if problems:
-        refuse(source, text, problems)
+        return problems
     shaped = fit_model(document)
     if isinstance(shaped, list):
-        refuse(source, text, shaped)
+        return shaped
     dangling = [
         Problem(position.key if finding.at_key else position.value, finding.path, finding.message)
         for finding in reference_findings(shaped)
         for position in [document.position(finding.path)]
     ]
-    if dangling:
-        refuse(source, text, dangling)
-    return shaped
+    return dangling or shaped
 
 
 def topology_remarks(topology: Topology, text: str, source: str) -> tuple[str, ...]:
