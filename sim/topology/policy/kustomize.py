@@ -34,6 +34,7 @@ _ENVIRONMENT = {
     "KUBECONFIG": os.devnull,  # some distributions of kubectl ask the cluster for its version
     "HTTP_PROXY": _NO_PROXY_LISTENS,
     "HTTPS_PROXY": _NO_PROXY_LISTENS,
+    "GOGC": "400",  # a build takes about a quarter less CPU time than with Go's default of 100, and more memory
 }
 
 
