@@ -86,7 +86,9 @@ def _means(values: Sequence[float], rng: random.Random) -> list[float]:
     """Means of resamples, widened by √(n / (n - 1)), because the resampled variance is too small by that factor."""
     middle, widening = fmean(values), math.sqrt(len(values) / (len(values) - 1))
     count = len(values)
-    return [middle + widening * (sum(rng.choices(values, k=count)) / count - middle) for _ in range(RESAMPLES)]
+    drawn = rng.choices(values, k=count * RESAMPLES)  # one call for all resamples takes half the time
+    sums = (sum(drawn[start : start + count]) for start in range(0, len(drawn), count))
+    return [middle + widening * (total / count - middle) for total in sums]
 
 
 def _tail(confidence: float, degrees: int) -> float:
