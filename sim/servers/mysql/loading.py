@@ -68,10 +68,11 @@ def _lines(chunks: Iterable[bytes]) -> Iterator[tuple[bool, bytes]]:
     """(text, whether it starts a line). Long lines, which hold rows, come in several pieces."""
     rest, begins = b"", True
     for chunk in chunks:
-        *lines, rest = (rest + chunk).split(b"\n")
-        for line in lines:
-            yield begins, line + b"\n"
-            begins = True
+        *line_ends, unfinished = chunk.split(b"\n")
+        for line_end in line_ends:
+            yield begins, rest + line_end + b"\n"
+            rest, begins = b"", True
+        rest += unfinished
         if len(rest) > _LONG_LINE_BYTES:
             yield begins, rest
             rest, begins = b"", False
