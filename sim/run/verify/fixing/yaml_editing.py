@@ -13,6 +13,7 @@ import re
 import warnings
 from collections.abc import Callable
 from contextlib import suppress
+from functools import lru_cache
 from typing import Any
 
 from ruamel.yaml import YAML
@@ -102,7 +103,9 @@ def written_at(text: str, path: FieldPath) -> tuple[int, int, int]:
     return depth, (key or node).start_mark.index, _end(key, node, text)
 
 
+@lru_cache(maxsize=64)
 def _composed(text: str) -> Any:
+    """The document's nodes, which callers must not change. Cached, because each trial of a fix reads them again."""
     try:
         with warnings.catch_warnings(action="ignore"):  # of an anchor that is defined twice
             return YAML(typ="safe", pure=True).compose(text)
