@@ -10,6 +10,7 @@ import secrets
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import cache
 from pathlib import Path
 
 import sim
@@ -73,8 +74,14 @@ def _ordered(value: object) -> object:
     return list(map(_ordered, value)) if isinstance(value, list | tuple) else value
 
 
-def code_digest(package: Path = Path(sim.__file__).parent) -> str:
+@cache
+def code_digest() -> str:
     """Of every file of sim, its images' recipes too: a checkout changes without a new version number."""
+    return package_digest(Path(sim.__file__).parent)
+
+
+def package_digest(package: Path) -> str:
+    """Of the names and contents of a package's files, without bytecode."""
     digest = hashlib.sha256()
     for folder, folders, files in os.walk(package):
         folders[:] = sorted(set(folders) - {"__pycache__"})

@@ -16,7 +16,7 @@ from sim.checks.verify.live.starts import NOT_STARTED
 from sim.manifests.read.objects import GENERATED
 from sim.result import Result, Step
 from sim.run.verify.incremental.choosing import Choice
-from sim.run.verify.incremental.digests import Digests, Signer, code_digest, stable_objects
+from sim.run.verify.incremental.digests import Digests, Signer, package_digest, stable_objects
 from sim.run.verify.incremental.inputs import Inputs
 from sim.run.verify.incremental.relations import Relations
 from sim.run.verify.incremental.scope import Scope
@@ -163,9 +163,9 @@ def test_generated_and_random_values_are_no_change_but_written_ones_are() -> Non
 
 def test_sims_digest_follows_its_files_and_not_their_caches(tmp_path: Path) -> None:
     (tmp_path / "rule.py").write_text("1")
-    first = code_digest(tmp_path)
+    first = package_digest(tmp_path)
     (tmp_path / "__pycache__").mkdir()
     (tmp_path / "__pycache__/rule.pyc").write_text("1")
-    assert code_digest(tmp_path) == first
+    assert package_digest(tmp_path) == first
     (tmp_path / "rule.py").write_text("2")
-    assert code_digest(tmp_path) != first
+    assert package_digest(tmp_path) != first
