@@ -7,10 +7,12 @@ few of them are probed. A change that affects none is reported as equivalent, no
 
 from __future__ import annotations
 
+import heapq
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import islice
+from typing import NamedTuple
 
 from sim.backends.probing.model import Edge, Question
 from sim.backends.probing.network import PodNetwork
@@ -34,6 +36,14 @@ _TIMEOUT_S = 0.7
 _EDGES_PER_MUTANT = 3
 _OTHER_NAMESPACE = "default"
 _CHECKS = {Direction.INGRESS: "edges, ingress alone", Direction.EGRESS: "edges, egress alone"}
+
+
+class _DecidedEdge(NamedTuple):
+    """An edge, its position in the shuffled order, and whether the documented policies allow it."""
+
+    position: int
+    edge: Edge
+    allowed: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,9 +103,9 @@ def _mutate_direction(scope: _PolicyScope, policies: Sequence[NetworkPolicy]) ->
     """Run the control, each mutant of one direction, and the control again."""
     edges = [e for e in every_edge(scope.base, scope.context.topology) if e.protocol is Protocol.TCP]
     scope.context.rng.shuffle(edges)
-    allowed_before = {edge: decision.allowed for edge, decision in expected_edges(scope.base, edges).items()}
+    by_subject = _edges_by_subject(scope, edges)
     affected = [
-        (change, _affected_edges(scope, change, allowed_before)) for change in _mutations_in(scope.direction, policies)
+        (change, _affected_edges(scope, change, by_subject)) for change in _mutations_in(scope.direction, policies)
     ]
     live = [(change, asked) for change, asked in affected if asked]
     names = [change.name for change, asked in affected if not asked]
@@ -113,18 +123,28 @@ def _mutations_in(direction: Direction, policies: Sequence[NetworkPolicy]) -> It
         yield PolicyMutation(f"{change.name} ({direction})", change.operator, change.policies)
 
 
+def _edges_by_subject(scope: _PolicyScope, edges: Sequence[Edge]) -> Mapping[str, Sequence[_DecidedEdge]]:
+    """The edges by the pod whose policies of this direction decide them: a mutant changes only a few pods' edges."""
+    by_subject: dict[str, list[_DecidedEdge]] = {}
+    for position, (edge, decision) in enumerate(expected_edges(scope.base, edges).items()):
+        subject = edge.target if scope.direction is Direction.INGRESS else edge.source
+        by_subject.setdefault(subject, []).append(_DecidedEdge(position, edge, decision.allowed))
+    return by_subject
+
+
 def _affected_edges(
-    scope: _PolicyScope, change: PolicyMutation, allowed_before: Mapping[Edge, bool]
+    scope: _PolicyScope, change: PolicyMutation, by_subject: Mapping[str, Sequence[_DecidedEdge]]
 ) -> tuple[Edge, ...]:
     """The first few connections, in random order, that the change affects; empty if there are none."""
     kept = set(scope.base.policies) & set(change.policies)
     differing = [policy for policy in (*scope.base.policies, *change.policies) if policy not in kept]
     selected = {pod.full_name for pod in scope.base.pods if any(policy.selects(pod) for policy in differing)}
-    inwards = scope.direction is Direction.INGRESS
-    touched = (edge for edge in allowed_before if (edge.target if inwards else edge.source) in selected)
+    touched = heapq.merge(*(by_subject.get(pod, ()) for pod in selected))
     oracle = oracle_of(scope.changed(change.policies))
     flipped = (
-        e for e in touched if allowed_before[e] is not oracle.decide(e.source, e.target, e.protocol, e.port).allowed
+        edge
+        for _, edge, allowed_before in touched
+        if allowed_before is not oracle.decide(edge.source, edge.target, edge.protocol, edge.port).allowed
     )
     return tuple(islice(flipped, _EDGES_PER_MUTANT))
 

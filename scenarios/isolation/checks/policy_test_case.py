@@ -9,6 +9,7 @@ from __future__ import annotations
 import ipaddress
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import cache
 from pathlib import Path
 from typing import Literal
 
@@ -92,7 +93,13 @@ def _policies(base: Cluster, step: Step) -> tuple[NetworkPolicy, ...]:
     if step.manifests is None:
         return ()
     network = ipaddress.IPv4Network(f"{base.node_addresses[0]}/24", strict=False)
-    return tuple(_moved(policy, network) for policy in load_manifests(step.manifests).cluster.policies)
+    return tuple(_moved(policy, network) for policy in _policies_in(step.manifests))
+
+
+@cache
+def _policies_in(manifests: Path) -> tuple[NetworkPolicy, ...]:
+    """Cached, because a step's file is needed to run it and again to judge it."""
+    return load_manifests(manifests).cluster.policies
 
 
 def _moved(policy: NetworkPolicy, network: ipaddress.IPv4Network) -> NetworkPolicy:
