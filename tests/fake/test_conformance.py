@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import copy
 import functools
 import json
-from dataclasses import asdict, replace
+from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 import pytest
 
 from sim.backends.memory.platform import FakePlatform
 from sim.history import Outcome
+from sim.record import ScenarioResult
 from sim.verdict import Fidelity, Status
 from tests.fake.conformance_rehearsal import BY_NAME, NAMES, FakePlatformRun, with_image
 from tests.fake.conformance_sabotages import SABOTAGES
@@ -18,12 +20,21 @@ from tests.fake.conformance_sabotages import SABOTAGES
 _every_scenario = pytest.mark.parametrize("name", NAMES)
 
 
+@dataclass(frozen=True, slots=True)
+class _Conformant:
+    """A finished run on a conformant platform, its result, and the platform's state before it."""
+
+    run: FakePlatformRun
+    result: ScenarioResult
+    state_before: dict[str, Any]
+
+
 @functools.cache
-def _conformant_run(name: str) -> FakePlatformRun:
-    """One finished run for all tests that only read it."""
+def _conformant(name: str) -> _Conformant:
+    """One run for all tests that only read it."""
     run = FakePlatformRun(name)
-    run.execute()
-    return run
+    state_before = copy.deepcopy(_state(run.platform))
+    return _Conformant(run, run.execute(), state_before)
 
 
 def test_group_has_at_least_forty_scenarios_that_cover_sections_5_to_9() -> None:
@@ -35,7 +46,7 @@ def test_group_has_at_least_forty_scenarios_that_cover_sections_5_to_9() -> None
 
 @_every_scenario
 def test_scenario_passes_on_a_conformant_platform(name: str) -> None:
-    result = FakePlatformRun(name).execute()
+    result = _conformant(name).result
     assert result.verdict is Status.PASS, (result.reason, result.evidence)
 
 
@@ -55,13 +66,13 @@ def test_every_scenario_has_a_sabotage() -> None:
 
 @_every_scenario
 def test_empty_history_is_unknown(name: str) -> None:
-    run = _conformant_run(name)
+    run = _conformant(name).run
     assert run.judge(()).verdict is Status.UNKNOWN
 
 
 @_every_scenario
 def test_history_without_one_observation_is_unknown_and_names_its_target(name: str) -> None:
-    run = _conformant_run(name)
+    run = _conformant(name).run
     for missing in run.observations:
         result = run.judge(tuple(o for o in run.observations if o is not missing))
         assert result.verdict is Status.UNKNOWN, missing
@@ -71,7 +82,7 @@ def test_history_without_one_observation_is_unknown_and_names_its_target(name: s
 
 @_every_scenario
 def test_history_with_one_unanswered_request_is_unknown(name: str) -> None:
-    run = _conformant_run(name)
+    run = _conformant(name).run
     for answered in run.observations:
         unanswered = replace(answered, outcome=Outcome.INDETERMINATE, detail={"message": "no answer"})
         result = run.judge(tuple(unanswered if o is answered else o for o in run.observations))
@@ -88,30 +99,28 @@ def test_scenario_does_not_pass_when_all_servers_are_killed(name: str) -> None:
 
 @_every_scenario
 def test_observed_server_that_is_not_in_the_topology_fails(name: str) -> None:
-    run = _conformant_run(name)
+    run = _conformant(name).run
     unexpected = replace(run.observations[0], target="intruder")
     assert run.judge((*run.observations, unexpected)).verdict is Status.FAIL
 
 
 @_every_scenario
 def test_scenario_leaves_the_platform_unchanged(name: str) -> None:
-    run = FakePlatformRun(name)
-    before = _state(run.platform)
-    run.execute()
-    assert _state(run.platform) == before
+    conformant = _conformant(name)
+    assert _state(conformant.run.platform) == conformant.state_before
 
 
 @_every_scenario
 def test_history_contains_no_secrets(name: str) -> None:
     """Users may publish a history."""
-    run = _conformant_run(name)
+    run = _conformant(name).run
     written = "".join(o.to_json() for o in run.observations)
     assert not [key for key, value in run.platform.secrets.items() if value in written]
 
 
 @_every_scenario
 def test_history_read_back_from_json_gives_the_same_result(name: str) -> None:
-    run = _conformant_run(name)
+    run = _conformant(name).run
     live = run.judge(run.observations)
     again = tuple(replace(o, detail=json.loads(o.to_json())["detail"]) for o in run.observations)
     assert run.judge(again) == live

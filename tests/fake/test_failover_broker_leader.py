@@ -9,13 +9,18 @@ from sim.backends.memory.platform import FakePlatform
 from sim.checks.leadership import OPS
 from sim.errors import RigError
 from sim.verdict import Status
-from tests.fake.drill_rehearsal import Sabotage, judged, run
+from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
 
 _SCENARIO = SCENARIOS[0]
 
 
-def test_quorum_queue_loses_nothing_while_the_classic_control_queue_loses_all() -> None:
-    drill = run(_SCENARIO)
+@pytest.fixture(scope="module")
+def drill() -> Drill:
+    """One run on a conformant platform."""
+    return run(_SCENARIO)
+
+
+def test_quorum_queue_loses_nothing_while_the_classic_control_queue_loses_all(drill: Drill) -> None:
     numbers = drill.result.numbers
     assert drill.result.verdict is Status.PASS, (drill.result.reason, drill.result.evidence)
     assert numbers["acknowledged"] > 300
@@ -98,9 +103,8 @@ def test_node_that_the_engine_cannot_restart_is_unknown() -> None:
     assert run(_SCENARIO, _start_raises).result.verdict is Status.UNKNOWN
 
 
-def test_history_without_one_kind_of_observation_does_not_pass() -> None:
+def test_history_without_one_kind_of_observation_does_not_pass(drill: Drill) -> None:
     """The leader is observed in two ways, which are removed together."""
-    drill = run(_SCENARIO)
     assert judged(_SCENARIO, ()).verdict is Status.UNKNOWN
     kinds = ("publish", "fault", "queue", "drain", "ready", "load", "control-publish", "control-drain")
     for kind in (*({op} for op in kinds), OPS):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
@@ -37,6 +38,13 @@ _INSTANT = 0.001
 @pytest.fixture(autouse=True)
 def _short_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(game_day_long, "_CALM", replace(game_day_long._CALM, between_faults_s=(2.0, 2.0)))
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _frozen_heap() -> None:
+    """Each round ends with a full garbage collection, which would walk all that earlier tests have cached."""
+    gc.collect()
+    gc.freeze()
 
 
 def _platform(*kinds: str) -> FakePlatform:

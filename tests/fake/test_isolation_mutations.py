@@ -23,9 +23,16 @@ from tests.fake.test_isolation_data import state_of
 
 
 @pytest.fixture(scope="module")
-def drill() -> Drill:
-    """One run on a conformant platform."""
-    return run(MUTATIONS)
+def state_and_drill() -> tuple[Any, Drill]:
+    """The state of a conformant platform, and then one run on it."""
+    before: list[Any] = []
+    drill = run(MUTATIONS, lambda platform: before.append(copy.deepcopy(state_of(platform))))
+    return before[0], drill
+
+
+@pytest.fixture
+def drill(state_and_drill: tuple[Any, Drill]) -> Drill:
+    return state_and_drill[1]
 
 
 def test_all_mutants_of_access_rights_are_detected(drill: Drill) -> None:
@@ -39,10 +46,9 @@ def test_all_mutants_of_access_rights_are_detected(drill: Drill) -> None:
     assert len({o.detail["operator"] for o in drill.of(MUTANT)}) >= 15
 
 
-def test_scenario_restores_all_access_rights() -> None:
-    before: list[Any] = []
-    drill = run(MUTATIONS, lambda p: before.append(copy.deepcopy(state_of(p))))
-    assert state_of(drill.platform) == before[0]
+def test_scenario_restores_all_access_rights(state_and_drill: tuple[Any, Drill]) -> None:
+    before, drill = state_and_drill
+    assert state_of(drill.platform) == before
 
 
 def test_undetected_mutants_fail_and_are_named(monkeypatch: pytest.MonkeyPatch) -> None:
