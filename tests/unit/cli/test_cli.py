@@ -3,54 +3,22 @@
 from __future__ import annotations
 
 import json
-import os
 import shlex
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+import tempfile
+from collections.abc import Sequence
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 import yaml
 
-from sim.cli import app
+from sim.cli import listing
+from sim.errors import RigError
 from sim.topology.load import topology_text
-
-_NO_ENGINE = "unix:///nowhere/docker.sock"
-
-
-@dataclass(frozen=True)
-class ProgramResult:
-    """Exit code and output of the program."""
-
-    returncode: int
-    stdout: str
-    stderr: str
-
-
-Program = Callable[..., ProgramResult]
-
-
-@pytest.fixture
-def sim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Iterator[Program]:
-    """Runs the program to its exit, in an empty folder and without a container engine."""
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("DOCKER_HOST", _NO_ENGINE)
-    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    before = signal.getsignal(signal.SIGTERM)
-
-    def run(*arguments: str) -> ProgramResult:
-        monkeypatch.setattr(sys, "argv", ["sim", *arguments])
-        with pytest.raises(SystemExit) as ended:
-            app.main()
-        assert isinstance(ended.value.code, int)
-        output = capsys.readouterr()
-        return ProgramResult(ended.value.code, output.out, output.err)
-
-    yield run
-    signal.signal(signal.SIGTERM, before)
+from tests.unit.samples.program import Program
 
 
 @pytest.mark.parametrize(
@@ -256,29 +224,12 @@ def test_render_needs_no_container_engine_and_keeps_existing_secrets(sim: Progra
     assert {"prometheus.yml", "rules.yml", "alertmanager.yml"} <= {p.name for p in (tmp_path / "out").iterdir()}
 
 
-_BROKEN_COMMAND = """
-import sys
-import sim.cli.listing
-from sim.cli import app
-
-def broken(*_args, **_options):
-    raise {error}
-
-sim.cli.listing.select = broken
-sys.argv = ["sim", "list"]
-app.main()
-"""
-
-
-def test_internal_error_exits_with_3_and_writes_the_traceback_to_a_file(tmp_path: Path) -> None:
-    done = subprocess.run(
-        [sys.executable, "-c", _BROKEN_COMMAND.format(error="ValueError('seven is no number')")],
-        capture_output=True,
-        text=True,
-        timeout=60,
-        check=False,
-        env={**os.environ, "TMPDIR": str(tmp_path)},
-    )
+def test_internal_error_exits_with_3_and_writes_the_traceback_to_a_file(
+    sim: Program, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(listing, "select", Mock(side_effect=ValueError("seven is no number")))
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    done = sim("list")
     assert done.returncode == 3
     assert "ValueError: seven is no number" in done.stderr
     assert "Traceback" not in done.stderr
@@ -287,15 +238,12 @@ def test_internal_error_exits_with_3_and_writes_the_traceback_to_a_file(tmp_path
     assert "Traceback" in path.read_text()
 
 
-@pytest.mark.parametrize(("error", "code"), [("KeyboardInterrupt", 130), ("sim.errors.RigError('full')", 3)])
-def test_interruption_exits_with_130_and_a_rig_error_with_3(error: str, code: int) -> None:
-    done = subprocess.run(
-        [sys.executable, "-c", "import sim.errors\n" + _BROKEN_COMMAND.format(error=error)],
-        capture_output=True,
-        text=True,
-        timeout=60,
-        check=False,
-    )
+@pytest.mark.parametrize(("error", "code"), [(KeyboardInterrupt(), 130), (RigError("full"), 3)])
+def test_interruption_exits_with_130_and_a_rig_error_with_3(
+    sim: Program, monkeypatch: pytest.MonkeyPatch, error: BaseException, code: int
+) -> None:
+    monkeypatch.setattr(listing, "select", Mock(side_effect=error))
+    done = sim("list")
     assert done.returncode == code
     assert "Traceback" not in done.stderr
     assert len(done.stderr.strip().splitlines()) == 1

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import io
 import re
-import subprocess
-import sys
 from dataclasses import replace
 from pathlib import Path
 
@@ -22,6 +20,7 @@ from sim.record import Record, ScenarioResult, ServerRow
 from sim.report.runbook import as_html, as_markdown, runbook
 from sim.verdict import Fidelity, Status
 from tests.unit.samples.drill_histories import HEALED_S, KILLED_S, LEADER, OTHER, failover, seen, topology
+from tests.unit.samples.program import Program
 from tests.unit.samples.report_sample import sample_record
 
 
@@ -166,16 +165,9 @@ def test_runbook_of_an_empty_history_says_that_nothing_was_observed() -> None:
     ],
 )
 def test_bad_input_exits_with_2_and_one_message(
-    arguments: tuple[str, ...], expected_message: str, tmp_path: Path
+    sim: Program, arguments: tuple[str, ...], expected_message: str, tmp_path: Path
 ) -> None:
-    done = subprocess.run(
-        [sys.executable, "-m", "sim", "drill", *arguments, "--report", str(tmp_path)],
-        check=False,
-        capture_output=True,
-        text=True,
-        stdin=subprocess.DEVNULL,
-        env={"PATH": "/usr/bin:/bin", "XDG_STATE_HOME": str(tmp_path), "PYTHONPATH": str(Path.cwd())},
-    )
+    done = sim("drill", *arguments, "--report", str(tmp_path))
     assert (done.returncode, "Traceback" in done.stderr) == (2, False), done.stderr
     assert expected_message in done.stderr
 
