@@ -11,6 +11,7 @@ from email.message import Message
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
+from urllib.parse import parse_qsl
 
 import pytest
 
@@ -25,6 +26,7 @@ class Request:
     path: str
     headers: Message
     body: Any
+    parameters: dict[str, str]
 
 
 @dataclass
@@ -52,7 +54,8 @@ def api_server(folder: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[ApiSer
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            request = Request(self.command, self.path.partition("?")[0], self.headers, json.loads(sent or "null"))
+            path, _, query = self.path.partition("?")
+            request = Request(self.command, path, self.headers, json.loads(sent or "null"), dict(parse_qsl(query)))
             stub.requests.append(request)
             status, body, *more = stub.answer(request)
             content = json.dumps(body).encode()
