@@ -9,9 +9,10 @@ from sim.checks.operations import WAITING
 from sim.cli.drill_view import LiveView, PlainView
 from sim.cli.progress import LiveProgress, PlainProgress, announce, console, is_live, startup_progress
 from sim.cli.spinner import Spinner, say
-from sim.history import Observation
+from sim.history import ATTEMPT_MARK, Observation
 from sim.run.execution import Output
 from sim.scenario import Scenario
+from sim.support.contention import MOST_ATTEMPTS
 
 DRILLS = "failover"
 """The group of scenarios that have a live view."""
@@ -46,15 +47,23 @@ class RunView:
         self.close()
         if self._announces:
             announce(scenario, number, total, stack)
-        self._scenario = scenario.name
+        self._follow(scenario.name, is_drill=scenario.group == DRILLS and not stack)
+
+    def _follow(self, scenario: str, *, is_drill: bool) -> None:
+        self._scenario = scenario
         self._spinner = Spinner("running")
         self._spinner.start()
-        if scenario.group == DRILLS and not stack:
+        if is_drill:
             target = console()
             self._drill = LiveView(target, before_drawing=self._spinner.stop) if is_live(target) else PlainView(say)
 
     def see(self, observation: Observation) -> None:
         drill, detail = self._drill, observation.detail
+        if observation.op == ATTEMPT_MARK:
+            self.close()
+            say(f"{observation.scenario} again, attempt {detail['number']} of {MOST_ATTEMPTS}: {detail['why']}")
+            self._follow(observation.scenario, is_drill=observation.scenario.startswith(f"{DRILLS}/"))
+            return
         if observation.op == WAITING and not isinstance(drill, LiveView):
             say(f"waiting up to {detail['deadline_s']:.0f} s more for {observation.target}, until {detail['until']}")
         if drill is not None and observation.scenario == self._scenario:
