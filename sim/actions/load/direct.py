@@ -23,6 +23,8 @@ from sim.errors import RigError, SimError
 from sim.support.waiting import poll
 
 _GRACE_S = 12.0
+"""How long after a segment's end an operation may still begin, and how long the last may then take."""
+_BEHIND = f"still waiting for a connection {_GRACE_S:g} s after the load had ended"
 _POLL_S = 0.02
 _GOOD = 200
 
@@ -33,6 +35,7 @@ Worker = Callable[[int], str]
 @dataclass(slots=True)
 class _Run:
     begins_s: float
+    gives_up_s: float
     due_s: Sequence[float]
     waiting: deque[int]
     samples: list[tuple[int, Sample]] = field(default_factory=list)
@@ -58,12 +61,13 @@ class DirectLoad:
     def play(self, segment: Segment, actions: Sequence[TimedAction] = ()) -> LoadReport:
         """Runs one segment. Raises RigError when the generator failed."""
         due = due_times_s(segment, self.rng)
-        run = _Run(self.clock.now_s(), due, deque(range(len(due))))
+        begins_s = self.clock.now_s()
+        run = _Run(begins_s, begins_s + segment.duration_s + _GRACE_S, due, deque(range(len(due))))
         if self.modelled:
             interleaved(due, lambda number: self._one(self.workers[0], run, number), actions, self.clock, run.begins_s)
             run.waiting.clear()
         else:
-            self._beside(run, segment, actions)
+            self._beside(run, actions)
         ends_s = run.begins_s + segment.duration_s
         self.clock.sleep_s(ends_s - self.clock.now_s())
         samples = [sample for _, sample in run.samples] if self.arrived_s is None else self._arrivals(run, ends_s)
@@ -98,15 +102,15 @@ class DirectLoad:
             for number, sample in run.samples
         ]
 
-    def _beside(self, run: _Run, segment: Segment, actions: Sequence[TimedAction]) -> None:
+    def _beside(self, run: _Run, actions: Sequence[TimedAction]) -> None:
         threads = [threading.Thread(target=self._serve, args=(worker, run), daemon=True) for worker in self.workers]
         for thread in threads:
             thread.start()
         run_actions(actions, self.clock, run.begins_s)
-        gives_up_s = run.begins_s + segment.duration_s + _GRACE_S
         for thread in threads:
-            thread.join(max(0.1, gives_up_s - self.clock.now_s()))
+            thread.join(max(0.1, run.gives_up_s + _GRACE_S - self.clock.now_s()))
         if run.failures or any(thread.is_alive() for thread in threads):
+            run.waiting.clear()
             raise RigError(f"The load generator failed: {(run.failures or ['it did not end in time'])[0]}.")
 
     def _serve(self, worker: Worker, run: _Run) -> None:
@@ -131,13 +135,18 @@ class DirectLoad:
         sent_s = self.clock.now_s()
         # If the connection was still busy when this was due, the server caused the delay, not the generator.
         late_s = max(0.0, sent_s - due_s) if early_s > 0 else 0.0
-        try:
-            kind, status, reason = worker(number), _GOOD, ""
-        except SimError as error:
-            kind, status, reason = "failed", SILENT, str(error.what)[:120]
+        kind, status, reason = ("failed", SILENT, _BEHIND) if sent_s > run.gives_up_s else _perform(worker, number)
         run.samples.append(
             (number, Sample(JourneyRequest(kind, "", ""), due_s, late_s, self.clock.now_s(), status, reason))
         )
+
+
+def _perform(worker: Worker, number: int) -> tuple[str, int, str]:
+    """The operation's kind, its status, and why it failed."""
+    try:
+        return worker(number), _GOOD, ""
+    except SimError as error:
+        return "failed", SILENT, str(error.what)[:120]
 
 
 def _good(sample: Sample) -> bool:

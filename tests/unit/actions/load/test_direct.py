@@ -98,3 +98,17 @@ def test_timed_actions_run_in_order_between_the_operations() -> None:
     assert events.index("op 3") < events.index("first") < events.index("op 5")
     assert "last" in events
     assert events.index("first") < events.index("last")
+
+
+@pytest.mark.parametrize(("takes_s", "is_behind"), [(0.01, False), (1.0, True)])
+def test_what_a_slow_server_never_gets_to_is_its_error_and_not_the_generators(takes_s: float, is_behind: bool) -> None:
+    clock = _ClockMovedBySleep()
+
+    def worker(_number: int) -> str:
+        clock.sleep_s(takes_s)
+        return "op"
+
+    report = DirectLoad([worker], clock, _rng()).play(Segment("s", 10.0, 5.0))
+    assert (report.unsent, report.good + sum(report.errors.values())) == (0, 50)
+    assert report.good == (pytest.approx(17, abs=1) if is_behind else 50)
+    assert all("still waiting for a connection" in reason for reason in report.errors)

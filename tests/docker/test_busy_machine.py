@@ -1,0 +1,79 @@
+"""A database that is slow on purpose, and its healthy twin: on a quiet machine, and beside other work."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from sim.backends.containers.stack import LiveStack
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.kept import SIM, kept_stack
+
+pytestmark = pytest.mark.alone
+
+_STACK, _DATABASE = "busy-machine", "addresses-service-mysql"
+_SCENARIO = "throughput/mysql"
+_TOO_FEW_CORES = 0.1
+_LOOPS_PER_CORE = 3
+
+
+@pytest.fixture(scope="module")
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+    with kept_stack(tmp_path_factory.mktemp("state"), _STACK, "--only", _DATABASE) as found:
+        yield found
+
+
+@contextmanager
+def _slowed(stack: LiveStack) -> Iterator[None]:
+    """By its own CPU limit, which excuses nothing."""
+    cores = stack.control.state(_DATABASE).cpu_limit_cores
+    stack.control.limit(_DATABASE, cpu_cores=_TOO_FEW_CORES)
+    try:
+        yield
+    finally:
+        stack.control.limit(_DATABASE, cpu_cores=cores)
+
+
+@contextmanager
+def _busy_loops() -> Iterator[None]:
+    """They end by themselves if the tests are killed."""
+    loop = ["timeout", f"{5 * DEADLINE_S:.0f}", "sh", "-c", "while :; do :; done"]
+    with ExitStack() as running:
+        for _ in range(_LOOPS_PER_CORE * (os.cpu_count() or 1)):
+            running.callback(running.enter_context(subprocess.Popen(loop)).terminate)
+        yield
+
+
+def _measured(reports: Path) -> dict[str, Any]:
+    subprocess.run([*SIM, "run", "--reuse", "--stack", _STACK, "--report", str(reports), _SCENARIO], check=False)
+    (result,) = json.loads((reports / "latest" / "record.json").read_text())["scenarios"]
+    return result
+
+
+@pytest.mark.gate
+@pytest.mark.usefixtures("stack")
+def test_a_healthy_server_passes(tmp_path: Path) -> None:
+    result = _measured(tmp_path)
+    assert result["verdict"] == "PASS", result["evidence"]
+
+
+@pytest.mark.gate
+def test_a_slow_server_fails_on_a_quiet_machine(stack: LiveStack, tmp_path: Path) -> None:
+    with _slowed(stack):
+        result = _measured(tmp_path)
+    assert result["verdict"] == "FAIL", result["evidence"]
+    assert any("the 99th percentile is above 1000 ms" in line for line in result["evidence"])
+
+
+def test_a_slow_server_is_undecided_after_three_attempts_beside_busy_loops(stack: LiveStack, tmp_path: Path) -> None:
+    with _slowed(stack), _busy_loops():
+        result = _measured(tmp_path)
+    assert (result["verdict"], result["attempts"]) == ("UNKNOWN", 3), result["evidence"]
+    assert "of the CPU while the run waited for it" in result["reason"]
