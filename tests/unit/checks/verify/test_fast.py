@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.fast import judge_fast
 from sim.checks.verify.outcome import overall_status, step_status
 from sim.errors import BadInput
+from sim.history import Outcome
 from sim.result import Result
 from sim.support.objectives import Objective, objective_of
 from sim.support.project import FILE_VARIABLE, find_project
@@ -93,3 +95,16 @@ def test_a_wrong_objective_is_bad_input(tmp_path: Path, monkeypatch: pytest.Monk
 
     with pytest.raises(BadInput, match="objectives cannot be"):
         find_project()
+
+
+@pytest.mark.parametrize(("outcome", "is_excused"), [(Outcome.INDETERMINATE, True), (Outcome.FAILED, False)])
+def test_a_burst_without_writes_is_unknown_and_excused_only_if_it_was_not_tried(
+    outcome: Outcome, is_excused: bool
+) -> None:
+    (result,) = judge_fast([replace(seen(ops.RATE, DATABASE, message="no account"), outcome=outcome)], SHOP)
+    assert (result.status, result.beyond_fidelity) == (Status.UNKNOWN, is_excused)
+
+
+def test_a_load_test_that_did_not_run_is_unknown() -> None:
+    (result,) = judge_fast([seen(ops.HTTP_LOAD, DATABASE, ok=False, message="its pod did not start")], SHOP)
+    assert (result.status, result.message) == (Status.UNKNOWN, "The load test did not run.")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -11,7 +12,7 @@ from sim.checks.verify.live.buckets import judge_buckets
 from sim.checks.verify.live.isolated import judge_isolated
 from sim.checks.verify.live.needs import judge_needs
 from sim.clock import SystemClock
-from sim.history import History, Observation
+from sim.history import History, Observation, Outcome
 from sim.run.verify.live.buckets import record_buckets_made
 from sim.run.verify.live.recording import Recorder
 from sim.topology.load import load_topology
@@ -156,3 +157,37 @@ def test_a_job_that_succeeds_without_its_buckets_fails() -> None:
     *_, result = judge_buckets([completed, *recorder.history, bucket("control"), bucket("products")], inventory, None)
     assert (result.message.endswith("do not exist: sav."), result.evidence) == (True, ("log: i/o timeout",))
     assert not list(judge_buckets([completed], inventory, None))
+
+
+@pytest.mark.parametrize(
+    ("host", "resolved", "detail", "outcome", "words"),
+    [
+        ("db", "connected", {}, "error", "the connection is refused"),
+        ("db", "connected", {"target_is_stand_in": True}, "warning", "the connection is refused"),
+        ("orphan", "connected", {}, "warning", "selects none of these pods"),
+        ("db", "name not found", {}, "error", "has no pod of that name"),
+        ("db", "name not found", {"target_runs": False}, "UNKNOWN", "has no ready pod"),
+        ("cache", "name not found", {}, "error", "Add the namespace to the host name: cache.data."),
+    ],
+)
+def test_an_unreachable_host_is_an_error_only_if_the_manifests_are_surely_at_fault(
+    host: str, resolved: str, detail: Object, outcome: str, words: str
+) -> None:
+    web, cache = deployment("web", env=env(DB_HOST=host)), deployment("cache")
+    cache["metadata"]["namespace"] = "data"
+    services = service("db", 3306), service("orphan", 3306), service("cache", 6379, namespace="data")
+    inventory = inventory_of(web, deployment("db"), cache, *services)
+    (result,) = judge_needs([CANARY, host_name(web, resolved, "refused", **detail)], inventory)
+    assert outcomes([result], "host-unreachable") == [(outcome, "web")]
+    assert words in f"{result.message} {result.mend}"
+
+
+def test_a_host_outside_the_cluster_is_not_checked() -> None:
+    (result,) = judge_needs([CANARY], inventory_of(deployment("web", env=env(DB_HOST="db.example.org"))))
+    assert (result.status, result.beyond_fidelity, "DB_HOST" in result.message) == (Status.UNKNOWN, True, True)
+
+
+def test_no_bucket_passes_if_the_test_of_one_broke_off() -> None:
+    broken = replace(seen(ops.BUCKET, STORE, message="timed out"), outcome=Outcome.INDETERMINATE)
+    results = judge_buckets([bucket("control"), bucket("sav"), broken], inventory_of(STORE), TOPOLOGY)
+    assert [result.status for result in results] == [Status.UNKNOWN]

@@ -161,3 +161,78 @@ def test_a_running_workload_that_no_chosen_drill_suits_is_not_checked(
 ) -> None:
     (found,) = judge_survives([seen(ops.SUBJECT, WEB, ok=runs, no_drill=no_drill)], SHOP)
     assert (found.status, found.beyond_fidelity) == (Status.UNKNOWN, is_excused)
+
+
+def _altered(history: list[Observation], op: str, outcome: Outcome | None = None, **detail: Any) -> list[Observation]:
+    """With other details, and perhaps another outcome, in each observation of that operation."""
+    return [
+        replace(found, outcome=outcome or found.outcome, detail={**found.detail, **detail}) if found.op == op else found
+        for found in history
+    ]
+
+
+@pytest.mark.parametrize(
+    ("history", "words"),
+    [
+        (_altered(with_ledger(loses=False), ops.SUBJECT, real_server=False), "a stand-in ran for its image"),
+        (
+            _altered(
+                [*with_ledger(loses=False), seen(ops.SHARED, DATABASE, part=ops.SURVIVES)],
+                ops.SHARED,
+                Outcome.INDETERMINATE,
+                message="timed out",
+            ),
+            "One of its pods could not be read",
+        ),
+    ],
+    ids=["stand-in", "unread pod"],
+)
+def test_writes_that_were_not_read_from_each_real_pod_are_unknown(history: list[Observation], words: str) -> None:
+    on_pvc = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
+    shop = inventory_of(deployment("db", "mysql:8.0", 1, on_pvc, **_ON_EMPTY_DIR))
+    (result,) = (result for result in judge_survives(history, shop) if result.rule.name == "writes-lost")
+    assert (result.status, words in result.message) == (Status.UNKNOWN, True)
+    assert outcomes(judge_survives(with_ledger(loses=False), shop), "writes-lost") == [("PASS", "db")]
+
+
+@pytest.mark.parametrize(
+    ("reason", "message", "severity", "fix"),
+    [
+        ("Unschedulable", "didn't match pod anti-affinity rules", "warning", "Keep a spare node"),
+        ("NoController", "", "error", "Make it a Deployment"),
+    ],
+)
+def test_a_pod_that_does_not_return_gets_the_fix_of_its_cause(
+    reason: str, message: str, severity: str, fix: str
+) -> None:
+    history = drill(WEB, gap_s=0, left=1, reason=reason, message=message, definite=True)
+    (result,) = (result for result in judge_survives(history, SHOP) if result.rule.name == "does-not-recover")
+    assert (result.status, result.severity, fix in result.mend) == (Status.FAIL, severity, True)
+
+
+def test_overlapping_pdbs_are_named_as_what_blocks_the_drain() -> None:
+    refusal = "This pod has more than one PodDisruptionBudget"
+    history = _altered(drill(WEB, gap_s=0), ledger.FAULT, Outcome.FAILED, by_budget=True, evidence=refusal)
+    (result,) = judge_survives(history, SHOP)
+    assert (result.status, "only one PodDisruptionBudget" in result.mend) == (Status.FAIL, True)
+
+
+@pytest.mark.parametrize("left_out", [True, False])
+def test_a_fault_that_was_not_injected_is_unknown_and_excused_only_if_it_was_left_out(left_out: bool) -> None:
+    history = _altered(drill(WEB, gap_s=0), ledger.FAULT, Outcome.FAILED, left_out=left_out)
+    (result,) = (result for result in judge_survives(history, SHOP) if result.rule.name == "does-not-recover")
+    assert (result.status, result.beyond_fidelity) == (Status.UNKNOWN, left_out)
+
+
+def test_a_service_that_never_answered_shows_nothing_about_the_drill() -> None:
+    history = _altered(drill(WEB, gap_s=0, left=1), ops.SAMPLE, Outcome.FAILED)
+    assert outcomes(judge_survives(history, SHOP), "service-interrupted") == [("UNKNOWN", "web")]
+
+
+def test_a_service_that_never_answers_again_fails() -> None:
+    (result,) = (
+        result
+        for result in judge_survives(drill(WEB, gap_s=60, left=1), SHOP)
+        if result.rule.name == "service-interrupted"
+    )
+    assert (result.status, "down from then on" in result.message) == (Status.FAIL, True)

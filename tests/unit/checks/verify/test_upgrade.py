@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from sim.checks import operations as ledger
@@ -11,10 +13,20 @@ from sim.checks.verify.live.upgrade import judge_upgrade
 from sim.checks.verify.outcome import no_evidence
 from sim.checks.verify.predicted.settling import settled
 from sim.checks.verify.predicted.upgrade import upgrade_results
-from sim.history import Observation
+from sim.history import Observation, Outcome
 from sim.result import Result, Step, StepRun
 from sim.verdict import Status
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, made, outcomes, seen, service
+from tests.unit.samples.verify_live_sample import (
+    Object,
+    deployment,
+    env,
+    inventory_of,
+    made,
+    outcomes,
+    seen,
+    service,
+    subject,
+)
 
 
 def database(name: str = "db", image: str = "mysql:8.0", claim: str = "data", **given: str) -> Object:
@@ -182,3 +194,27 @@ def test_an_earlier_report_as_the_old_side_is_not_checked_and_changes_no_verdict
 
     assert [each.beyond_fidelity for each in results] == [True]
     assert compare_results(judged(read("c")), results).status is Status.PASS
+
+
+def test_a_write_that_is_lost_during_the_upgrade_is_critical_too() -> None:
+    (result,) = judged(read("ab"))
+    assert (result.severity, "acknowledged during the upgrade" in result.message) == ("critical", True)
+
+
+def test_data_that_sim_did_not_read_is_not_checked() -> None:
+    (result,) = judged(replace(seen(ops.DATA_READ, DB, message="no account"), outcome=Outcome.INDETERMINATE))
+    assert (result.status, result.beyond_fidelity) == (Status.UNKNOWN, True)
+
+
+def test_a_login_without_an_answer_is_unknown() -> None:
+    silent = replace(login(ops.AFTER, ok=False), outcome=Outcome.INDETERMINATE)
+    assert outcomes(judged(login(ops.BEFORE, ok=True), silent), "upgrade-breaks-login") == [("UNKNOWN", "db")]
+
+
+@pytest.mark.parametrize(("in_use", "severity"), [(True, "error"), (False, "warning")])
+def test_a_server_that_was_not_restarted_for_its_new_password_fails(in_use: bool, severity: str) -> None:
+    cache = deployment("db", "redis:7")
+    tries = [login(ops.BEFORE, ok=True), login(ops.AFTER, ok=False, replaced=False, in_use=in_use)]
+    history = [seen(ops.UPGRADE_BEGAN, ""), *(replace(tried, target=subject(cache)) for tried in tries)]
+    (result,) = judge_upgrade(history, inventory_of(cache))
+    assert (result.status, result.severity, "not restarted" in result.message) == (Status.FAIL, severity, True)
