@@ -1,12 +1,15 @@
-"""When the removal of a stack gives up. Removal itself is tested on the engine, in tests/docker."""
+"""When the removal of a stack gives up, and whose state it deletes. The rest is in tests/docker."""
 
 from __future__ import annotations
 
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
+from docker.errors import APIError
+from requests import Response
 
-from sim.backends.containers import sweeping
+from sim.backends.containers import state, sweeping
 from sim.errors import RigError
 
 
@@ -43,3 +46,26 @@ def test_removal_that_outlasts_the_deadline_and_leaves_nothing_is_no_error() -> 
 def test_what_is_left_at_the_deadline_is_named() -> None:
     with pytest.raises(RigError, match="still there: s-node"):
         sweeping.sweep(_Engine(stuck=True), "s", deadline_s=0)
+
+
+@pytest.mark.parametrize(("status", "message"), [(409, "could not be removed"), (502, "engine stopped answering")])
+def test_saved_state_stays_when_the_engine_rejects_a_removal(status: int, message: str) -> None:
+    """Without it, the next sweep could not tell whether the stack was kept on purpose."""
+    engine, response = _Engine(stuck=True), Response()
+    response.status_code = status
+    engine.remove_container = Mock(side_effect=APIError("rejected", response))
+    state.folder("s").mkdir(parents=True)
+    with pytest.raises(RigError, match=message):
+        sweeping.sweep(engine, "s", deadline_s=0)
+    assert state.folders() == ("s",)
+
+    assert sweeping.sweep_all(_Engine(stuck=False), ["s"]) == sweeping.Swept(containers=1)
+    assert state.folders() == ()
+
+
+def test_state_is_forgotten_only_of_a_stack_that_is_gone_and_that_nobody_starts() -> None:
+    for stack_id in ("s", "vanished"):
+        state.folder(stack_id).mkdir(parents=True)
+    with state.ownership("starting"):
+        sweeping.forget_vanished(_Engine(stuck=False))
+        assert state.folders() == ("s", "starting")

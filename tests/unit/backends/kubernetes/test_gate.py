@@ -26,8 +26,9 @@ from sim.backends.kubernetes.resources import CLAIMS, DEPLOYMENTS, LEASES, NETWO
 from sim.backends.kubernetes.shared import lease
 from sim.backends.kubernetes.shared.consent import Consent, ask_consent
 from sim.backends.kubernetes.shared.gate import Gate
-from sim.backends.kubernetes.shared.leftovers import as_leftover
+from sim.backends.kubernetes.shared.leftovers import apply_leftover, as_leftover
 from sim.backends.kubernetes.shared.limits import Limits
+from sim.backends.kubernetes.shared.requests import Target, effect_of
 from sim.backends.kubernetes.shared.safeguard import ContextSafeguard
 from sim.errors import BadInput, Refused, RigError, Unreachable
 from tests.unit.samples.api_server_stub import ApiServer, Reply, Request, api_server
@@ -334,3 +335,25 @@ def test_an_undo_in_a_lease_cannot_do_more_than_a_drill(server: ApiServer) -> No
     leases = _Leases(server, undo=[asdict(Undo("web is scaled", DEPLOYMENTS.path("shop", "web"), patch))])
     leases.run(_CONSENT)
     assert (leases.owed(), [each for each in server.requests if "leases" not in each.path]) == (["web is scaled"], [])
+
+
+@pytest.mark.parametrize(
+    ("container", "effect"), [({"targetContainerName": "db"}, Effect.DISRUPTS_PODS), ({}, Effect.ADDS_TEST_DATA)]
+)
+def test_an_ephemeral_container_disrupts_if_it_sees_anothers_processes(container: dict, effect: Effect) -> None:
+    target = Target.of(PODS.path("shop", "web", "ephemeralcontainers"))
+    assert effect_of("PATCH", target, {"spec": {"ephemeralContainers": [container]}}) is effect
+
+
+def test_an_undo_whose_arguments_do_not_fit_is_not_called() -> None:
+    deleted: list[str] = []
+
+    def delete_queue(name: str) -> None:
+        deleted.append(name)
+
+    servers: Any = SimpleNamespace(broker=lambda: SimpleNamespace(delete_queue=delete_queue))
+    leftover = {"call": "RabbitCluster.delete_queue", "server": "", "args": ["sim-probe"], "kwargs": {}}
+    with pytest.raises(RigError, match="does not fit"):
+        apply_leftover(leftover | {"args": [["orders"]]}, servers, {})
+    apply_leftover(leftover, servers, {})
+    assert deleted == ["sim-probe"]

@@ -7,10 +7,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from sim.backends.kubernetes.drilled import Provided
+from sim.backends.kubernetes.drilled import STAND_IN, Provided
 from sim.backends.kubernetes.ephemeral import egress, preflight
 from sim.errors import BadInput, RigError
-from sim.run.verify.drills import delete
+from sim.run.verify.drills import delete, hang, kill
 from sim.run.verify.drills.sparing import reason_to_spare
 from sim.run.verify.drills.survey import Survey
 from sim.run.verify.live.adapting import Supply, adapt
@@ -148,3 +148,76 @@ def test_only_the_clusters_own_rules_end_the_run(refusal, is_the_clusters):
         assert (is_the_clusters, error.evidence) == (True, refusal)  # noqa: PT017
     else:
         assert not is_the_clusters
+
+
+def test_a_pod_gets_no_port_of_its_node():
+    exposed = deployment("web", ports=[{"containerPort": 80, "hostPort": 80}])
+    (container,) = confined(exposed).objects[known(exposed)]["spec"]["template"]["spec"]["containers"]
+    assert container["ports"] == [{"containerPort": 80}]
+
+
+def test_a_headless_service_stays_headless():
+    headless = service("db", 3306)
+    headless["spec"]["clusterIP"] = "None"
+    assert confined(headless).objects[known(headless)]["spec"]["clusterIP"] == "None"
+
+
+def test_a_pvc_template_cannot_choose_its_storage_class_by_an_annotation():
+    metadata = {"name": "data", "annotations": {"volume.beta.kubernetes.io/storage-class": "retained"}}
+    spec = WEB["spec"] | {"volumeClaimTemplates": [{"metadata": metadata, "spec": {}}]}
+    database = made("StatefulSet", "db", "apps/v1", spec=spec)
+    (template,) = confined(database).objects[known(database)]["spec"]["volumeClaimTemplates"]
+    assert template["metadata"] == {"name": "data"}
+
+
+@pytest.mark.parametrize(("direction", "is_narrowed"), [("Egress", True), ("Ingress", False)])
+def test_a_policy_that_allows_all_egress_is_narrowed_to_the_run(direction, is_narrowed):
+    spec = {"podSelector": {}, "policyTypes": [direction], direction.lower(): [{}]}
+    policy = made("NetworkPolicy", "all", "networking.k8s.io/v1", spec=spec)
+    adapted = confined(policy)
+    assert ({} not in adapted.objects[known(policy)]["spec"][direction.lower()]) is is_narrowed
+    assert any("egress narrowed" in note for note in adapted.notes()) is is_narrowed
+
+
+def test_an_external_secret_that_sim_cannot_generate_is_not_left_to_the_operator():
+    malformed = made("ExternalSecret", "db", "external-secrets.io/v1", spec={"data": [{"secretKey": "password"}]})
+    adapted = confined(malformed)
+    assert adapted.objects == {}
+    assert any("sim cannot generate its Secret" in note for note in adapted.notes())
+
+
+def test_a_stand_in_runs_nothing_of_the_users_and_listens_on_the_probed_ports():
+    web = deployment(
+        "web",
+        STAND_IN,
+        pod={"securityContext": {"runAsNonRoot": True}},
+        args=["migrate", "--force"],
+        lifecycle={"preStop": {"exec": {"command": ["deregister"]}}},
+        ports=[{"containerPort": 80}],
+        readinessProbe={"httpGet": {"host": "192.0.2.1", "port": 8081}},
+        livenessProbe={"exec": {"command": ["check"]}},
+    )
+    inventory = inventory_of(web)
+    adapted = adapt(inventory, Supply({STAND_IN: None}, storage_class=""))
+    confine(adapted, inventory, Confinement("sim-deploy-000000", {"shop": {"name": egress.CHECK}}, "python"))
+    (container,) = adapted.objects[known(web)]["spec"]["template"]["spec"]["containers"]
+    assert (container["image"], container["command"][-2:]) == ("python", ["80", "8081"])
+    assert container["readinessProbe"] == {"tcpSocket": {"port": 8081}}
+    assert not {"args", "lifecycle", "livenessProbe"} & container.keys()
+    assert container["securityContext"]["runAsUser"] > 0
+
+
+@pytest.mark.parametrize(
+    ("drill", "pod", "own_nodes", "why"),
+    [
+        (hang.DRILL, {}, False, "needs sim's own nodes"),
+        (hang.DRILL, {}, True, ""),
+        (kill.DRILL, {"hostPID": True}, True, "shares its processes"),
+        (kill.DRILL, {}, True, ""),
+    ],
+)
+def test_a_drill_that_would_reach_beyond_its_container_spares_the_workload(drill, pod, own_nodes, why):
+    inventory = inventory_of(deployment("db", "mysql:8.0", pod=pod))
+    survey = Survey(None, inventory, inventory.servers, (), None, own_nodes=own_nodes)
+    reason = reason_to_spare(drill, survey, inventory.workloads[0])
+    assert why in reason.why if why else reason is None

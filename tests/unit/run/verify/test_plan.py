@@ -193,3 +193,12 @@ def test_a_drill_without_permissions_runs_only_on_sims_own_cluster() -> None:
     own = replace(DRILLS[0], permissions=None)
     _, survey = planned(deployment("it"), disposable=True)
     assert (allowed_drills([own], survey.consent), allowed_drills([own], None)) == ([], [own])
+
+
+@pytest.mark.parametrize(("path", "is_drained"), [("/var/lib/mysql/binlog", False), ("/run/mysqld", True)])
+def test_an_emptydir_inside_the_data_directory_spares_the_pod(path: str, is_drained: bool) -> None:
+    database = stored("mysql:8.0", "/var/lib/mysql", _PVC)
+    pod = database["spec"]["template"]["spec"]
+    pod["volumes"].append({"name": "more", **_EMPTY})
+    pod["containers"][0]["volumeMounts"].append({"name": "more", "mountPath": path})
+    assert (DRAIN in hits(planned(database)[0])) is is_drained

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 import subprocess
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
+import yaml
 from click.testing import CliRunner
 
 from sim.checks.verify.live.dropped import DROPPED
@@ -19,6 +22,7 @@ from sim.report.verify.causes import causes_of
 from sim.report.verify.terminal import View
 from sim.result import Severity, Step, measured
 from sim.run.verify import steps
+from sim.run.verify.fixing.proving import Prover
 from sim.run.verify.saved import judge_folder
 from sim.verdict import Status
 from tests.unit.samples.repositories import app, chart, deployment, kustomization, made, service
@@ -351,3 +355,64 @@ def test_ctrl_c_during_the_proof_keeps_the_report_and_the_patch(monkeypatch):
     assert {each.state for each in report.fixes} == {"not drilled"}
     assert "--fix was interrupted" in report.notes
     assert (_LATEST / "fixes.patch").is_file()
+
+
+def _objects_in(text):
+    return list(filter(None, yaml.safe_load_all(text)))
+
+
+def _wrong_port():
+    return deployment("web") + service("web", target="htp")
+
+
+def test_a_linked_manifest_is_patched_where_it_is_and_the_trial_does_not_write_through_the_link():
+    Path("k8s").mkdir()
+    Path("k8s/web.yaml").symlink_to(Path("shared/web.yaml").absolute())
+    assert "+++ b/shared/web.yaml" in _applied({"shared/web.yaml": _wrong_port()})
+
+
+def test_a_manifest_outside_the_repository_gets_advice_and_stays_as_it_is(tmp_path_factory):
+    outside = tmp_path_factory.mktemp("outside") / "web.yaml"
+    outside.write_text(_wrong_port())
+    _write({"k8s/twin.yaml": app("twin")})
+    (fix,) = (fix for fix in _fix("k8s", str(outside)).fixes if "outside the repository" in fix.why)
+    assert not fix.is_in_patch
+    assert outside.read_text() == _wrong_port()
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "why"),
+    [
+        ("service.yaml", service("web", target="htp").encode("utf-16"), "cannot be read as UTF-8"),
+        (
+            "service.json",
+            json.dumps(_objects_in(service("web", target="htp"))[0]).encode(),
+            "does not edit JSON",
+        ),
+    ],
+    ids=["UTF-16", "JSON"],
+)
+def test_a_file_that_an_edit_could_damage_gets_advice(name, content, why):
+    _write({"k8s/web.yaml": deployment("web")})
+    Path("k8s", name).write_bytes(content)
+    (fix,) = (fix for fix in _fix().fixes if why in fix.why)
+    assert not fix.is_in_patch
+
+
+def test_an_object_in_a_list_is_edited_in_its_place():
+    items = _objects_in(_wrong_port())
+    patch = _applied({"k8s/all.yaml": yaml.safe_dump({"apiVersion": "v1", "kind": "List", "items": items})})
+    assert "+      targetPort: http" in patch
+
+
+@pytest.mark.parametrize(
+    ("error", "words"), [(OSError("disk full"), "disk full"), (KeyError(_PASSWORD), "internal error in sim: KeyError")]
+)
+def test_an_error_in_fix_keeps_the_report_and_shows_no_secret(monkeypatch, error, words):
+    monkeypatch.setattr(Prover, "statically", Mock(side_effect=error))
+    _write({"k8s/db.yaml": _DATABASE})
+    CliRunner().invoke(verify_manifests, ["k8s", "--no-topology", "--no-server", "--only", "1", "--fix"])
+    report = judge_folder(_LATEST)
+    assert report.failures
+    assert any(note.startswith(f"--fix did not finish: {words}") for note in report.notes)
+    assert not [file.name for file in _LATEST.glob("*.*") if _PASSWORD.encode() in file.read_bytes()]
