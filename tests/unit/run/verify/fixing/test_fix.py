@@ -416,3 +416,36 @@ def test_an_error_in_fix_keeps_the_report_and_shows_no_secret(monkeypatch, error
     assert report.failures
     assert any(note.startswith(f"--fix did not finish: {words}") for note in report.notes)
     assert not [file.name for file in _LATEST.glob("*.*") if _PASSWORD.encode() in file.read_bytes()]
+
+
+def test_a_setting_in_a_generated_configmap_is_changed_in_its_file():
+    pod = {"volumes": [{"name": "settings", "configMap": {"name": "cache"}}]}
+    cache = deployment(
+        "cache",
+        None,
+        "redis:7",
+        1,
+        pod,
+        args=["redis-server", "/etc/redis/redis.conf"],
+        volumeMounts=[{"name": "settings", "mountPath": "/etc/redis"}],
+        resources={"limits": {"memory": "100Mi"}},
+    )
+    files = {
+        "k8s/kustomization.yaml": kustomization(
+            "cache.yaml", configMapGenerator=[{"name": "cache", "files": ["redis.conf"]}]
+        ),
+        "k8s/cache.yaml": cache,
+        "k8s/redis.conf": 'maxmemory 1gb\nmaxmemory-policy allkeys-lru\nsave ""\n',
+    }
+    patch = _applied(files)
+    assert [line[6:] for line in patch.splitlines() if line.startswith("+++")] == ["k8s/redis.conf"]
+    assert "-maxmemory 1gb" in patch
+
+
+@pytest.mark.parametrize(("names", "is_patched"), [('"web"', True), ('"web" "api"', False)])
+def test_a_template_is_edited_only_if_it_renders_no_other_object(names, is_patched):
+    own = service("NAME", target="htp", app="web").replace("NAME", "{{ . }}")
+    looped = f"{{{{- range list {names} }}}}\n{own}{{{{- end }}}}\n"
+    _write(chart("web", deployment("web")) | {"web/templates/services.yaml": looped})
+    fixes = [fix for fix in _fix("web").fixes if any(key[0] == "service-port-unknown" for key in fix.keys)]
+    assert {fix.is_in_patch for fix in fixes} == {is_patched}
