@@ -186,6 +186,10 @@ _ALTERATIONS: dict[str, list[tuple[Alteration, Status, str]]] = {
         (_with_fields("primary", target="mysql-cluster-1"), UNKNOWN, "stayed the primary"),
         (_with("direct-write", message="timed out"), UNKNOWN, "failed for another reason"),
     ],
+    "throughput/broker": [(_with("segment", due=0), UNKNOWN, "no message was due")],
+    "throughput/requests": [
+        (_with(ops.ASKED, "together", Outcome.FAILED, status=500), FAIL, "requests failed, significantly"),
+    ],
     "secrets/own-only": [(_with_last("secrets-read", refused=[]), UNKNOWN, "did not try")],
     "secrets/audit-log": [
         (

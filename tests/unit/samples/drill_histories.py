@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from sim.checks.attempts import attempts_of
@@ -70,6 +71,19 @@ def failover() -> list[Observation]:
         ],
         key=lambda o: o.t_s,
     )
+
+
+def without_sales(history: Iterable[Observation]) -> list[Observation]:
+    """The same history, but the shop has rejected every checkout."""
+
+    def unsold(observation: Observation) -> Observation:
+        if observation.op == "checkout":
+            return replace(observation, outcome=Outcome.FAILED, detail={"status": 409})
+        if observation.op in {"orders", "deliveries", "stock"}:
+            return replace(observation, detail={**observation.detail, "items": [], "on_hand": 10, "movements": []})
+        return observation
+
+    return list(map(unsold, history))
 
 
 def consumed_in(history: Iterable[Observation], order: Iterable[str], **detail: Any) -> list[Observation]:

@@ -14,7 +14,7 @@ from sim.checks.blast_radius import KINDS, BlastLimits, dependent_services, judg
 from sim.checks.operations import CALL, REST
 from sim.history import Observation, Outcome
 from sim.verdict import Status, failed, passed, unknown
-from tests.unit.samples.drill_histories import evidence, seen, topology, without
+from tests.unit.samples.drill_histories import evidence, seen, topology, without, without_sales
 
 _DATABASE = "orders-service-mysql"
 _DIES_S, _STARTS_S = 10.0, 14.0
@@ -165,3 +165,13 @@ def test_evidence_of_the_drills_own_verdict_is_kept() -> None:
     )
     assert verdict.evidence[-1] == "seen"
     assert "x holds 3" in verdict.reason
+
+
+def test_service_that_already_failed_before_the_fault_is_unknown() -> None:
+    verdict = judge_blast_radius(BlastLimits(2.0))(evidence(_history({"orders": (7.0, 16.0)})))
+    assert (verdict.status, verdict.reason) == (Status.UNKNOWN, "orders was not in a steady state before the fault")
+
+
+def test_shop_that_sold_nothing_is_unknown() -> None:
+    verdict = judge_blast_radius(BlastLimits(2.0))(evidence(without_sales(_history(_AS_DOCUMENTED))))
+    assert (verdict.status, verdict.reason) == (Status.UNKNOWN, "no checkout was accepted")

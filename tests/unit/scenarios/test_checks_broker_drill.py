@@ -112,3 +112,24 @@ def test_drill_with_fewer_faults_than_required_is_unknown() -> None:
     assert verdict.status is Status.UNKNOWN
     assert "only 1 of 2" in verdict.reason
     assert judge_broker_drill(Promise(faults=0))(evidence(without(failover(), "fault"))).status is Status.PASS
+
+
+@pytest.mark.parametrize(
+    ("from_s", "to_s", "words"),
+    [(6.0, KILLED_S, "no steady state before the fault"), (KILLED_S, 60.0, "no confirm came after the fault")],
+)
+def test_drill_without_confirms_to_compare_does_not_pass(from_s: float, to_s: float, words: str) -> None:
+    history = [
+        replace(o, outcome=Outcome.INDETERMINATE) if o.op == "publish" and from_s <= o.t_s < to_s else o
+        for o in failover()
+    ]
+    verdict = judge_broker_drill(Promise())(evidence(history))
+    assert verdict.status is not Status.PASS
+    assert any(words in line for line in verdict.evidence), verdict.evidence
+
+
+def test_leader_that_was_watched_too_briefly_is_unknown() -> None:
+    judge = judge_broker_drill(Promise(elects=True))
+    verdict = judge(evidence([replace(o, detail={"leader": LEADER}) if o.op == "leader" else o for o in failover()]))
+    assert (verdict.status, "watched for only" in verdict.reason) == (Status.UNKNOWN, True)
+    assert judge(evidence(failover())).status is Status.PASS

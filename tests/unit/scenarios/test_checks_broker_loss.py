@@ -122,3 +122,8 @@ def test_missing_or_unreliable_evidence_is_unknown() -> None:
     assert _verdict([o for o in seen if not str(o.detail.get("name")).startswith("step")]).status is Status.UNKNOWN
     for changed in ({"cpu_share": 0.9}, {"unsent": 100}, {"late_p99_s": 1.0}):
         assert _verdict(_history(range(11, 45), **changed)).status is Status.UNKNOWN
+
+
+def test_node_that_was_not_started_again_is_unknown() -> None:
+    verdict = _verdict(o for o in _history() if o.detail.get("phase") != "heal")
+    assert (verdict.status, verdict.reason) == (Status.UNKNOWN, "rabbitmq-1 did not recover")

@@ -11,7 +11,7 @@ from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity, Status
-from tests.unit.samples.drill_histories import evidence, publish, seen, topology, without
+from tests.unit.samples.drill_histories import evidence, publish, seen, topology, without, without_sales
 
 _DEATH_S = 10.0
 
@@ -135,3 +135,18 @@ def test_failed_consumer_is_unknown() -> None:
     """It may have consumed messages without reporting them."""
     broken = [replace(o, outcome=Outcome.FAILED) if o.op == "consumer" else o for o in _history()]
     assert judge_game_day(evidence(broken)).status is Status.UNKNOWN
+
+
+def test_row_that_was_never_written_fails() -> None:
+    history = [
+        replace(o, detail={**o.detail, "whole": [*o.detail["whole"], "stranger"]}) if o.op == "row-inventory" else o
+        for o in _history()
+    ]
+    verdict = judge_game_day(evidence(history))
+    assert (verdict.status, "never written: stranger" in verdict.reason) == (Status.FAIL, True)
+    assert judge_game_day(evidence(_history())).status is Status.PASS
+
+
+def test_shop_that_sold_nothing_is_unknown() -> None:
+    verdict = judge_game_day(evidence(without_sales(_history())))
+    assert (verdict.status, verdict.reason) == (Status.UNKNOWN, "no checkout was accepted")

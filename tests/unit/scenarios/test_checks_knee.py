@@ -218,3 +218,8 @@ def test_missing_steps_or_measurements_are_unknown() -> None:
         assert _verdict(without(_history(), op=op, step="step-80")).status is not Status.FAIL
     bare = [o for o in _history() if o.detail.get("step") != "step-80"]
     assert _verdict(bare).status is Status.UNKNOWN
+
+
+def test_errors_at_the_lowest_rate_fail_and_are_counted() -> None:
+    verdict = _verdict([*segment("step-10", rate_per_s=10, seconds=8, errors=40), *step("step-10")])
+    assert (verdict.status, "40 of 80 failed at 10 a second" in verdict.reason) == (Status.FAIL, True)

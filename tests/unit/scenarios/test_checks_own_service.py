@@ -105,3 +105,11 @@ def test_the_verdict_does_not_depend_on_how_the_time_of_the_kill_rounds(until_s:
         for o in _history(lambda t_s: 10 <= t_s < 20 or 90 <= t_s < until_s)
     ]
     assert _judged(history).status is status
+
+
+def test_too_few_writes_after_a_fault_are_unknown() -> None:
+    verdict = _judged([o for o in _history() if o.op != WRITE or not 20 <= o.t_s < 90])
+    assert (verdict.status, verdict.reason) == (
+        Status.UNKNOWN,
+        f"too few writes were answered after {DATABASE} was back",
+    )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -314,3 +315,17 @@ def test_eviction_that_contradicts_the_eviction_api_is_unknown(eviction: dict[st
     """The budget requires two ready pods: with just two, an unready pod may be evicted and a ready one may not."""
     asked = seen(20.0, "eviction", "auth-service", app="auth-service", least=2, budgeted=True, **eviction)
     assert status_of(budgets_kept(_BUDGETS), [asked, _EVICTIONS[2]]) is status
+
+
+def test_declaration_after_the_partition_or_a_silent_member_is_unknown() -> None:
+    refused = _declared("khepri", FAILED)
+    too_late = [replace(o, t_s=HEALED_S + 5) if o.op == "declared" else o for o in refused]
+    silent = [replace(o, outcome=UNSURE) if o.op == "membership" else o for o in refused]
+    verdicts = [judge_minority_declare(evidence(history)).status for history in (refused, too_late, silent)]
+    assert verdicts == [Status.PASS, Status.UNKNOWN, Status.UNKNOWN]
+
+
+def test_leader_that_was_not_observed_after_the_partition_is_unknown() -> None:
+    until_the_end = [*partition(LEADER), *leaders((5.0, LEADER), (30.0, LEADER))]
+    assert status_of(led_by_majority, until_the_end) is Status.UNKNOWN
+    assert status_of(led_by_majority, [*until_the_end, *leaders((40.0, OTHER))]) is Status.PASS

@@ -136,6 +136,7 @@ def stuck(outcome: Outcome) -> Observation:
     [
         ((stuck(Outcome.OK),), "error"),
         ((stuck(Outcome.FAILED),), "warning"),
+        ((stuck(Outcome.INDETERMINATE),), "error"),
         ((request(7, status=503), seen(ops.WORKS, WEB, at_s=29)), "PASS"),
         ((seen(ops.WORKS, WEB, at_s=29),), "UNKNOWN"),
     ],

@@ -193,3 +193,11 @@ def test_writes_that_healing_discards_are_lost_however_recent(target: str, kept:
         seen(ledger_ops.INVENTORY, target, ok=bool(kept), part=part, whole=ids[:kept], broken=[], rig_error=True),
     ]
     assert verdicts(judge_partition(history, INVENTORY)) == [("writes-lost", verdict)]
+
+
+@pytest.mark.parametrize(("part", "is_after_failover"), [(ops.SURVIVES, False), ("delete", True)])
+def test_writes_that_reach_a_replica_after_a_drill_name_the_failover(part: str, is_after_failover: bool) -> None:
+    detail: dict[str, Any] = {"server": MAIN, "clients": ["HOST of web"], "replicas": ["main-0"]}
+    (result,) = judge_replica_writes([seen(ops.WRITTEN_THROUGH, "Service shop/both", part=part, **detail)], INVENTORY)
+    assert verdicts([result]) == [("writes-reach-replicas", "error")]
+    assert result.message.startswith("After a failover (delete)") is is_after_failover

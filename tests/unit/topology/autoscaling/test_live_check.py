@@ -148,3 +148,19 @@ def test_pod_that_the_engine_cannot_create_is_unknown() -> None:
 def test_empty_history_and_pods_without_data_are_unknown() -> None:
     assert _judged().status is Status.UNKNOWN
     assert _judged_with(SYNC, lambda _: {"pods": [{}]}).status is Status.UNKNOWN
+
+
+@pytest.mark.parametrize(
+    ("change", "words"),
+    [
+        (lambda _: {"desired": 99}, "outside the table's bounds"),
+        (lambda _: {"desired": 3}, "never needed more than the minimum"),
+        (lambda sync: {"pods": [pod | {"ready": False} for pod in sync["pods"]]}, "never all ready under load"),
+    ],
+)
+def test_run_in_which_sim_did_not_scale_under_load_is_unknown(
+    change: Callable[[Mapping[str, Any]], Mapping[str, Any]], words: str
+) -> None:
+    verdict = _judged_with(SYNC, change)
+    assert verdict.status is Status.UNKNOWN
+    assert any(words in line for line in verdict.evidence), verdict.evidence
