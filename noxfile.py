@@ -26,6 +26,7 @@ _PURE_SIDE_BY_SIDE = ("--numprocesses=3", "--dist=loadgroup", "--no-loadscope-re
 _ON_SERVERS = Path("tests/docker")
 _SMOKE = _ON_SERVERS / "smoke"
 _GATE = "gate"
+_KEPT_RUNS = Path("reports/tests/runs")
 # Only the long tests need any of these, and pytest would rewrite hundreds of their modules in each fresh clone.
 _FEWER_PLUGINS = ("-pno:schemathesis", "-pno:anyio", "-pno:locust")
 # Outside the clone, so that a fresh clone on a warm machine analyses only the source that has changed.
@@ -206,6 +207,27 @@ def durations(session: nox.Session) -> None:
     """Updates the long tests' recorded durations from this clone's results."""
     _install(session)
     session.run("python", "-m", "tests.integration", "durations")
+
+
+@nox.session
+def record(session: nox.Session) -> None:
+    """Runs the gate and the main job, and records their folders for the pure tests to judge again.
+
+    ``-- [NAME=]FOLDER…`` records folders that exist instead. ``-- --pin`` only pins today's verdicts anew.
+    """
+    _install(session)
+    recorder = ("python", "-m", "tests.recordings")
+    if session.posargs:
+        session.run(*recorder, *(["pin"] if session.posargs == ["--pin"] else ["add", *session.posargs]))
+        return
+    _provision(session)
+    shutil.rmtree(_KEPT_RUNS, ignore_errors=True)
+    _run_gate(session, _selection(session, [_GATE]))
+    for file in Path("tests/recordings").glob(f"{_GATE}-*"):  # or a run that the gate no longer has would stay
+        file.unlink()
+    session.run(*recorder, "add", *map(str, sorted(_KEPT_RUNS.iterdir())))
+    session.run("sim", "run", "--essential")
+    session.run(*recorder, "add", "main-job=reports/latest")
 
 
 @nox.session
