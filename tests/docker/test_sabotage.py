@@ -152,7 +152,6 @@ _BROKEN: dict[str, tuple[Breakage, str, str]] = {
 """What is broken → how, the scenario that must fail, and what its reason must say. Those that leave traces are last."""
 
 
-@pytest.mark.gate
 def test_nothing_fails_before_anything_is_broken(stack: LiveStack, tmp_path: Path) -> None:
     """The stack was started with ``--only``: what is there is judged, and the rest is left out."""
     scenarios = [scenario for _, scenario, _ in _BROKEN.values()]
@@ -162,7 +161,6 @@ def test_nothing_fails_before_anything_is_broken(stack: LiveStack, tmp_path: Pat
     assert {row["name"] for row in record["left_out"]} == {"platform/orders", "contract/orders"}
 
 
-@pytest.mark.gate
 @pytest.mark.parametrize("what", _BROKEN)
 def test_broken_thing_is_a_quick_fail_that_names_it(stack: LiveStack, tmp_path: Path, what: str) -> None:
     broken, scenario, cause = _BROKEN[what]

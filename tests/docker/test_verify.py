@@ -95,9 +95,7 @@ def test_each_defect_is_found_and_no_other(tmp_path: Path) -> None:
     assert_judged_alike(tmp_path / "latest", 1, _PASSWORD)
 
 
-@pytest.mark.parametrize(
-    ("sent", "exit_code"), [(signal.SIGINT, 130), pytest.param(signal.SIGKILL, -signal.SIGKILL, marks=pytest.mark.gate)]
-)
+@pytest.mark.parametrize(("sent", "exit_code"), [(signal.SIGINT, 130), (signal.SIGKILL, -signal.SIGKILL)])
 def test_nothing_is_left_after_a_signal(tmp_path: Path, sent: signal.Signals, exit_code: int) -> None:
     cache = tmp_path / "cache.yaml"
     cache.write_text("---\n".join(_SHOP.read_text().split("---\n")[:4]))
