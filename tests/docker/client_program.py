@@ -14,6 +14,7 @@ from contextlib import suppress
 DEFECTS = os.environ.get("DEFECTS", "").split()
 _KEPT: list[socket.socket] = []
 _LOCK = threading.Lock()
+_STARTED_S = time.monotonic()
 
 
 def ask(command: str, link: socket.socket | None = None) -> bytes:
@@ -35,6 +36,8 @@ def wait_for_redis() -> None:
 
 
 def work() -> None:
+    if "stalls-at-first" in DEFECTS and time.monotonic() - _STARTED_S < 8:
+        time.sleep(12)
     if _KEPT:
         with _LOCK:
             ask("PING", _KEPT[0])

@@ -1,4 +1,4 @@
-"""A database that is slow on purpose, and its healthy twin: on a quiet machine, and beside other work."""
+"""Servers and programs that are slow on purpose, and their healthy twins: on a quiet machine, and beside other work."""
 
 from __future__ import annotations
 
@@ -13,7 +13,9 @@ from typing import Any
 import pytest
 
 from sim.backends.containers.stack import LiveStack
+from tests.docker.client_manifests import PAUSE, READY, redis, web, write_manifests
 from tests.docker.deadlines import DEADLINE_S
+from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM, kept_stack
 
 pytestmark = pytest.mark.alone
@@ -21,7 +23,6 @@ pytestmark = pytest.mark.alone
 _STACK, _DATABASE = "busy-machine", "addresses-service-mysql"
 _SCENARIO = "throughput/mysql"
 _TOO_FEW_CORES = 0.1
-_LOOPS_PER_CORE = 3
 
 
 @pytest.fixture(scope="module")
@@ -42,11 +43,11 @@ def _slowed(stack: LiveStack) -> Iterator[None]:
 
 
 @contextmanager
-def _busy_loops() -> Iterator[None]:
+def _busy_loops(per_core: int) -> Iterator[None]:
     """They end by themselves if the tests are killed."""
     loop = ["timeout", f"{5 * DEADLINE_S:.0f}", "sh", "-c", "while :; do :; done"]
     with ExitStack() as running:
-        for _ in range(_LOOPS_PER_CORE * (os.cpu_count() or 1)):
+        for _ in range(per_core * (os.cpu_count() or 1)):
             running.callback(running.enter_context(subprocess.Popen(loop)).terminate)
         yield
 
@@ -73,7 +74,28 @@ def test_a_slow_server_fails_on_a_quiet_machine(stack: LiveStack, tmp_path: Path
 
 
 def test_a_slow_server_is_undecided_after_three_attempts_beside_busy_loops(stack: LiveStack, tmp_path: Path) -> None:
-    with _slowed(stack), _busy_loops():
+    with _slowed(stack), _busy_loops(per_core=3):
         result = _measured(tmp_path)
     assert (result["verdict"], result["attempts"]) == ("UNKNOWN", 3), result["evidence"]
     assert "of the CPU while the run waited for it" in result["reason"]
+
+
+def test_a_verification_repeats_a_drill_and_a_load_test_beside_busy_loops(tmp_path: Path) -> None:
+    """No cache answers within its objective of 10 µs, and each new pod of one program lets requests time out."""
+    objects = [*web("stalling", "stalls-at-first", READY | PAUSE, 2), *web("healthy", "", READY | PAUSE, 2), *redis()]
+    manifests = write_manifests(tmp_path, objects)
+    (tmp_path / "sim.toml").write_text("objectives = {cache = {p99_ms = 0.01, rate_per_s = 100}}\n")
+    chosen = ("--only", "3,5,6", "--drills", "rollout", "--workload", "stalling", "--workload", "healthy")
+    command = [*SIM, "verify", str(manifests), "--no-topology", *chosen, "--json", "--report", "reports"]
+
+    with _busy_loops(per_core=1):
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+
+    assert done.returncode == 3, done.stderr
+    results = json.loads(done.stdout)["results"]
+    found = {(result["rule"], result["subject"].rpartition("/")[2]): result for result in results}
+    assert found["requests-dropped", "healthy"]["status"] == "PASS"
+    for undecided in (found["requests-dropped", "stalling"], found["server-too-slow", "cache"]):
+        assert (undecided["status"], "of the CPU" in undecided["shortage"]) == ("UNKNOWN", True), undecided
+        assert sum(line.startswith("attempt ") for line in undecided["evidence"]) == 2, undecided
+    assert_judged_alike(tmp_path / "reports" / "latest", 3, "def wait_for_redis")
