@@ -28,29 +28,35 @@ def last_attempts(observations: Sequence[Observation]) -> list[Observation]:
 def over_attempts(
     judge: Callable[[Sequence[Observation]], Iterable[Result]], observations: Sequence[Observation]
 ) -> list[Result]:
-    """The results of the last attempts, each with what the earlier ones gave where that differs."""
+    """The results of the last attempts, with what each earlier attempt gave."""
     last = _last_finished(observations)
     results = list(judge(_with_only(observations, last.values())))
     for attempt in reversed(only(observations, ATTEMPT_MARK)):
-        if attempt.outcome is Outcome.OK and attempt is not last[attempt.detail["turn"]]:
-            in_its_place = last | {attempt.detail["turn"]: attempt}
-            for earlier in judge(_with_only(observations, in_its_place.values())):
-                _add_earlier(results, earlier, f"attempt {attempt.detail['number']} ({attempt.detail['drill']})")
+        turn = attempt.detail["turn"]
+        if attempt.outcome is not Outcome.OK or attempt is last[turn]:
+            continue
+        of_other_turns = [other for number, other in last.items() if number != turn]
+        without_it = list(judge(_with_only(observations, of_other_turns)))
+        label = f"attempt {attempt.detail['number']} ({attempt.detail['drill']})"
+        for result in judge(_with_only(observations, [*of_other_turns, attempt])):
+            if (result.status is Status.FAIL or result.shortage) and result not in without_it:
+                _add_earlier(results, result, label)
     return results
 
 
 def _add_earlier(results: list[Result], earlier: Result, label: str) -> None:
+    """A failure takes the place of a better result; what was undecided becomes evidence of the last attempt's."""
     place = next((number for number, result in enumerate(results) if result.key == earlier.key), None)
-    later = None if place is None else results[place]
-    if earlier.status is Status.FAIL and later is None:
-        results.append(earlier)
-    elif place is None or later is None:
+    if place is None:
+        if earlier.status is Status.FAIL:
+            results.append(earlier)
         return
-    elif earlier.status is Status.FAIL and _is_less_bad(later, earlier):
-        results[place] = replace(earlier, evidence=(*earlier.evidence, f"in {label}; the last gave: {later.message}"))
-    elif earlier.shortage and (earlier.message, earlier.shortage) != (later.message, later.shortage):
+    later = results[place]
+    if earlier.status is not Status.FAIL:
         reason = "" if earlier.shortage in earlier.message else f" ({earlier.shortage})"
         results[place] = replace(later, evidence=(f"{label}: {earlier.message}{reason}", *later.evidence))
+    elif _is_less_bad(later, earlier):
+        results[place] = replace(earlier, evidence=(*earlier.evidence, f"in {label}; the last gave: {later.message}"))
 
 
 def _is_less_bad(result: Result, failure: Result) -> bool:

@@ -81,7 +81,9 @@ class _Rollouts:
 )
 def test_a_drill_is_repeated_until_an_attempt_decides_or_three_are_made(attempts: list, status: Status) -> None:
     rollouts = _Rollouts([*attempts, (_WELL, _QUIET)])
-    assert rollouts.until_decided().status is status
+    result = rollouts.until_decided()
+    assert result.status is status
+    assert sum(line.startswith("attempt ") for line in result.evidence) == len(attempts) - 1
     assert len(rollouts.attempts) == 1
     assert len(rollouts.cluster.notes) == len(attempts) - 1
     assert len(only(last_attempts(list(rollouts.platform.recorder.history)), ops.TURN)) == 1
