@@ -1,16 +1,22 @@
-"""Sends all tests of one file to the same pytest-xdist worker, so that what they share is computed once."""
+"""Hooks and fixtures for all pure tests."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import signal
+import sys
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import pytest
+
+from sim.cli import app
+from tests.unit.samples.program import NO_ENGINE, Program, ProgramResult
 
 _FOLDER = Path(__file__).parent
 
 
 def pytest_collection_modifyitems(items: Sequence[pytest.Item]) -> None:
+    """Sends all tests of one file to the same pytest-xdist worker, so that what they share is computed once."""
     groups = {
         path: str(path.relative_to(_FOLDER).with_suffix("")).replace("/", ".")
         for path in {item.path for item in items}
@@ -19,3 +25,26 @@ def pytest_collection_modifyitems(items: Sequence[pytest.Item]) -> None:
     for item in items:
         if item.path in groups:
             item.add_marker(pytest.mark.xdist_group(groups[item.path]))
+
+
+@pytest.fixture
+def sim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Iterator[Program]:
+    """Runs the program to its exit, in an empty folder and without a container engine.
+
+    It runs in the test's process: a new one would take two seconds to import what a command needs.
+    """
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("DOCKER_HOST", NO_ENGINE)
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    before = signal.getsignal(signal.SIGTERM)
+
+    def run(*arguments: str) -> ProgramResult:
+        monkeypatch.setattr(sys, "argv", ["sim", *arguments])
+        with pytest.raises(SystemExit) as ended:
+            app.main()
+        assert isinstance(ended.value.code, int)
+        output = capsys.readouterr()
+        return ProgramResult(ended.value.code, output.out, output.err)
+
+    yield run
+    signal.signal(signal.SIGTERM, before)

@@ -9,7 +9,7 @@ from pathlib import Path
 from sim.cli import verify
 from sim.result import Step
 from sim.run.verify import steps
-from tests.unit.cli.test_cli import Program, sim  # noqa: F401 - a fixture
+from tests.unit.samples.program import Program
 
 _REPOSITORY = Path(__file__).parents[3]
 _EXAMPLES = _REPOSITORY / "docs" / "examples"
@@ -20,23 +20,23 @@ def _files(folder: Path) -> set[Path]:
     return {each for each in found if not {"reports", "__pycache__"}.intersection(each.parts)}
 
 
-def _causes(sim: Program, *arguments: str) -> set[str]:  # noqa: F811
+def _causes(sim: Program, *arguments: str) -> set[str]:
     done = sim("verify", *arguments, "--only", "1", "--no-server", "--json")
     return {each["key"] for each in json.loads(done.stdout)["causes"]}
 
 
-def test_step_one_suspects_two_defects_of_the_copy(sim: Program, monkeypatch):  # noqa: F811
+def test_step_one_suspects_two_defects_of_the_copy(sim: Program, monkeypatch):
     assert sim("init", "--example", "shop").returncode == 0
     assert _files(Path("shop")) == _files(_EXAMPLES / "shop")
     monkeypatch.chdir("shop")
     assert _causes(sim) == {"data-not-persistent/mysql", "cache-outgrows-limit"}
 
 
-def test_the_corrected_overlay_has_no_finding_from_any_folder(sim: Program):  # noqa: F811
+def test_the_corrected_overlay_has_no_finding_from_any_folder(sim: Program):
     assert _causes(sim, str(_EXAMPLES / "shop/overlays/corrected")) == set()
 
 
-def test_settings_beside_a_path_describe_it_but_give_no_consent(sim: Program, monkeypatch):  # noqa: F811
+def test_settings_beside_a_path_describe_it_but_give_no_consent(sim: Program, monkeypatch):
     sim("init", "--example", "shop")
     Path("shop/sim.toml").write_text('pull = true\nurls = ["http://orders/"]\nbuild = {orders = "app"}\n')
     seen = []
@@ -53,7 +53,7 @@ def test_settings_beside_a_path_describe_it_but_give_no_consent(sim: Program, mo
     assert sim(*command).returncode == 2, "the current folder's settings come first, and build nothing"
 
 
-def test_a_copy_replaces_nothing(sim: Program):  # noqa: F811
+def test_a_copy_replaces_nothing(sim: Program):
     Path("shop").mkdir()
     Path("shop/sim.toml").write_text("# mine")
     assert sim("init", "--example", "shop").returncode == 2

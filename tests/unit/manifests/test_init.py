@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from sim.topology.load import load_topology
-from tests.unit.cli.test_cli import Program, sim  # noqa: F401 - a fixture
 from tests.unit.samples.own_programs import planned
+from tests.unit.samples.program import Program
 
 _COMPOSE = """\
 x-php: &php
@@ -86,7 +86,7 @@ def team(tmp_path: Path) -> None:
 pytestmark = pytest.mark.usefixtures("team")
 
 
-def test_a_compose_file_gives_its_services_and_servers(sim: Program) -> None:  # noqa: F811
+def test_a_compose_file_gives_its_services_and_servers(sim: Program) -> None:
     done = sim("init")
     assert done.returncode == 0, done.stderr
     assert done.stdout.endswith("sim up\n")
@@ -108,7 +108,7 @@ def test_a_compose_file_gives_its_services_and_servers(sim: Program) -> None:  #
     assert "hunter2" not in text + done.stdout
 
 
-def test_manifests_give_probes_migrations_and_paths_to_verify(sim: Program) -> None:  # noqa: F811
+def test_manifests_give_probes_migrations_and_paths_to_verify(sim: Program) -> None:
     assert sim("init", "carts.yaml").returncode == 0
     topology = load_topology(Path("topology.yaml"))
     carts = topology.services["carts"]
@@ -118,7 +118,7 @@ def test_manifests_give_probes_migrations_and_paths_to_verify(sim: Program) -> N
     assert Path("sim.toml").read_text() == 'topology = "topology.yaml"\nverify = ["carts.yaml"]\n'
 
 
-def test_nothing_is_overwritten_unasked(sim: Program) -> None:  # noqa: F811
+def test_nothing_is_overwritten_unasked(sim: Program) -> None:
     Path("topology.yaml").write_text("mine")
     Path("sim.toml").write_text('stack = "mine"')
     assert (sim("init").returncode, Path("topology.yaml").read_text()) == (2, "mine")
@@ -135,13 +135,13 @@ def test_nothing_is_overwritten_unasked(sim: Program) -> None:  # noqa: F811
         ("", "no service and no server"),
     ],
 )
-def test_bad_input_writes_nothing(sim: Program, text: str, said: str) -> None:  # noqa: F811
+def test_bad_input_writes_nothing(sim: Program, text: str, said: str) -> None:
     Path("bad.yaml").write_text(text)
     done = sim("init", "bad.yaml")
     assert (done.returncode, said in done.stderr, Path("topology.yaml").exists()) == (2, True, False)
 
 
-def test_names_that_sim_has_already_and_odd_values_still_load(sim: Program) -> None:  # noqa: F811
+def test_names_that_sim_has_already_and_odd_values_still_load(sim: Program) -> None:
     names = ("redis", "minio", "others", "api-gateway", "A.b", "a-b", "3d", "vault", "no", "-")
     odd = '{image: x, ports: [0, 99999, "1-3", {target: 81}], environment: {"1 x": y, N: 1.5, E: "", K: "@a"}}'
     Path("odd.yaml").write_text("services:\n" + "".join(f'  "{name}": {odd}\n' for name in names))

@@ -16,7 +16,7 @@ from sim.cli.app import cli
 from sim.cli.commands import COMMANDS
 from sim.cli.fitting import _filled
 from sim.support.hints import STACK_COMMANDS, for_stack
-from tests.unit.cli.test_cli import Program, sim  # noqa: F401 - a fixture
+from tests.unit.samples.program import Program
 
 ROOT = Path(__file__).parents[3]
 _SUGGESTED = re.compile(rf"\bsim ((?:{'|'.join(COMMANDS)})\b(?:(?!\bsim |kubectl)[^,;:()`'\n])*)")
@@ -81,7 +81,7 @@ def test_a_hint_names_the_stack_once(hint: str, named: str) -> None:
     assert (for_stack(hint, "a"), for_stack(named, "a"), for_stack(hint, None)) == (named, named, hint)
 
 
-def test_an_errors_hint_names_the_stack_of_the_command(sim: Program) -> None:  # noqa: F811
+def test_an_errors_hint_names_the_stack_of_the_command(sim: Program) -> None:
     assert "Try: sim trace --stack mine, which" in sim("logs", "--stack", "mine", "--trace", " ").stderr
 
 

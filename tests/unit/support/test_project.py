@@ -9,8 +9,8 @@ import pytest
 from sim.backends.containers import inventory, state
 from sim.errors import BadInput
 from sim.support.project import Project, default_stack, find_project
-from tests.unit.cli.test_cli import Program, sim  # noqa: F401 - a fixture
 from tests.unit.samples.own_programs import EXAMPLE
+from tests.unit.samples.program import Program
 
 _ALL = 'topology = "t.yaml"\nstack = "shop"\nservices = ["orders"]\nverify = ["k8s"]\nports = {gateway = 8080}\n'
 
@@ -77,7 +77,7 @@ def test_the_option_comes_before_the_variable_and_that_before_the_project(monkey
     )
 
 
-def test_commands_use_the_projects_topology(sim: Program, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
+def test_commands_use_the_projects_topology(sim: Program, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(EXAMPLE)
     assert "failover/service-products" in sim("list", "failover/service-*").stdout
     assert sim("drill").stdout.startswith("Your services")
@@ -91,13 +91,13 @@ def test_commands_use_the_projects_topology(sim: Program, monkeypatch: pytest.Mo
         ('stack = "My Shop"', "not a valid stack name"),
     ],
 )
-def test_a_bare_up_takes_the_settings(sim: Program, text: str, said: str) -> None:  # noqa: F811
+def test_a_bare_up_takes_the_settings(sim: Program, text: str, said: str) -> None:
     Path("sim.toml").write_text(text)
     done = sim("up")
     assert (done.returncode, said in done.stderr) == (2, True)
 
 
-def test_verify_takes_its_paths_from_the_project(sim: Program) -> None:  # noqa: F811
+def test_verify_takes_its_paths_from_the_project(sim: Program) -> None:
     assert "Name the manifests" in sim("verify").stderr
     Path("sim.toml").write_text('verify = ["absent-overlay"]')
     assert "absent-overlay: no such file" in sim("verify", "--only", "1", "--no-server").stderr
