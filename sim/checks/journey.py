@@ -26,7 +26,7 @@ ANY: Any = object()
 
 _NAME = re.compile(r"\{([a-z_]+)\}")
 _ONLY_NAME = re.compile(r"\{([a-z_]+)\}\Z")
-_CLIENT_ERROR = 400
+_CLIENT_ERROR, _SERVER_ERROR = 400, 500
 _FAILED, _INCONCLUSIVE, _PASSED = "wrong", "open", "right"
 
 
@@ -185,7 +185,8 @@ def judge_journey(
 def _is_excused(step: Step, answer: Observation, line: str, findings: Findings) -> bool:
     """Whether a step timed out, or waited in vain for an effect, while something outside the run kept it waiting."""
     waited_s = step.within_s + answer.detail.get("latency_s", 0.0)
-    may_be_late = bool(step.within_s) or may_have_timed_out(answer)
+    awaits_an_effect = bool(step.within_s) and answer.detail.get("status", 0) < _SERVER_ERROR
+    may_be_late = awaits_an_effect or may_have_timed_out(answer)
     return may_be_late and findings.excuse(line, answer.t_s - waited_s, answer.t_s)
 
 
