@@ -17,7 +17,8 @@ from .checks.direct import judge_mysql
 from .direct import CONTROL_S, MEASURED_S, STALL_S, ReconnectingSession, load_server, usual_segments
 
 RATE_PER_S = 45.0
-CONNECTIONS = 4
+CONNECTIONS = 16
+"""A transaction has twenty round trips: on a few connections, those would limit the rate before the server does."""
 TABLE_ROWS = 1000
 _RANGE = 100
 _POINT_SELECTS = 10
