@@ -7,6 +7,7 @@ import shutil
 import sysconfig
 import xml.etree.ElementTree as ET
 from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import nox
@@ -25,6 +26,8 @@ _SIDE_BY_SIDE = ("--numprocesses=2", "--dist=loadgroup")
 _PURE_SIDE_BY_SIDE = ("--numprocesses=3", "--dist=loadgroup", "--no-loadscope-reorder")
 _ON_SERVERS = Path("tests/docker")
 _SMOKE = _ON_SERVERS / "smoke"
+# The smoke tests mostly wait for servers, and leave a core to these. Their time is simulated, so no load disturbs them.
+_BESIDE_SMOKE = ("test_failover*.py", "test_isolation*.py")
 _GATE = "gate"
 _KEPT_RUNS = Path("reports/tests/runs")
 # Only the long tests need any of these, and pytest would rewrite hundreds of their modules in each fresh clone.
@@ -107,9 +110,14 @@ def tests(session: nox.Session) -> None:
     _check_style(session)
     _check_types(session)
     session.run("lint-imports")
-    session.run("pytest", *_FEWER_PLUGINS, *_PURE_SIDE_BY_SIDE, _junit("pure"), "tests/unit", "tests/fake")
-    _provision(session)
-    session.run("pytest", *_FEWER_PLUGINS, _junit("smoke"), str(_SMOKE))
+    later = [str(path) for pattern in _BESIDE_SMOKE for path in sorted(Path("tests/fake").glob(pattern))]
+    pure = ("tests/unit", "tests/fake", *(f"--ignore={path}" for path in later))
+    session.run("pytest", *_FEWER_PLUGINS, *_PURE_SIDE_BY_SIDE, _junit("pure"), *pure)
+    with ThreadPoolExecutor() as background:
+        simulated = background.submit(session.run, "pytest", *_FEWER_PLUGINS, _junit("simulated"), *later, silent=True)
+        _provision(session)
+        session.run("pytest", *_FEWER_PLUGINS, _junit("smoke"), str(_SMOKE))
+    session.log(simulated.result())
 
 
 @nox.session

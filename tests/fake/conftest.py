@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -29,6 +30,17 @@ def pytest_collection_modifyitems(items: Sequence[pytest.Item]) -> None:
 def unnoticed_deaths(monkeypatch: pytest.MonkeyPatch) -> None:
     """The run does not look for servers that are down, so that a check meets them by itself."""
     monkeypatch.setattr(NeededServers, "record_down", lambda *_: False)
+
+
+@pytest.fixture(autouse=True, scope="package")
+def _batch_scheduling() -> Iterator[None]:
+    """In simulated time a thread wakes the next and then sleeps. As a batch job it is not preempted in between."""
+    if not hasattr(os, "SCHED_BATCH") or os.sched_getscheduler(0) != os.SCHED_OTHER:
+        yield
+        return
+    os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+    yield
+    os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
 
 
 @pytest.fixture(autouse=True, scope="package")

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import hashlib
+import itertools
 from collections import Counter
-
-from hypothesis import HealthCheck, Phase, given, settings
-from hypothesis import strategies as st
+from random import Random
 
 from sim.topology.marked_yaml import MarkedDocument
 from sim.topology.policy.fields import Field
@@ -18,6 +16,7 @@ from tests.unit.samples.policy_naive import Connection, NaiveCluster
 from tests.unit.samples.policy_random import ASKED, NODE, OUTSIDE, Manifest, RandomCluster, random_cluster
 
 _SETS = 5_000
+_CHOICES = 160
 _PLACES = (*(f"10.0.1.{number}" for number in range(1, 5)), OUTSIDE, NODE)
 
 
@@ -37,37 +36,17 @@ def cluster_of(random: RandomCluster) -> Cluster:
 
 def test_oracle_agrees_with_the_naive_implementation_on_5000_random_policy_sets() -> None:
     """For every pair of 4 pods, a node and an outside address, on 4 ports."""
-    seen: set[bytes] = set()
     tally: Counter[str] = Counter()
-
-    @settings(
-        max_examples=_SETS + _SETS // 10,  # different bytes may give the same policies
-        database=None,
-        derandomize=True,
-        phases=[Phase.generate, Phase.shrink],
-        suppress_health_check=list(HealthCheck),
-    )
-    @given(st.binary(min_size=64, max_size=160))
-    def agrees(choices: bytes) -> None:
-        random = random_cluster(choices)
-        fingerprint = hashlib.blake2b(repr(random).encode(), digest_size=8).digest()
-        if fingerprint in seen:
-            return
-        cluster = cluster_of(random)
-        oracle = oracle_of(cluster)
+    for seed in range(_SETS):
+        random = random_cluster(Random(seed).randbytes(_CHOICES))  # noqa: S311 - reproducible, not secret
+        oracle = oracle_of(cluster_of(random))
         naive = NaiveCluster(random.namespaces, random.pods, random.policies, NODE)
-        for source in _PLACES:
-            for destination in _PLACES:
-                for protocol, port in ASKED:
-                    edge = Connection(source, destination, protocol, port)
-                    decision = oracle.decide(source, destination, Protocol(protocol), port)
-                    expected = naive.allows(edge)
-                    assert decision.allowed is expected, (edge, decision.why)
-                    ruled = bool(decision.egress.rule or decision.ingress.rule)
-                    tally["denied" if not expected else "by a rule" if ruled else "open"] += 1
-        seen.add(fingerprint)
-
-    agrees()
-    assert len(seen) >= _SETS
+        for source, destination, (protocol, port) in itertools.product(_PLACES, _PLACES, ASKED):
+            edge = Connection(source, destination, protocol, port)
+            decision = oracle.decide(source, destination, Protocol(protocol), port)
+            expected = naive.allows(edge)
+            assert decision.allowed is expected, (f"seed {seed}", edge, decision.why, random)
+            ruled = bool(decision.egress.rule or decision.ingress.rule)
+            tally["denied" if not expected else "by a rule" if ruled else "open"] += 1
     # If nearly all decisions were the same, agreement would prove little.
     assert min(tally["denied"], tally["by a rule"], tally["open"]) > tally.total() // 20
