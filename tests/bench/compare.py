@@ -32,6 +32,7 @@ from sim.topology.load import parse_topology
 from tests.bench.measuring import STACK, Figure, keep, sim
 
 SERVICE = "products-service"
+SERVERS = f"api-gateway,auth-service,{SERVICE}"
 WORSE = 1.2
 KINDS = ("again", "works more", "takes longer")
 _HANDLER = "return _encoded(handler(call), call.route)"
@@ -46,7 +47,7 @@ RUN sed -i 's/{handler}/{more}; {handler}/' /srv/sim/services/framework/requests
 
 def measure(client: docker.DockerClient, rounds: int, reports: Path) -> None:
     """``rounds`` comparisons of each kind on one small stack."""
-    sim("up", "--stack", STACK, "--only", f"api-gateway,auth-service,{SERVICE}")
+    sim("up", "--stack", STACK, "--only", SERVERS)
     try:
         stack = open_stack(client, STACK)
         took: list[float] = []

@@ -29,7 +29,10 @@ CLAIMS = (
 )
 
 
-@pytest.mark.parametrize("initialised", [False, True], ids=["initialising itself", "initialised"])
+@pytest.mark.parametrize(
+    "initialised",
+    [pytest.param(False, id="initialising itself"), pytest.param(True, id="initialised", marks=pytest.mark.gate)],
+)
 def test_a_rendered_project_comes_up_healthy(tmp_path: Path, *, initialised: bool) -> None:
     """Every kind of server becomes healthy under Compose, from the files alone; what a stack promises, it keeps."""
     document = read_topology_file(None)

@@ -228,12 +228,14 @@ def test_two_stacks_at_once(rig: Rig) -> None:
     assert rig.left(one) == []
 
 
-def _moments() -> Iterator[tuple[str, bool, float]]:
+def _moments() -> Iterator[object]:
     """(what is raised, whether time counts from the first trace of the stack, seconds), by the seed."""
     rng = random.Random(_SEED)  # noqa: S311 - reproducible, not secret
     for number in range(15):
         from_trace = number % 3 > 0
-        yield "auth" if number % 5 == 4 else "redis", from_trace, rng.uniform(0.0, 2.0 if from_trace else 3.0)
+        only = "auth" if number % 5 == 4 else "redis"
+        marks = [pytest.mark.gate] if only == "auth" else []
+        yield pytest.param(only, from_trace, rng.uniform(0.0, 2.0 if from_trace else 3.0), marks=marks)
 
 
 @pytest.mark.parametrize(("only", "from_trace", "moment_s"), tuple(_moments()), ids=range(15))

@@ -68,6 +68,7 @@ def registry():
                     client.api.remove_image(tag)
 
 
+@pytest.mark.gate
 def test_a_private_image_and_a_built_one_run_and_are_drilled_and_a_missing_tag_is_an_error(registry, tmp_path):
     host, client = registry
     base = ensure_images(["busybox"], say=print, client=client)["busybox"].reference

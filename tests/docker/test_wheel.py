@@ -103,7 +103,7 @@ def _verifies_a_server(installed: Path, home: Path, **user: Any) -> None:
     assert (report / "index.html").stat().st_size > 10_000
 
 
-@pytest.mark.parametrize("origin", ["from_wheel", "from_git"])
+@pytest.mark.parametrize("origin", [pytest.param("from_wheel", marks=pytest.mark.gate), "from_git"])
 def test_installed_package_verifies_a_server(origin: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     installed = request.getfixturevalue(origin)
     code = "import sim.scenarios.requirements as module, sim; print(sim.__file__, module.__file__)"

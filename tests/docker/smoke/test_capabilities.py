@@ -39,7 +39,6 @@ def test_every_server_is_ready(sim: Sim, stack: LiveStack) -> None:
         ("conformance/*-version", "conformance/broker-quorum-by-default", "conformance/object-store-*"),
         ("isolation/own-database-only", "isolation/databases", "isolation/buckets-keys"),
         ("contract/orders", "platform/shopping-journey", "edge/https-redirect", "observability/logs-request"),
-        ("failover/broker-leader",),
     ],
     ids=lambda patterns: patterns[0].partition("/")[0],
 )
@@ -48,6 +47,14 @@ def test_claims_hold_and_are_judged_alike_from_the_files(sim: Sim, patterns: tup
     verdicts = _verdicts(tmp_path)
     assert len(verdicts) >= len(patterns)
     assert {verdict for verdict, _ in verdicts.values()} == {"PASS"}, verdicts
+    assert json.loads(sim("judge", tmp_path / "latest", "--json"))["differences"] == []
+
+
+def test_a_drill_loses_nothing_and_leaves_a_runbook(sim: Sim, stack: LiveStack, tmp_path: Path) -> None:
+    sim("drill", "broker-leader", "--on", stack.id, "--yes", "--seed", 1, "--report", tmp_path)
+    verdicts = _verdicts(tmp_path)
+    assert {name: verdict for name, (verdict, _) in verdicts.items()} == {"failover/broker-leader": "PASS"}, verdicts
+    assert "## What to do in production" in (tmp_path / "latest" / "runbook.md").read_text()
     assert json.loads(sim("judge", tmp_path / "latest", "--json"))["differences"] == []
 
 

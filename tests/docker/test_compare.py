@@ -2,15 +2,26 @@
 
 from __future__ import annotations
 
+import secrets
+from collections.abc import Iterator
+from pathlib import Path
+
 import pytest
 
 from sim.backends.containers.stack import LiveStack
 from sim.checks.comparison.judgement import FEWEST_REPEATS
 from sim.checks.comparison.model import Call
 from sim.verdict import Status
-from tests.bench.compare import SERVICE, compared, told
+from tests.bench.compare import SERVERS, SERVICE, compared, told
+from tests.docker.kept import kept_stack
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.gate]
+
+
+@pytest.fixture
+def platform(tmp_path: Path) -> Iterator[LiveStack]:
+    with kept_stack(tmp_path, f"compare-{secrets.token_hex(3)}", "--only", SERVERS) as stack:
+        yield stack
 
 
 def test_a_build_whose_requests_cost_more_is_called_and_the_service_is_as_it_was(platform: LiveStack) -> None:
