@@ -74,7 +74,9 @@ class Guest:
     folder: Path
     port: int
 
-    def run(self, script: str, user: str = USER) -> subprocess.CompletedProcess[str]:
+    def run(
+        self, script: str, user: str = USER, deadline_s: float = _RUN_DEADLINE_S
+    ) -> subprocess.CompletedProcess[str]:
         """In a login session of its own."""
         options = ("BatchMode=yes", "IdentitiesOnly=yes", "IdentityAgent=none", "LogLevel=error")
         options += ("StrictHostKeyChecking=accept-new", f"UserKnownHostsFile={self.folder}/known_hosts")
@@ -84,7 +86,7 @@ class Guest:
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
-            timeout=_RUN_DEADLINE_S,
+            timeout=deadline_s,
             check=False,
         )
 

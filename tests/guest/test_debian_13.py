@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 from sim.backends.containers.engine import connect
 from sim.backends.images.archive import ArchivedImage, export_images
 from sim.backends.images.ensure import ensure_images
+from sim.backends.kubernetes.control_plane.prerequisites import WITHOUT_METRICS
 from sim.support.open_files import OPEN_FILES
 from tests.guest.debian_guest import FILES, OUTSIDER, Guest, debian_guest
 
@@ -18,15 +20,19 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can build t
 
 _PROFILE = "/etc/apparmor.d/usr.sbin.mysqld"
 _CLAIMS = ("conformance/images-on-record", "conformance/limits-redis", "conformance/cache-password-required")
+_CACHES = Path(__file__).with_name("caches.yaml")
+_BOUNDED, _UNBOUNDED = "StatefulSet default/bounded", "Deployment faulty/unbounded"
+_VERIFY_DEADLINE_S = 3 * 3600
+"""On this machine's clock. Emulated, the three minutes of the verification take most of an hour."""
 
 
 @pytest.fixture(scope="module")
 def guest(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Guest]:
-    """Its user has imported the images of a cache's stack."""
+    """Its user has imported the images of a cache's stack and of a cluster."""
     archive = tmp_path_factory.mktemp("guest") / "images.tar"
-    images = ensure_images(["redis", "pause", "network-tools"], say=print).values()
+    images = ensure_images(["redis", "busybox", *WITHOUT_METRICS], say=print).values()
     export_images(connect(), [ArchivedImage(image.reference, image.digest) for image in images], archive)
-    with debian_guest({archive.name: archive}) as booted:
+    with debian_guest({archive.name: archive, _CACHES.name: _CACHES}) as booted:
         booted.output(f"sim images import {FILES}/{archive.name}")
         yield booted
 
@@ -63,6 +69,30 @@ def test_a_small_stack_runs_and_keeps_its_claims(guest: Guest) -> None:
         guest.output("sim down")
     assert not guest.output("docker ps -aq")
     assert guest.output("find .cache/sim/bytecode -name 'stack.*.pyc'")
+
+
+def test_a_cluster_runs_and_its_drills_tell_a_faulty_cache_from_a_healthy_one(guest: Guest) -> None:
+    """With the default limits, so it comes before the test that raises them."""
+    options = "--no-topology --no-pull --only starts,survives --drills kill,delete,hang,memory --seed 1 --json"
+
+    done = guest.run(f"sim verify {FILES}/{_CACHES.name} {options}", deadline_s=_VERIFY_DEADLINE_S)
+
+    assert done.returncode == 0, done.stderr
+    results = json.loads(done.stdout)["results"]
+    found = {(result["rule"], result["subject"], result["aspect"]): result for result in results}
+    expected = {
+        ("does-not-recover", _BOUNDED, ""): "PASS",
+        ("writes-lost", _BOUNDED, "pod killed"): "PASS",
+        ("writes-lost", _BOUNDED, "pod deleted"): "PASS",
+        ("writes-lost", _BOUNDED, "hang"): "PASS",
+        ("cache-outgrows-limit", _BOUNDED, ""): "PASS",
+        ("writes-lost", _UNBOUNDED, "pod killed"): "FAIL",
+        ("writes-lost", _UNBOUNDED, "pod deleted"): "FAIL",
+        ("cache-outgrows-limit", _UNBOUNDED, ""): "FAIL",
+    }
+    assert {key: found[key]["status"] for key in expected} == expected, done.stderr
+    assert "was OOMKilled" in found["cache-outgrows-limit", _UNBOUNDED, ""]["message"]
+    assert not guest.output("docker ps -aq; docker volume ls -q")
 
 
 def test_doctor_names_the_limits_that_bite_and_its_commands_remove_them(guest: Guest) -> None:
