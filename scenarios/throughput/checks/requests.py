@@ -56,7 +56,7 @@ def judge_requests(evidence: Evidence) -> Verdict:
     return findings.verdict(
         lambda numbers: (
             f"{len(everything)} requests answered; half within {numbers['p50_ms']:.1f} ms, 95 % (upper bound) within "
-            f"{numbers['p95_upper_ms']:.0f} ms; one costs {numbers['cpu_ms_per_request']:.2f} ms of CPU"
+            f"{numbers['p95_upper_ms']:.1f} ms; one costs {numbers['cpu_ms_per_request']:.2f} ms of CPU"
         )
     )
 
