@@ -21,6 +21,7 @@ _SYMBOLS: dict[Phase, tuple[str, str]] = {
     "creating": ("▹", "cyan"),
     "starting": ("▸", "yellow"),
     "hung": ("↻", "yellow"),
+    "crashed": ("↻", "yellow"),
     "ready": ("✓", "green"),
     "failed": ("✗", "bold red"),
 }
@@ -58,6 +59,8 @@ class PlainProgress:
             self._target.print(f"{elapsed_s:6.1f} s  ready  {name}  ({self._ready}/{self._total})", markup=False)
         elif phase == "hung":
             self._target.print(f"{elapsed_s:6.1f} s  hangs  {name}, and is restarted", markup=False)
+        elif phase == "crashed":
+            self._target.print(f"{elapsed_s:6.1f} s  exits  {name}, and is restarted", markup=False)
         elif phase == "failed":
             self._target.print(f"{elapsed_s:6.1f} s  FAILED {name}", markup=False)
 

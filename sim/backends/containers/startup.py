@@ -13,6 +13,7 @@ A server fails when it stops making progress, not at a fixed time: see :mod:`sim
 from __future__ import annotations
 
 import queue
+import re
 import threading
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor, wait
@@ -43,7 +44,7 @@ _SLOW_CPU_S = 3.0
 _TURN_S = 10.0
 """A server that is not ready by then may be waiting for another, which must not wait for its turn."""
 
-Phase = Literal["planned", "creating", "starting", "hung", "ready", "failed"]
+Phase = Literal["planned", "creating", "starting", "hung", "crashed", "ready", "failed"]
 
 
 class ContainerBackend(Protocol):
@@ -116,7 +117,7 @@ class Starter:
                     self._ask_all(ready, began_s)
                     now_s = self.clock.now_s()
                     if now_s >= next_look_s:
-                        self._fail_if_exited(began_s)
+                        self._handle_exits(now_s - began_s)
                         self._restart_hung(now_s - began_s)
                         next_look_s = now_s + _ENGINE_POLL_S
                     if len(ready) < len(plan.servers):
@@ -223,14 +224,18 @@ class Starter:
         else:
             done.set_result(None)
 
-    def _fail_if_exited(self, began_s: float) -> None:
-        """Fail at once for a server that has exited, without waiting for its deadline."""
+    def _handle_exits(self, elapsed_s: float) -> None:
+        """Fail at once for a server that has exited, unless its kind knows that crash as one that passes."""
         if not self._waiting:
             return
         for name, state in self.backend.states().items():
             starting = self._waiting.get(name)
-            if starting is not None and state in {"exited", "dead", "missing"}:
-                raise self._not_ready(starting, self.clock.now_s() - began_s)
+            if starting is None or state not in {"exited", "dead", "missing"}:
+                continue
+            if state != "exited" or not self._may_restart(starting, KINDS[starting.server.kind].passing_crash):
+                raise self._not_ready(starting, elapsed_s)
+            self.progress.server(name, "crashed", elapsed_s)
+            self._start_again(starting, elapsed_s)
 
     def _restart_hung(self, elapsed_s: float) -> None:
         """Not while a peer is still starting: a node that joins a cluster exits when the node it joins goes away."""
@@ -240,13 +245,20 @@ class Starter:
             if one.server.kind not in busy_kinds:
                 self.progress.server(one.server.name, "hung", elapsed_s)
                 self.backend.kill(one.server.name)
-                self.backend.start(one.server.name)
-                one.restarted, one.start_s = True, elapsed_s
-                self._watch(one, elapsed_s)
+                self._start_again(one, elapsed_s)
+
+    def _start_again(self, starting: _StartingServer, elapsed_s: float) -> None:
+        self.backend.start(starting.server.name)
+        starting.restarted, starting.start_s = True, elapsed_s
+        self._watch(starting, elapsed_s)
 
     def _is_hung(self, starting: _StartingServer, elapsed_s: float) -> bool:
-        pattern = KINDS[starting.server.kind].hung_start
-        if pattern is None or starting.restarted or elapsed_s - starting.start_s < _HUNG_AFTER_S:
+        is_late = elapsed_s - starting.start_s >= _HUNG_AFTER_S
+        return is_late and self._may_restart(starting, KINDS[starting.server.kind].hung_start)
+
+    def _may_restart(self, starting: _StartingServer, pattern: re.Pattern[str] | None) -> bool:
+        """Once, and only if its log matches."""
+        if pattern is None or starting.restarted:
             return False
         return pattern.search(self.backend.logs(starting.server.name, tail=_LOG_LINES)) is not None
 

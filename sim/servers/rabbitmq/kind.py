@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sim.servers.kind import MIB, Kind
-from sim.servers.rabbitmq.plan import HUNG_IMPORT, plan_rabbitmq
+from sim.servers.rabbitmq.plan import FEATURE_FLAGS_RACE, HUNG_IMPORT, plan_rabbitmq
 from sim.servers.rabbitmq.store import STORE
 from sim.servers.rabbitmq.variables import variables
 
@@ -14,6 +14,7 @@ RABBITMQ = Kind(
     image="rabbitmq",
     memory_bytes=160 * MIB,
     hung_start=HUNG_IMPORT,
+    passing_crash=FEATURE_FLAGS_RACE,
     variables=variables,
     cluster_name="the broker",
     workload="StatefulSet",

@@ -39,6 +39,12 @@ With RabbitMQ 4.0.5 that can crash a worker of the importing node, which then wa
 joining node can miss the new virtual host, and never start it.
 """
 
+FEATURE_FLAGS_RACE = re.compile(r"\{killed,\s*\{gen_statem,call,\s*\[rabbit_ff_controller,")
+"""What a node logs before it exits, when its feature flags controller was killed during the boot.
+
+That process takes a global name while it works. If two nodes connect while each has it, Erlang kills one of them.
+"""
+
 _DEFINITIONS = "/etc/rabbitmq/definitions.json"
 _PRELOAD = "/etc/rabbitmq/preload.erl"
 # The start script would put the boot before any argument that it is given.

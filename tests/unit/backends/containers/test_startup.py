@@ -50,6 +50,7 @@ class FakeBackend:
     killed: list[str] = field(default_factory=list)
     ready_at_kill: tuple[str, ...] = ()
     ready_after_restart_s: float = float("inf")
+    keeps_exiting: bool = False
 
     def prepare(self, server: ServerSpec) -> None:
         self.prepared.append(server.name)
@@ -64,6 +65,8 @@ class FakeBackend:
 
     def start(self, server: str) -> None:
         self.created[server] = self.clock.now_s()
+        if not self.keeps_exiting:
+            self.exits.pop(server, None)
         self.ready_after_s = {**self.ready_after_s, server: self.ready_after_restart_s}
 
     def states(self) -> Mapping[str, str]:
@@ -159,6 +162,38 @@ def test_broker_node_that_is_only_slow_is_not_restarted() -> None:
     backend = FakeBackend(VirtualClock(), {"node": 40.0}, last_lines={"node": started})
     backend.starter().start_all(_plan_of(_BROKER))
     assert backend.killed == []
+
+
+_LOST_RACE = (
+    "[notice] <0.44.0> Application rabbit exited with reason: {{killed,{gen_statem,call,"
+    "[rabbit_ff_controller,refresh_after_app_load,infinity]}},{rabbit,start,[normal,[]]}}\n"
+)
+
+
+def _exited_node(last_line: str, *, keeps_exiting: bool = False) -> FakeBackend:
+    backend = FakeBackend(VirtualClock(), exits={"node": ServerState("exited", 0)}, last_lines={"node": last_line})
+    backend.ready_after_restart_s, backend.keeps_exiting = 10.0, keeps_exiting
+    return backend
+
+
+def test_broker_node_whose_feature_flags_controller_was_killed_starts_again() -> None:
+    backend = _exited_node(_LOST_RACE)
+    backend.starter().start_all(_plan_of(_BROKER))
+    assert [phase for _, phase in backend.progress] == ["creating", "starting", "crashed", "ready"]
+
+
+def test_broker_node_that_exits_a_second_time_fails() -> None:
+    backend = _exited_node(_LOST_RACE, keeps_exiting=True)
+    with pytest.raises(NotReady):
+        backend.starter().start_all(_plan_of(_BROKER))
+    assert [phase for _, phase in backend.progress] == ["creating", "starting", "crashed", "failed"]
+
+
+def test_broker_node_that_exits_for_another_reason_fails_at_once() -> None:
+    backend = _exited_node("[notice] <0.44.0> Application rabbit exited with reason: {invalid_config_file}\n")
+    with pytest.raises(NotReady):
+        backend.starter().start_all(_plan_of(_BROKER))
+    assert [phase for _, phase in backend.progress] == ["creating", "starting", "failed"]
 
 
 def test_server_is_created_after_its_dependencies_are_ready() -> None:
