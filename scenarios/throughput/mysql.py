@@ -18,7 +18,7 @@ from .direct import CONTROL_S, MEASURED_S, STALL_S, ReconnectingSession, load_se
 
 RATE_PER_S = 45.0
 CONNECTIONS = 16
-"""A transaction has twenty round trips: on a few connections, those would limit the rate before the server does."""
+"""With a few, the wait for each commit would limit the rate before the server does."""
 TABLE_ROWS = 1000
 _RANGE = 100
 _POINT_SELECTS = 10
@@ -113,7 +113,7 @@ MYSQL = Scenario(
     needs=("mysql",),
     run=run,
     judge=judge_mysql,
-    source="sysbench, oltp_read_write; document, section 9 (alert above 1 s)",
+    source="sysbench, oltp_read_write, with a transaction in one round trip; document, section 9 (alert above 1 s)",
     parameters={
         "rate_per_s": RATE_PER_S,
         "connections": float(CONNECTIONS),

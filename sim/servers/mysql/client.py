@@ -22,6 +22,7 @@ from sim.servers.mysql.driver import (
     map_driver_errors,
     mysql_login,
     open_connection,
+    open_session,
     thread_id,
 )
 from sim.servers.mysql.ledger_store import MySqlLedgerStore, faulty_migration
@@ -101,7 +102,7 @@ class MySqlServer:
         return str(rows[0][0]) if rows else ""
 
     def session(self, user: str, password: str, database: str) -> MySqlSession:
-        return MySqlSession(self.name, connect(self.name, self._endpoint(), user, password, database))
+        return open_session(self.name, self._endpoint(), user, password, database)
 
     def create_account(self, user: str, password: str, schema: str) -> None:
         self._admin.create_account(user, password, schema)

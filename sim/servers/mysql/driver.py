@@ -25,20 +25,22 @@ _SOCKET = "run/mysqld/mysqld.sock"
 
 
 class MySqlSession:
-    """One connection, for repeated requests."""
+    """One connection, for repeated requests. It must allow several statements in a query."""
 
     def __init__(self, name: str, connection: Connection) -> None:
         self._name = name
         self._connection = connection
 
     def transact(self, statements: Sequence[tuple[str, Sequence[Any]]]) -> None:
-        with map_driver_errors(self._name):
-            self._connection.begin()
-            with self._connection.cursor() as cursor:
-                for sql, values in statements:
-                    cursor.execute(sql, tuple(values) or None)
-                    cursor.fetchall()
-            self._connection.commit()
+        """In one round trip: one for each statement costs sim and the engine's proxy more than the server.
+
+        The server stops at the first error, and rolls back when the session is closed.
+        """
+        with map_driver_errors(self._name), self._connection.cursor() as cursor:
+            quoted = [cursor.mogrify(sql, tuple(values) or None).rstrip("; \n") for sql, values in statements]
+            cursor.execute("\n;".join(["BEGIN", *quoted, "COMMIT"]))  # the line break ends a comment
+            while cursor.nextset():
+                pass
 
     def close(self) -> None:
         with suppress(pymysql.err.Error, OSError):
@@ -119,8 +121,14 @@ def thread_id(connection: Connection) -> int:
     return int(connection.thread_id())  # type: ignore[no-untyped-call] # missing in the stubs
 
 
+def open_session(name: str, endpoint: Endpoint, user: str, password: str, database: str) -> MySqlSession:
+    """Raises as :func:`connect`."""
+    with map_driver_errors(name):
+        return MySqlSession(name, open_connection(endpoint, user, password, database, flags=CLIENT.MULTI_STATEMENTS))
+
+
 def open_connection(
-    endpoint: Endpoint, user: str, password: str, database: str | None, *, tls: bool = False
+    endpoint: Endpoint, user: str, password: str, database: str | None, *, tls: bool = False, flags: int = 0
 ) -> Connection:
     """As :func:`connect`, but raises the driver's own errors. With ``tls`` the certificate is not verified."""
     # Creating a TLS context costs 40 ms of CPU and the pod network does not need TLS; a password is still sent
@@ -134,6 +142,7 @@ def open_connection(
         password=password,
         database=database,
         charset="utf8mb4",
+        client_flag=flags,
         connect_timeout=_CONNECT_TIMEOUT_S,
         read_timeout=_READ_TIMEOUT_S,
         write_timeout=_READ_TIMEOUT_S,
