@@ -56,7 +56,8 @@ class ScenarioContext:
 
     ``parameters`` are the scenario's own, with this run's values. ``reset`` restores the stack's state just after
     startup and returns why that failed, else nothing; it is None where the stack belongs to the user. ``meter``
-    measures what the run loses to other work on this machine.
+    measures what the run loses to other work on this machine. ``attempt`` is 2 or 3 when that work has left the
+    one before undecided.
     """
 
     scenario: str
@@ -73,6 +74,7 @@ class ScenarioContext:
     reset: Callable[[], str] | None = None
     safeguard: Safeguard = field(default_factory=Safeguard)
     meter: Meter = field(default_factory=NoMeter)
+    attempt: int = 1
 
     @property
     def cluster(self) -> ClusterUnderTest:

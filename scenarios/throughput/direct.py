@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
+from dataclasses import replace
 from typing import Generic, Protocol, TypeVar
 
 from sim.actions.faults.pause import Pause
@@ -25,6 +26,8 @@ One period alone must bring enough samples for a verdict: 299 without an error p
 """
 CONTROL_S = 4.0
 STALL_S = 1.0
+_LONGER_WHEN_REPEATED = 4
+"""Other work on the machine spoils many seconds, so seven steady ones in a row take longer to come."""
 
 
 class _Closing(Protocol):
@@ -62,7 +65,13 @@ def load_server(context: ScenarioContext, server: str, workers: Sequence[Worker]
     with ExitStack() as fault:
         for segment in segments:
             actions = stall_actions(context, fault, server) if segment.name == CONTROL else ()
-            record(context, engine.name, server, engine.play(segment, actions))
+            record(context, engine.name, server, engine.play(_in_attempt(segment, context.attempt), actions))
+
+
+def _in_attempt(segment: Segment, attempt: int) -> Segment:
+    if attempt == 1 or segment.name in {WARM_UP, CONTROL}:
+        return segment
+    return replace(segment, duration_s=_LONGER_WHEN_REPEATED * segment.duration_s)
 
 
 def stall_actions(context: ScenarioContext, fault: ExitStack, server: str) -> tuple[TimedAction, ...]:

@@ -124,6 +124,7 @@ class ScenarioRunner:
             given_cluster=self.stack.cluster if isinstance(self.stack, OnCluster) else None,
             reset=self._reset_unrecorded if self.resets else None,
             meter=self.meter,
+            attempt=self.attempt,
         )
 
     def run_again(self, scenario: Scenario, attempt: int, why: str) -> bool:
