@@ -47,8 +47,8 @@ class Kind:
     """None where the probe needs the driver: it is ``LIVE.probe`` then."""
     hung_start: re.Pattern[str] | None = None
     """Matches the log of a start that will never finish. That server is restarted once, as its startup probe would."""
-    passing_crash: re.Pattern[str] | None = None
-    """Matches the log of a start that exited by bad luck. That server is restarted once, as a kubelet would."""
+    transient_crash: re.Pattern[str] | None = None
+    """Matches the log of a start that lost a race and exited. That server is restarted once, as a kubelet would."""
     on_request: bool = False
     """It runs only when a scenario needs it or the user names it."""
     optional_image: bool = False

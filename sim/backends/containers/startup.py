@@ -225,14 +225,14 @@ class Starter:
             done.set_result(None)
 
     def _handle_exits(self, elapsed_s: float) -> None:
-        """Fail at once for a server that has exited, unless its kind knows that crash as one that passes."""
+        """Fail at once for a server that has exited, unless its log shows a transient crash."""
         if not self._waiting:
             return
         for name, state in self.backend.states().items():
             starting = self._waiting.get(name)
             if starting is None or state not in {"exited", "dead", "missing"}:
                 continue
-            if state != "exited" or not self._may_restart(starting, KINDS[starting.server.kind].passing_crash):
+            if state != "exited" or not self._may_restart(starting, KINDS[starting.server.kind].transient_crash):
                 raise self._not_ready(starting, elapsed_s)
             self.progress.server(name, "crashed", elapsed_s)
             self._start_again(starting, elapsed_s)

@@ -1,7 +1,7 @@
 """Random clusters as manifests. Each choice takes one byte, so any bytes give a valid cluster.
 
-Fewer bytes give a simpler cluster, to which Hypothesis can reduce a failing example. There are few labels, pods and
-ports, so that selectors match about half of the time.
+Fewer bytes give a simpler cluster. There are few labels, pods and ports,
+so that selectors match about half of the time.
 """
 
 from __future__ import annotations
