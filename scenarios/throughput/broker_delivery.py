@@ -18,8 +18,8 @@ from sim.servers.messaging_protocol import BrokerCluster, Consumer, Publisher
 from sim.support.waiting import poll
 
 from ..broker_cleanup import SELF_REMOVAL
-from .checks.direct import judge_broker_delivery
-from .direct import CONTROL_S, MEASURED_S, STALL_S, stall_actions, usual_segments
+from .checks.direct import MEASURED_S, judge_broker_delivery
+from .direct import CONTROL_S, STALL_S, stall_actions, usual_segments
 from .recording import record
 
 RATE_PER_S = 60.0

@@ -15,15 +15,11 @@ from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
 from sim.errors import SimError
 from sim.scenario import ScenarioContext
 
+from .checks.direct import MEASURED_S
 from .recording import record
 from .shop_load import inject_until_closed
 
 WARM_UP_S = 2.0
-MEASURED_S = 15.0
-"""Two periods of the seven steady seconds that prove a rate, plus one: a single stall cannot spoil both periods.
-
-One period alone must bring enough samples for a verdict: 299 without an error prove 99 %.
-"""
 CONTROL_S = 4.0
 STALL_S = 1.0
 _LONGER_WHEN_REPEATED = 4

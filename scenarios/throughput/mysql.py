@@ -13,8 +13,8 @@ from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocol import SqlSession
 
-from .checks.direct import judge_mysql
-from .direct import CONTROL_S, MEASURED_S, STALL_S, ReconnectingSession, load_server, usual_segments
+from .checks.direct import MEASURED_S, judge_mysql
+from .direct import CONTROL_S, STALL_S, ReconnectingSession, load_server, usual_segments
 
 RATE_PER_S = 45.0
 CONNECTIONS = 16

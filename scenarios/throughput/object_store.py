@@ -9,14 +9,12 @@ from sim.errors import Refused
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocol import ObjectAnswer, ObjectStore
 
-from .checks.direct import judge_object_store
+from .checks.direct import OBJECT_STORE_MEASURED_S, judge_object_store
 from .direct import CONTROL_S, STALL_S, load_server, usual_segments
 
 RATE_PER_S = 25.0
 """The document names no rate. At its CPU limit of 200m the stand-in serves about 60 a second on two cores; a rate near
 that would fail whenever the machine is a little slower."""
-MEASURED_S = 25.0
-"""Two periods of the twelve seconds that bring 299 samples at this rate, plus one."""
 CONNECTIONS = 6
 BODY_BYTES = 64 * 1024
 SHARES = {"GET": 60, "PUT": 30, "DELETE": 10}
@@ -35,7 +33,7 @@ def run(context: ScenarioContext) -> None:
             for key in pool:
                 _good("PUT", store.put(bucket, key, body))
         workers = [partial(_one, store, bucket, pool, body) for pool in pools]
-        load_server(context, store.name, workers, usual_segments(RATE_PER_S, MEASURED_S))
+        load_server(context, store.name, workers, usual_segments(RATE_PER_S, OBJECT_STORE_MEASURED_S))
     finally:
         for pool in pools:
             for key in pool:
@@ -81,7 +79,7 @@ OBJECT_STORE = Scenario(
         "rate_per_s": RATE_PER_S,
         "connections": float(CONNECTIONS),
         "body_bytes": float(BODY_BYTES),
-        "measured_s": MEASURED_S,
+        "measured_s": OBJECT_STORE_MEASURED_S,
         "control_s": CONTROL_S,
         "stall_s": STALL_S,
     },

@@ -18,6 +18,13 @@ from .objectives import check_load
 from .stall_control import check_stall
 
 PIPELINED = "pipelined"
+MEASURED_S = 15.0
+"""Two periods of the seven steady seconds that prove a rate, plus one: a single stall cannot spoil both periods.
+
+One period alone must bring enough samples for a verdict: 299 without an error prove 99 %.
+"""
+OBJECT_STORE_MEASURED_S = 25.0
+"""Two periods of the twelve seconds that bring 299 samples at the object store's rate, plus one."""
 
 
 def judge_mysql(evidence: Evidence) -> Verdict:
@@ -42,7 +49,7 @@ def judge_broker_delivery(evidence: Evidence) -> Verdict:
 def judge_object_store(evidence: Evidence) -> Verdict:
     """Reports warp's metrics: operations per second in the median and slowest second, and latency per operation."""
     findings = Findings.of(evidence)
-    load = _check(evidence, (MEASURED,), findings)
+    load = _check(evidence, (MEASURED,), findings, OBJECT_STORE_MEASURED_S)
     if load is not None and load.seconds:
         answered = [float(second.answered) for second in load.seconds]
         findings.numbers["median_second_per_s"] = statistics.median(answered)
@@ -58,7 +65,9 @@ def judge_redis(evidence: Evidence) -> Verdict:
     return findings.verdict(_pass_reason("round trips"))
 
 
-def _check(evidence: Evidence, names: Sequence[str], findings: Findings) -> Load | None:
+def _check(
+    evidence: Evidence, names: Sequence[str], findings: Findings, first_attempt_s: float = MEASURED_S
+) -> Load | None:
     """Checks the segments with these names; the numbers of all but the first carry their segment's name."""
     seen = loads(evidence.observations)
     if WARM_UP not in seen:
@@ -69,7 +78,7 @@ def _check(evidence: Evidence, names: Sequence[str], findings: Findings) -> Load
             findings.inconclusive.insert(0, f"nothing was measured ({name})")
             continue
         part = findings if name == names[0] else Findings.of(evidence)
-        check_load(load, promised(evidence), part)
+        check_load(load, promised(evidence), part, first_attempt_s=first_attempt_s)
         if part is not findings:
             findings.failures += [f"{name}: {line}" for line in part.failures]
             findings.inconclusive += [f"{name}: {line}" for line in part.inconclusive]

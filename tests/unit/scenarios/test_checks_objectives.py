@@ -41,3 +41,25 @@ def test_seconds_of_a_rising_rate_are_warm_up_despite_slow_responses() -> None:
     findings = _checked([5, 12, 20, 28, *_SCATTERED], latency_s=0.08)
     assert findings.inconclusive == []
     assert findings.numbers["warm_up_s"] == 4
+
+
+def _repeat_that_settles_after_30_s(unsteady_latency_s: float) -> Findings:
+    unsteady = segment(MEASURED, seconds=30, latency_s=unsteady_latency_s)[:30]
+    observations = [
+        *(replace(o, detail={**o.detail, "answered": 10 + 60 * (second % 2)}) for second, o in enumerate(unsteady)),
+        *segment(MEASURED, seconds=60)[30:],
+    ]
+    findings = Findings(contention=QUIET)
+    check_load(loads(observations)[MEASURED], Promise(1.0, 0.01), findings, first_attempt_s=15.0)
+    return findings
+
+
+def test_a_longer_repeat_does_not_pass_off_its_slow_half_as_warm_up() -> None:
+    findings = _repeat_that_settles_after_30_s(unsteady_latency_s=3.0)
+    assert findings.numbers["warm_up_s"] == 8
+    assert "the 99th percentile is above 1000 ms" in findings.failures[0]
+
+
+def test_a_longer_repeat_that_is_unsteady_but_fast_at_first_passes() -> None:
+    findings = _repeat_that_settles_after_30_s(unsteady_latency_s=0.02)
+    assert (findings.failures, findings.inconclusive) == ([], [])
