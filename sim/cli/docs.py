@@ -52,9 +52,9 @@ def docs(*, page: str | None) -> None:
 
 def _explained(name: str, page_names: list[str]) -> str:
     """``name`` may also be the key of a cause, as reports print it."""
-    from sim.checks.verify.causes.edits import EXPLAINED_BY  # noqa: PLC0415 - a page needs none of the checks
-    from sim.checks.verify.rules import rules_by_name  # noqa: PLC0415
     from sim.report.explanation import explanation_text  # noqa: PLC0415
+    from sim.verify.causes.edits import EXPLAINED_BY  # noqa: PLC0415 - a page needs none of the checks
+    from sim.verify.checks.rules import rules_by_name  # noqa: PLC0415
 
     rules, kind = rules_by_name(), name.partition("/")[0]
     if rule := rules.get(EXPLAINED_BY.get(kind, kind)):

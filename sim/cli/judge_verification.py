@@ -13,11 +13,11 @@ from sim.checks.judging import exit_code
 from sim.cli.verify_output import print_report
 from sim.errors import EXIT_INTERRUPTED
 from sim.report.printable import one_line
-from sim.report.verify.document import render_json, stored_steps
-from sim.report.verify.write import JSON_FILE, PAGE_FILE
 from sim.result import Result
-from sim.run.verify.saved import judge_folder
 from sim.verdict import Status
+from sim.verify.report.document import render_json, stored_steps
+from sim.verify.report.write import JSON_FILE, PAGE_FILE
+from sim.verify.saved.folder import judge_folder
 
 
 def judge_verification(folder: Path, *, strict: bool, as_json: bool, everything: bool = False) -> int:

@@ -190,8 +190,8 @@ def commands(*, directory: Path) -> None:
 @click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
 def audit_rules(*, directory: Path) -> None:
     """Write audit-rules.md, which explains each rule of 'sim audit' and 'sim verify'."""
-    from sim.checks.verify.rules import rule_groups  # noqa: PLC0415 - only this command needs them
     from sim.report.explanation import render_rule_reference  # noqa: PLC0415
+    from sim.verify.checks.rules import rule_groups  # noqa: PLC0415 - only this command needs them
 
     _write(directory / "audit-rules.md", render_rule_reference(rule_groups()), 0o644)
 

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from sim.checks.verify import acceptance
 from sim.cli import options
 from sim.cli.output_file import write_output
 from sim.cli.spinner import say, spinner
@@ -40,19 +39,20 @@ from sim.cli.verify_topology import compared_with
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
-from sim.report.verify import write
-from sim.report.verify.model import Report
 from sim.report.write import new_run_directory, point_latest
 from sim.result import Step
-from sim.run.verify.context import LiveOptions, Verification
-from sim.run.verify.sources import Sources
-from sim.run.verify.verification import verify
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.project import Project, find_project
 from sim.verdict import Status
+from sim.verify.checks import acceptance
+from sim.verify.context import LiveOptions, Verification
+from sim.verify.pipeline import verify
+from sim.verify.report import write
+from sim.verify.report.model import Report
+from sim.verify.sources import Sources
 
 if TYPE_CHECKING:
-    from sim.run.verify.incremental.tracking import Tracking
+    from sim.verify.incremental.tracker import Tracking
 
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
 
@@ -205,13 +205,13 @@ def _tracking(context: Verification, sources: Sources, earlier: Path | None) -> 
     if context.steps[-1].number <= Step.DOCUMENTED.number:
         context.notes += ["--since changes nothing for steps 1 and 2: they always run in full"] * bool(earlier)
         return None
-    from sim.run.verify.incremental.tracking import Tracking  # noqa: PLC0415 - slow to load
+    from sim.verify.incremental.tracker import Tracking  # noqa: PLC0415 - slow to load
 
     return Tracking(context, sources, earlier)
 
 
 def _with_fixes(report: Report, context: Verification, sources: Sources) -> Report:
-    from sim.run.verify.fixing.fix import with_fixes  # noqa: PLC0415 - only --fix needs its libraries
+    from sim.verify.fixes.fix import with_fixes  # noqa: PLC0415 - only --fix needs its libraries
 
     return report if report.interrupted else with_fixes(report, context, sources)
 
@@ -225,7 +225,7 @@ def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:
             next_step="name a kustomization, a Helm chart, a folder of manifests or a file",
         )
     if url:
-        from sim.run.verify.live.http_load import target_of  # noqa: PLC0415 - slow to load
+        from sim.verify.observers.http_load import target_of  # noqa: PLC0415 - slow to load
 
         target_of(url, unit.inventory)  # refused now, not after the drills
 

@@ -8,11 +8,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from sim.errors import BadInput
-from sim.report.verify import write
-from sim.report.verify.document import stored_steps
 from sim.report.write import find_run
-from sim.run.verify.sources import Sources, at_revision
-from sim.run.verify.verification import Baseline
+from sim.verify.pipeline import Baseline
+from sim.verify.report import write
+from sim.verify.report.document import stored_steps
+from sim.verify.sources import Sources, at_revision
 
 
 @contextmanager

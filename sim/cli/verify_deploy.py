@@ -18,8 +18,8 @@ from sim.backends.kubernetes.shared import lease
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.manifests.discover.inventory import Inventory
 from sim.report.printable import one_line
-from sim.run.verify.live.adapting import Supply, adapt
-from sim.run.verify.live.confining import Confinement, confine, namespaces_for, storage_classes_for
+from sim.verify.deployment.adaptations import Supply, adapt
+from sim.verify.deployment.allow_list import Confinement, confine, namespaces_for, storage_classes_for
 
 
 def site_for(given: Mapping[str, Any], inventory: Inventory, say: Callable[[str], None]) -> Site | None:

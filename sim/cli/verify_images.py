@@ -17,8 +17,8 @@ from sim.cli.spinner import is_animated
 from sim.errors import BadInput, SimError
 from sim.manifests.discover.inventory import Inventory
 from sim.report.printable import one_line
-from sim.run.verify.images import ImageOptions, can_be_pulled, images_of, needs_no_consent, paired_builds
 from sim.support.project import Project
+from sim.verify.images import ImageOptions, can_be_pulled, images_of, needs_no_consent, paired_builds
 
 _LISTED = 12
 

@@ -15,9 +15,9 @@ from sim.cli import context_options
 from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Step
-from sim.run.verify.context import LiveOptions
-from sim.run.verify.live.preview import preview
-from sim.run.verify.on_context import activities_of, namespaces_of
+from sim.verify.context import LiveOptions
+from sim.verify.dry_run import preview
+from sim.verify.permissions import activities_of, namespaces_of
 
 
 def remit_for(given: Mapping[str, Any], inventory: Inventory, steps: Sequence[Step], live: LiveOptions) -> Remit | None:

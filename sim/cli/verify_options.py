@@ -9,17 +9,17 @@ from typing import Any
 import click
 
 from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE, Limits
-from sim.checks.verify import acceptance
-from sim.checks.verify.live.repeats import names_of, shortest_name
 from sim.cli import context_options, options
 from sim.cli.api_server import settings_option
 from sim.errors import BadInput
 from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.inventory import Inventory
-from sim.report.verify import write
 from sim.result import Step
 from sim.topology.object_id import ObjectId
 from sim.topology.problems import suggest
+from sim.verify.checks import acceptance
+from sim.verify.checks.repeats import names_of, shortest_name
+from sim.verify.report import write
 
 _LISTED = 20
 _FILE = click.Path(path_type=Path, dir_okay=False)
@@ -182,7 +182,7 @@ def chosen_drills(given: dict[str, Any], steps: Sequence[Step]) -> tuple[str, ..
     names = tuple(dict.fromkeys(options.split_names(*given["drills"])))
     if not given["drills"]:
         return ()
-    from sim.run.verify.drills.table import DRILLS  # noqa: PLC0415 - slow to load
+    from sim.verify.drills.table import DRILLS  # noqa: PLC0415 - slow to load
 
     known = {each.option: each for each in DRILLS}
     if Step.SURVIVES not in steps:

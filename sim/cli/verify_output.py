@@ -17,14 +17,14 @@ from sim.cli.spinner import is_animated, say, spinner
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
 from sim.report.printable import one_line, printable
-from sim.report.verify.causes import causes_of
-from sim.report.verify.causes_text import News
-from sim.report.verify.model import Command, Report, unit_rows
-from sim.report.verify.terminal import View
 from sim.result import Step
-from sim.run.verify.sources import Sources
 from sim.support.waiting_text import without_time_left
 from sim.support.wrapping import wrapped
+from sim.verify.report.causes import causes_of
+from sim.verify.report.causes_text import News
+from sim.verify.report.model import Command, Report, unit_rows
+from sim.verify.report.terminal import View
+from sim.verify.sources import Sources
 
 _LISTED_UNITS = 25
 _DEPLOYING = (

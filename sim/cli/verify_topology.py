@@ -9,17 +9,17 @@ from functools import cache
 from typing import Any
 
 from sim.backends.preparing import read_topology_file
-from sim.checks.verify.documented.resemblance import has_most_services, resembles
 from sim.cli.options import names_topology
 from sim.cli.render import kustomize_files
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.render.kustomize.layout import Layout
 from sim.manifests.units.finding import Unit
 from sim.result import Step
-from sim.run.verify.sources import likely_environment, read_rendered
 from sim.support.project import find_project
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
+from sim.verify.checks.documented.resemblance import has_most_services, resembles
+from sim.verify.sources import likely_environment, read_rendered
 
 
 @dataclass(frozen=True, slots=True)

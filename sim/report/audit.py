@@ -9,13 +9,13 @@ from collections.abc import Callable, Iterator, Mapping
 from sim.manifests.audit.model import Audit
 from sim.report.explanation import docs_command
 from sim.report.findings_text import FindingsText
+from sim.report.groups import grouped
 from sim.report.junit import Case, Ending, Suite, write_junit
+from sim.report.labels import with_place
 from sim.report.printable import one_line
 from sim.report.sarif import sarif_result, write_sarif
-from sim.report.verify.groups import grouped
-from sim.report.verify.model import counted
-from sim.report.verify.words import with_place
 from sim.result import Result, Rule, Severity
+from sim.support.wording import counted
 
 _NAMED_RULES = 4
 

@@ -8,9 +8,10 @@ from collections.abc import Sequence
 import click
 
 from sim.report.explanation import docs_command
+from sim.report.groups import Alike, Group, short_name
+from sim.report.labels import LABELS, SYMBOLS
 from sim.report.printable import one_line, printable
-from sim.report.verify.groups import Alike, Group, short_name
-from sim.report.verify.words import LABELS, SYMBOLS, some
+from sim.support.wording import some
 
 _COLOURS = {
     **dict.fromkeys(("fail", "critical", "error"), "red"),

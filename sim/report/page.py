@@ -18,7 +18,7 @@ from sim.report.summary import (
     number_text,
     word,
 )
-from sim.report.verify.words import some
+from sim.support.wording import some
 
 TEMPLATES = Path(__file__).parent / "templates"
 SHARED_STYLESHEET = "charts.css"

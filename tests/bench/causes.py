@@ -7,14 +7,14 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from sim.checks.verify.live.durability import WRITES_LOST
-from sim.checks.verify.live.starts import NOT_STARTED
-from sim.checks.verify.live.survives import SINGLE_POINT
 from sim.manifests.audit.audit import RULES
-from sim.report.verify.model import Report, ServerRow
-from sim.report.verify.terminal import View
-from sim.report.verify.write import PAGE_FILE, write_report
 from sim.result import Place, Result, Step, StepRun
+from sim.verify.checks.starts import NOT_STARTED
+from sim.verify.checks.survives.availability import SINGLE_POINT
+from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.report.model import Report, ServerRow
+from sim.verify.report.terminal import View
+from sim.verify.report.write import PAGE_FILE, write_report
 from tests.bench.measuring import Figure, keep
 
 _WORKLOADS = 100

@@ -13,8 +13,8 @@ from pathlib import Path
 from docker import DockerClient
 
 from sim.backends.containers import cluster_state, state
-from sim.checks.verify.live import operations as ops
 from sim.history import only, read_history
+from sim.verify.events import operations as ops
 from tests.bench.measuring import Figure, keep
 from tests.docker.client_manifests import LIVE, MYSQL, PAUSE, READY, mysql, web, write_manifests
 

@@ -24,8 +24,8 @@ from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.shared import lease
 from sim.backends.kubernetes.shared.consent import LABEL
 from sim.clock import SystemClock
-from sim.run.verify.drills.rollout import RESTARTED
 from sim.support.waiting import poll
+from sim.verify.drills.rollout import RESTARTED
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from sim.run.verify.sources import Sources
+from sim.verify.sources import Sources
 from tests.docker.kept import SIM
 from tests.docker.shared_cluster import skip_without_cluster
 

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from sim.run.verify.saved import judge_folder
+from sim.verify.saved.folder import judge_folder
 from tests.docker.kept import SIM
 
 _REDIS = """\

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE
-from sim.report.verify.write import JSON_FILE
-from sim.run.verify.saved import EVIDENCE_FILE
+from sim.verify.report.write import JSON_FILE
+from sim.verify.saved.folder import EVIDENCE_FILE
 
 RECORDINGS = Path(__file__).parent
 SUFFIX = ".tar.xz"

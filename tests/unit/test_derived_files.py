@@ -6,7 +6,6 @@ from pathlib import Path
 
 from scenarios import SCENARIOS
 from sim.backends.preparing import StackOptions, planner, read_topology_file
-from sim.checks.verify.rules import rule_groups
 from sim.cli.app import cli
 from sim.cli.reference import command_reference
 from sim.manifests.render.compose import project_subnet, render_compose
@@ -19,6 +18,7 @@ from sim.services.contract.environment import EVERY_SERVICE
 from sim.services.contract.events import EVENTS
 from sim.services.contract.queues import service_queues
 from sim.services.contract.signals import SERVICE_SIGNALS
+from sim.verify.checks.rules import rule_groups
 
 ROOT = Path(__file__).parents[2]
 

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from sim.checks.verify.live.operations import UPGRADED
 from sim.record import HISTORY_FILE
-from sim.run.verify.drills.table import DRILLS
+from sim.verify.drills.table import DRILLS
+from sim.verify.events.operations import UPGRADED
 from tests.recordings.__main__ import main
 from tests.recordings.archive import RECORDINGS, SUFFIX, Files, read_archive, recorded_names
 from tests.recordings.kept_runs import OF_THE_GATE

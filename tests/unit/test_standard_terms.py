@@ -29,7 +29,7 @@ _INSTEAD = {
 _DIALECT = re.compile(rf"(?<![\w./-])(?:{'|'.join(_INSTEAD)})(?:s|ed|ing)?(?![\w/-])", re.IGNORECASE)
 _NOT_READ = (
     "sim/services/",  # runs inside containers
-    "sim/checks/verify/identity.py",  # the words of stored reports
+    "sim/verify/earlier_releases.py",  # the words of stored reports
 )
 _RELEASED = ("control groups", "install a plug-in")
 """Whole literals that are released values in JSON, and so must stay."""

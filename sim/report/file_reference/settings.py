@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.checks.verify.acceptance import ENTRY_KEYS
+from sim.support.accepted_keys import ENTRY_KEYS
 from sim.support.image_build import BUILD_KEYS
 from sim.support.keys import TEXT, Key, Schema, table_of
 from sim.support.objectives import OBJECTIVE_KEYS

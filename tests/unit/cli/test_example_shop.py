@@ -8,7 +8,7 @@ from pathlib import Path
 
 from sim.cli import verify
 from sim.result import Step
-from sim.run.verify import steps
+from sim.verify.steps import table as steps
 from tests.unit.samples.program import Program
 
 _REPOSITORY = Path(__file__).parents[3]

@@ -13,16 +13,17 @@ from xml.etree import ElementTree as ET
 import pytest
 from click.testing import CliRunner, Result
 
-from sim.checks.verify.live.durability import WRITES_LOST
-from sim.checks.verify.live.starts import DEAD_PORT
 from sim.cli.verify import verify_manifests
 from sim.errors import BadInput, RigError
 from sim.result import Rule, Severity, Step
-from sim.run.verify import accepted, steps
-from sim.run.verify.context import Verification
-from sim.run.verify.saved import judge_folder
 from sim.support.waiting_text import waiting_text
 from sim.verdict import Status
+from sim.verify.checks.starts import DEAD_PORT
+from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.context import Verification
+from sim.verify.saved.folder import judge_folder
+from sim.verify.steps import accepted
+from sim.verify.steps import table as steps
 from tests.unit.samples.verify_sample import SHOP, changed, written
 
 _WRONG_PORT = changed("targetPort: http", "targetPort: web")

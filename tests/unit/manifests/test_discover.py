@@ -6,12 +6,12 @@ import json
 
 import pytest
 
-from sim.checks.verify.accounts import account_results
-from sim.checks.verify.jobs import job_results
 from sim.manifests.discover.hosts import hosts_in
 from sim.manifests.discover.recognition import recognize
 from sim.servers.container import Container, parse_image
 from sim.verdict import Status
+from sim.verify.checks.accepted.accounts import account_results
+from sim.verify.checks.accepted.jobs import job_results
 from tests.unit.samples.verify_sample import SHOP, changed, inventory_of
 
 

@@ -9,8 +9,8 @@ import pytest
 
 from sim.manifests.discover.embedded import secrets_inside
 from sim.manifests.discover.inventory import discover
-from sim.report.verify.redaction import Redactor
 from sim.topology.object_id import ObjectId
+from sim.verify.redaction import Redactor
 
 _SECRET = "opens-nothing"
 

@@ -17,13 +17,14 @@ import pytest
 from jsonschema import Draft7Validator
 from ruamel.yaml import YAML
 
-from sim.checks.verify.acceptance import ENTRY_KEYS, parse_acceptances
 from sim.errors import BadInput
 from sim.report.file_reference.files import ACCEPTED, PROJECT, TOPOLOGY, reference_files
+from sim.support.accepted_keys import ENTRY_KEYS
 from sim.support.image_build import BUILD_KEYS
 from sim.support.objectives import OBJECTIVE_KEYS, Objective
 from sim.support.project import SETTINGS, Project, find_project
 from sim.topology.load import parse_topology, same_platform, topology_text
+from sim.verify.checks.acceptance import parse_acceptances
 from tests.unit.samples import topology_variants
 from tests.unit.samples.own_programs import EVERY_FIELD, HEAD
 

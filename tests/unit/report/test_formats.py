@@ -14,18 +14,18 @@ import pytest
 from sim import __version__
 from sim.checks.comparison.model import Call, Comparison, Question, VerdictChange
 from sim.checks.comparison.runs import Build
-from sim.checks.verify.against import compare_results
 from sim.manifests.audit import model as audit
 from sim.record import LeftOut, Record
 from sim.report.audit import WRITERS
 from sim.report.comparison import render_comparison_junit
 from sim.report.run_junit import render_junit
-from sim.report.verify import ci
-from sim.report.verify.markdown import render_markdown
-from sim.report.verify.model import Against, Report
-from sim.report.verify.terminal import View
 from sim.result import Origin, Place, Rule, Severity, Step, StepRun
 from sim.verdict import Status
+from sim.verify.checks.against import compare_results
+from sim.verify.report import ci
+from sim.verify.report.markdown import render_markdown
+from sim.verify.report.model import Against, Report
+from sim.verify.report.terminal import View
 from tests.unit.samples.report_sample import sample_record, sample_topology
 
 _PINNED = Path(__file__).with_name("pinned_reports")

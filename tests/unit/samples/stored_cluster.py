@@ -27,7 +27,7 @@ from sim.backends.kubernetes.resources import (
 )
 from sim.backends.kubernetes.shared import guarding, lease
 from sim.backends.kubernetes.shared.requests import Target
-from sim.run.verify.live import fencing
+from sim.verify.deployment import egress_block as fencing
 from tests.unit.samples.api_server_stub import ApiServer, Reply, Request, api_server
 
 CREATED_AT = "2026-06-01T00:00:00Z"

@@ -15,9 +15,9 @@ from sim.backends.kubernetes.drilled import Provided
 from sim.backends.kubernetes.resources import PODS, Resource
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.history import History
-from sim.run.verify.live.deployed import Deployed
-from sim.run.verify.live.recording import Recorder
-from sim.run.verify.live.view import CONTROLLERS, View
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.cluster.view import CONTROLLERS, View
 from tests.unit.samples.verify_live_sample import Object, inventory_of
 
 NODE = "node-1"

@@ -7,13 +7,13 @@ from datetime import date
 from typing import Any
 
 from sim.checks import operations as ledger
-from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.judging import Evidence, judge_step
 from sim.history import Observation
-from sim.report.verify.model import Report
-from sim.report.verify.pictures.workloads import workload_rows
 from sim.result import Step, StepRun
-from sim.run.verify.saved import Saved
+from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.events import operations as ops
+from sim.verify.report.model import Report
+from sim.verify.report.pictures.workloads import workload_rows
+from sim.verify.saved.folder import Saved
 from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, seen, service, subject
 
 MARKUP = "<img src=x><b id=injected>\"'&"

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 import pytest
 
 from sim.errors import Unreachable
-from sim.run.verify.live.queues import weakest
 from sim.servers.rabbitmq.inspecting import membership, queues_by_api
 from sim.servers.redis.sentinel import obstacle_of
+from sim.verify.observers.queues import weakest
 
 _CLASSIC = {"vhost": "/", "type": "classic", "durable": True, "node": "a", "effective_policy_definition": {}}
 _ROWS = [

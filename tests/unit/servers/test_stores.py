@@ -6,16 +6,16 @@ from dataclasses import replace
 
 import pytest
 
-from sim.checks.verify.accounts import account_results
-from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.durability import judge_ledger
-from sim.checks.verify.live.fast import judge_fast
-from sim.checks.verify.live.subjects import Subjects
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.servers.kinds import STORES
 from sim.servers.store import ONLY_TLS
 from sim.verdict import Status
+from sim.verify.checks.accepted.accounts import account_results
+from sim.verify.checks.fast import judge_fast
+from sim.verify.checks.subjects import Subjects
+from sim.verify.checks.survives.durability import judge_ledger
+from sim.verify.events import operations as ops
 from tests.unit.samples.stores_sample import audited, on_pvc, server_of
 from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, made, outcomes, seen, subject
 

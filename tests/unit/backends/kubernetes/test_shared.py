@@ -17,7 +17,7 @@ from sim.backends.kubernetes.shared.credentials import filled_in
 from sim.backends.kubernetes.shared.lease import is_within
 from sim.cli.app import cli
 from sim.errors import BadInput, RigError
-from sim.run.verify.live.caution import error_rate_exceeded, in_batches
+from sim.verify.observers.safeguards import error_rate_exceeded, in_batches
 
 _VERIFY = ("verify", str(Path(__file__).parents[3] / "docker" / "verify_shop.yaml"), "--no-topology")
 _KUBECONFIG = """

@@ -1,1 +1,0 @@
-"""The results of ``sim verify``, and the pure checks that give them."""

@@ -1,1 +1,0 @@
-"""Judges the history of the steps of ``sim verify`` that run on a cluster. Pure."""

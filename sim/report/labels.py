@@ -1,0 +1,28 @@
+"""The words and symbols for a result's outcome, which ``sim audit`` and ``sim verify`` share."""
+
+from __future__ import annotations
+
+from sim.result import Result
+
+SYMBOLS = {
+    **dict.fromkeys(("fail", "critical", "error"), "✗"),
+    "pass": "✓",
+    "warning": "!",
+    "unknown": "?",
+    "beyond": "≈",
+    "accepted": "=",
+    "skipped": "·",
+    "better": "✓",
+}
+LABELS = {
+    **{
+        word: word.upper() for word in ("pass", "fail", "critical", "error", "warning", "unknown", "accepted", "better")
+    },
+    "beyond": "NOT CHECKED",
+    "skipped": "NOT RUN",
+}
+
+
+def with_place(result: Result) -> str:
+    """In one line, for a result that has no subject."""
+    return f"{result.place}: {result.message}" + f". Try: {result.mend}" * bool(result.mend)

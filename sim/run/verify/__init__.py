@@ -1,1 +1,0 @@
-"""The steps of ``sim verify``: the user's own manifests, read, compared, started and drilled."""

@@ -1,0 +1,1 @@
+"""From manifests and history to results. No check touches a cluster."""

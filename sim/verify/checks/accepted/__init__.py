@@ -1,0 +1,1 @@
+"""Step 1's rules beside those of the audit."""

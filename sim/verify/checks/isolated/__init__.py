@@ -1,0 +1,1 @@
+"""Step 4: connections, host names and buckets."""

@@ -1,0 +1,60 @@
+"""A server's log against the size of its PVC. It is not drilled: sim's cluster does not enforce that size."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Server
+from sim.result import Details, Origin, Result, Rule, Severity, Step
+from sim.servers.capacity import DAY_S, KeptLog, size_text
+from sim.servers.tuning import with_all_flags
+from sim.support.wording import counted
+
+LOG_FILLS_VOLUME = Rule(
+    "log-fills-volume",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "A server's log can fill its volume",
+    promise="Servers' logs fit on their volumes",
+    finds="A binary log, WAL, append-only file, oplog or Kafka's segments alone can fill the server's PVC, or would "
+    "at 2 kB a second within their retention period. No drill measures this.",
+    reason="On a full volume the server accepts no writes, and may not start again. That happens weeks after the "
+    "deployment.",
+    mend="Lower the log's retention, such as binlog_expire_logs_seconds or max_wal_size, or request a larger PVC.",
+)
+_LIGHT_LOAD_BYTES_PER_S = 2000
+"""About five small commits a second. The real load is not in the manifests, so only a volume that this fills counts."""
+
+
+def log_retention_results(inventory: Inventory) -> Iterator[Result]:
+    for server in inventory.servers:
+        log = server.store.kept_log(with_all_flags(server.container))
+        volume = server.container.mount_over(log.path) if log and log.path else server.data
+        if log and volume and volume.size_bytes and server.workload.replicas:
+            yield _judged(server, log, volume.size_bytes, inventory)
+
+
+def _judged(server: Server, log: KeptLog, volume_bytes: int, inventory: Inventory) -> Result:
+    subject, pvc = server.workload.id, f"its PVC of {size_text(volume_bytes)}"
+    details: Details = {"aspect": log.name, "place": inventory.locate(subject, *server.container.path)}
+    needs = f"its {log.name} takes {size_text(log.least_bytes)} ({log.why})" if log.least_bytes else log.why
+    if math.isinf(log.kept_s):
+        kept = "it is never purged"
+    elif log.kept_s:
+        period = counted(log.kept_s / DAY_S, "day") if log.kept_s >= DAY_S else f"{log.kept_s:.0f} s"
+        kept = f"it is kept for {period}, so {size_text(volume_bytes / log.kept_s)} a second would fill the volume"
+    else:
+        kept = ""
+    if log.least_bytes >= volume_bytes:
+        message, evidence = f"{needs}, which leaves no room on {pvc}", kept
+    elif log.kept_s * _LIGHT_LOAD_BYTES_PER_S > volume_bytes:
+        message, evidence = f"its {log.name} outgrows {pvc}: {kept}", needs
+    else:
+        return LOG_FILLS_VOLUME.passed(subject, f"{needs} of {pvc}", *filter(None, [kept]), **details)
+    if server.has_unread_settings:
+        details |= {"origin": Origin.SIM, "beyond_fidelity": True}
+        return LOG_FILLS_VOLUME.unknown(subject, "sim could not read all of its settings", message, **details)
+    details["mend"] = f"{log.fix}, or request a larger PVC."
+    return LOG_FILLS_VOLUME.failed(subject, message, *filter(None, [evidence]), **details)

@@ -1,0 +1,1 @@
+"""Step 5: what the drills did to data, availability and clients."""

@@ -1,0 +1,104 @@
+"""Which pod of a replicated server is its primary. The servers are asked, so the answer holds after a failover too."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+
+from sim.clock import Clock
+from sim.errors import SimError
+from sim.manifests.discover.model import Server
+from sim.servers.endpoint import Endpoint
+from sim.servers.login import Login
+from sim.topology.object_id import ObjectId
+from sim.verify.cluster.view import Backend, View
+
+Connect = Callable[[str, int], Endpoint]
+"""From a pod's address and port."""
+
+
+@dataclass(slots=True)
+class _Group:
+    """``members``: the workloads whose pods can become its primary."""
+
+    members: list[Server]
+    primary: str = ""
+
+
+@dataclass(slots=True)
+class Replication:
+    """Safe to share between threads. A server's roles are read when it is first used, before any fault.
+
+    ``queue_types``: for a broker, the type that sim's queues get in order to be like the user's.
+    """
+
+    view: View
+    connect: Connect
+    clock: Clock
+    queue_types: dict[ObjectId, str] = field(default_factory=dict)
+    _first_roles: dict[ObjectId, Mapping[str, bool | None]] = field(default_factory=dict)
+    _groups: dict[ObjectId, _Group] = field(default_factory=dict)
+    _lock: threading.Lock = field(default_factory=threading.Lock)
+
+    def ready(self, server: Server) -> list[Backend]:
+        pods = self.view.ready_pods(server.workload)
+        return [Backend(pod["metadata"]["name"], pod["status"]["podIP"], server.port) for pod in pods]
+
+    def login(self, server: Server, backend: Backend) -> Login:
+        return Login(backend.pod, lambda: self.connect(backend.address, backend.port), server.credentials, self.clock)
+
+    def has_only_replicas(self, server: Server) -> bool:
+        """As a chart's workload of read replicas has."""
+        return set(self._roles_at_first(server).values()) == {True}
+
+    def add_replicas(self, server: Server, replicas: Sequence[Server]) -> None:
+        """Other workloads that were seen to replicate it."""
+        if replicas:
+            self._groups[server.workload.id] = _Group([server, *replicas])
+
+    def primary(self, server: Server) -> list[Backend] | None:
+        """One pod, or none while there is no primary. None for a server without replicas."""
+        if (group := self._group_of(server)) is None:
+            return None
+        # An old primary may come back as one for a moment. Clients stay with the new one, and so does sim.
+        for member, backend in sorted(self.pods(server), key=lambda each: each[1].pod != group.primary):
+            if self._is_replica(member, backend) is False:
+                group.primary = backend.pod
+                return [backend]
+        return []
+
+    def members(self, server: Server) -> list[Server]:
+        """Itself, and the workloads that were seen to replicate it."""
+        group = self._groups.get(server.workload.id)
+        return group.members if group else [server]
+
+    def pods(self, server: Server) -> list[tuple[Server, Backend]]:
+        """The ready pods of its members."""
+        return [(member, each) for member in self.members(server) for each in self.ready(member)]
+
+    def roles(self, server: Server) -> Mapping[str, bool | None]:
+        """Whether each of them is a replica now; None without an answer. Empty for a server without replicas."""
+        pods = self.pods(server) if self._group_of(server) else ()
+        return {backend.pod: self._is_replica(member, backend) for member, backend in pods}
+
+    def _group_of(self, server: Server) -> _Group | None:
+        if server.workload.replicas > 1 and set(self._roles_at_first(server).values()) >= {True, False}:
+            self._groups.setdefault(server.workload.id, _Group([server]))
+        return self._groups.get(server.workload.id)
+
+    def _roles_at_first(self, server: Server) -> Mapping[str, bool | None]:
+        with self._lock:
+            if server.workload.id not in self._first_roles:
+                roles = {each.pod: self._is_replica(server, each) for each in self.ready(server)}
+                self._first_roles[server.workload.id] = roles
+            return self._first_roles[server.workload.id]
+
+    def _is_replica(self, server: Server, backend: Backend) -> bool | None:
+        """None without an answer."""
+        ledger = server.store.ledger
+        ask = ledger and ledger.access.is_replica
+        try:
+            return ask(self.login(server, backend)) if ask else None
+        except SimError:
+            return None

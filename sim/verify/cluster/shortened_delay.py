@@ -1,0 +1,28 @@
+"""The initial delay of a readiness probe that sim has shortened, and how to restore it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sim.backends.kubernetes.resources import Object
+
+PROBE, DELAY_FIELD = "readinessProbe", "initialDelaySeconds"
+
+
+@dataclass(frozen=True, slots=True)
+class Delay:
+    """``pointer`` leads to the field in its controller."""
+
+    pointer: str
+    real_s: int
+    short_s: int
+
+    @property
+    def shortening(self) -> Object:
+        """An operation of a JSON patch."""
+        return {"op": "replace", "path": self.pointer, "value": self.short_s}
+
+    def restored_in(self, containers: Sequence[Object]) -> list[Object]:
+        (server,) = containers
+        return [server | {PROBE: server[PROBE] | {DELAY_FIELD: self.real_s}}]

@@ -1,0 +1,30 @@
+"""The cluster of one verification. Only this file knows where it comes from."""
+
+from __future__ import annotations
+
+from contextlib import AbstractContextManager
+
+from sim.backends.kubernetes.api import Context, KubernetesApi
+from sim.backends.kubernetes.control_plane.prerequisites import require_supported_machine
+from sim.backends.kubernetes.drilled import DrilledCluster
+from sim.backends.kubernetes.ephemeral.cluster import ephemeral_cluster
+from sim.backends.kubernetes.own_cluster import own_cluster
+from sim.backends.kubernetes.resources import NAMESPACES, name_of
+from sim.backends.kubernetes.shared.cluster import shared_cluster
+from sim.backends.preparing import read_topology_file
+from sim.verify.context import Verification
+from sim.verify.deployment.allow_list import namespaces_for
+from sim.verify.deployment.image_supply import images_under_way
+
+
+def drilled_cluster(context: Verification) -> AbstractContextManager[DrilledCluster]:
+    """For ``context.once``. A new cluster reads from its topology only which images sim builds, so the usual serves."""
+    if remit := context.options.shared:
+        return shared_cluster(KubernetesApi(Context(remit.consent.context)), remit, context.say)
+    if site := context.options.deploy:
+        existing = map(name_of, KubernetesApi(Context(site.context)).items(NAMESPACES))
+        return ephemeral_cluster(site, namespaces_for(context.inventory, set(existing)), context.say)
+    require_supported_machine()
+    context.once(images_under_way)
+    topology, options = read_topology_file(None, context.say).text, context.options
+    return own_cluster(topology, context.say, keep=options.keep, purpose=options.purpose, reuse=options.reuse)

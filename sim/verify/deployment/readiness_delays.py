@@ -1,0 +1,58 @@
+"""Shortens the initial delay of a server's readiness probe, and tells when the real one would have ended.
+
+Only where no verdict can depend on it: sim itself sees when a server with one pod answers. A program's delay may be
+all that keeps requests from a pod that is not warm, and that of a replica decides when the next may be evicted.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Server
+from sim.manifests.discover.probes import probe_number
+from sim.servers.container import text_of
+from sim.topology.object_id import ObjectId
+from sim.topology.plain import at
+from sim.verify.cluster.shortened_delay import DELAY_FIELD, PROBE, Delay
+from sim.verify.deployment.adaptations import Adapted, below
+
+_LEAST_GAIN_S = 10
+_GOES_ON_BESIDE_IT = re.compile(r"(?<![&>])&(?![&>])|\bsleep\b")
+
+
+def shorten_delays(adapted: Adapted, inventory: Inventory) -> dict[ObjectId, Delay]:
+    delays = dict(_delays(adapted, inventory))
+    for server in (each for each in inventory.servers if each.workload.id in delays):
+        known = server.workload.id
+        delay = delays[known]
+        below(adapted.objects[known], *server.container.path, PROBE)[DELAY_FIELD] = delay.short_s
+        adapted.note(
+            known,
+            f"{PROBE}.{DELAY_FIELD} shortened from {delay.real_s} to {delay.short_s}, except in the rollout;"
+            " the times reported include the real delay, and --complete waits for it",
+        )
+    return delays
+
+
+def _delays(adapted: Adapted, inventory: Inventory) -> Iterator[tuple[ObjectId, Delay]]:
+    for server in filter(_is_ready_once_it_listens, inventory.servers):
+        known, container, short_s = server.workload.id, server.container, server.store.first_probe_s
+        real_s = probe_number(container, PROBE, DELAY_FIELD)
+        if real_s - short_s >= _LEAST_GAIN_S and adapted.provided.get(known, {}).get(container.name):
+            pointer = "".join(f"/{each}" for each in (*container.path, PROBE, DELAY_FIELD))
+            yield known, Delay(pointer, real_s, short_s)
+
+
+def _is_ready_once_it_listens(server: Server) -> bool:
+    """The delay may also cover a script, a hook or a sidecar that sets the running server up."""
+    workload, container = server.workload, server.container
+    if workload.id.kind not in {"Deployment", "StatefulSet"} or workload.replicas != 1:
+        return False
+    if server.has_unread_settings or server.port_is_guess or server.obstacle or server.store.ledger is None:
+        return False
+    scripts = (text_of(file) for path, file in container.files.items() if path in container.command_line)
+    has_script = any(map(_GOES_ON_BESIDE_IT.search, (container.command_line, *scripts)))
+    is_alone = [each for each in workload.containers if not each.init] == [container]
+    return is_alone and not has_script and not at(container.spec, "lifecycle", "postStart")

@@ -1,0 +1,44 @@
+"""A pod is deleted, as by ``kubectl delete pod``."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.permissions import Disruption, permissions
+from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
+from sim.manifests.discover.model import Workload
+from sim.topology.object_id import ObjectId
+from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone, first_pods, hit_each
+from sim.verify.drills.survey import READ_PDBS, Survey
+from sim.verify.events.drill_facts import DrillFacts
+
+
+def _aim(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+    """The eviction of a workload's only pod was its deletion, and a start can take a minute."""
+    return first_pods(survey, [each for each in workloads if each.id not in replaced], replaced)
+
+
+def _delete(attempt: Attempt) -> Hits:
+    platform = attempt.platform
+
+    def hit(workload: Workload, pod: Object) -> Hit:
+        began_s = platform.recorder.clock.now_s()
+        platform.cluster.api.delete(PODS, namespace_of(pod), name_of(pod), {"preconditions": {"uid": uid_of(pod)}})
+        return Hit(began_s, f"{name_of(pod)} was deleted", are_gone(platform, workload, [pod]))
+
+    return hit_each(attempt, hit)
+
+
+DRILL = Drill(
+    name="pod deleted",
+    option="delete",
+    permissions=Disruption("delete a pod", (*permissions("", "pods", "delete"), *READ_PDBS)),
+    effect=Effect.DISRUPTS_PODS,
+    facts=DrillFacts("its pod was deleted", is_routine=True),
+    does="Deletes one pod",
+    undo="its controller replaces it",
+    aim=_aim,
+    inject=_delete,
+    in_two_turns=True,
+)

@@ -1,0 +1,202 @@
+"""A node is cordoned and the workloads' pods are evicted from it, as by ``kubectl drain``."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager, nullcontext
+from dataclasses import dataclass, field, replace
+from functools import partial
+
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.api import NOT_FOUND
+from sim.backends.kubernetes.drilled import DrilledCluster, apply_undo, cordon_of
+from sim.backends.kubernetes.permissions import RBAC, Disruption, permissions
+from sim.backends.kubernetes.resources import NODES, PODS, Object, name_of, namespace_of, uid_of
+from sim.errors import Refused
+from sim.manifests.discover.model import Workload
+from sim.support.waiting import poll
+from sim.topology.object_id import ObjectId
+from sim.verify.checks.survives.availability import DRAINED, EVICTED
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.not_ready import why_unschedulable
+from sim.verify.cluster.view import controller_of, is_ending
+from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone
+from sim.verify.drills.survey import READ_PDBS, Survey
+from sim.verify.events.drill_facts import DrillFacts
+
+_ASK_AGAIN_S = 1.0
+_BLOCKED_S = 10.0
+"""An eviction that is refused for this long, while every pod is ready, is refused for good."""
+_SCHEDULED_S = 60.0
+_RESCHEDULED_S = 15.0
+"""How long the scheduler gets to try a pod again, once the pod in its way has ended."""
+_NAMES_A_PDB = re.compile(r"disruption ?budget", re.IGNORECASE)
+"""The status does not tell: 429 is also rate limiting, and overlapping PDBs give 500."""
+
+
+def _on_busiest_node(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
+    """The node with pods of the most workloads, and among those with the most pods."""
+    on_node: dict[str, list[Target]] = {}
+    for workload in workloads:
+        pods = survey.view.ready_pods(workload)
+        for node in filter(survey.may_drain, {pod["spec"]["nodeName"] for pod in pods}):
+            there = tuple(name_of(pod) for pod in pods if pod["spec"]["nodeName"] == node)
+            on_node.setdefault(node, []).append(Target(workload, there, node))
+    nodes = (on_node[node] for node in sorted(on_node))
+    return max(nodes, key=lambda targets: (len(targets), sum(len(each.pods) for each in targets)), default=[])
+
+
+def _each_on_its_busiest(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+    """On a cluster of any size, no one node has pods of them all."""
+    return [target for each in workloads for target in _on_busiest_node(survey, [each], replaced)]
+
+
+def _drain(attempt: Attempt, *, cordons: bool = True) -> Hits:
+    """Gives the node back once each successor has a place, or is seen to get none."""
+    platform, node = attempt.platform, attempt.targets[0].node
+    evictions = {each.workload.id: _Eviction(platform, each.workload, each.node) for each in attempt.targets}
+
+    def is_decided(workload: Workload) -> bool:
+        """A PDB waits for pods that are not Ready, and those may wait for a server that waits for this node."""
+        own = evictions[workload.id]
+        if own.advance():
+            return True
+        if own.refusal and not platform.view.is_complete(workload):
+            others = (each for each in evictions.values() if each is not own and each.evicted and each.is_placed())
+            own.waits_for = next((each.workload.name for each in others if each.stranded), "")
+        return bool(own.waits_for)
+
+    def are_placed() -> bool:
+        platform.cluster.require_leave()
+        attempt.check()
+        return all([each.is_placed() for each in evictions.values()])  # noqa: C419 - each notes since when it waits
+
+    with _cordoned(platform.cluster, node) if cordons else nullcontext():
+        platform.wait_for(attempt.workloads, is_decided, f"draining {node}" if cordons else "evicting", attempt.check)
+        if cordons:
+            poll(are_placed, platform.recorder.clock, deadline_s=_SCHEDULED_S)
+        return {known: each.hit() for known, each in evictions.items()}
+
+
+@contextmanager
+def _cordoned(cluster: DrilledCluster, node: str) -> Iterator[None]:
+    """A node that somebody else has cordoned stays so."""
+    (live,) = cluster.api.items(NODES, fieldSelector=f"metadata.name={node}")
+    if live["spec"].get("unschedulable"):
+        yield
+        return
+    cordon, undo = cordon_of(live)
+    cluster.remember(undo)
+    try:
+        cluster.api.patch(NODES, "", node, cordon)
+        yield
+    finally:
+        with cluster.cleaning_up():
+            apply_undo(cluster.api, undo)
+            cluster.forget(undo)
+
+
+@dataclass(slots=True)
+class _Eviction:
+    """Of one workload's pods on the node."""
+
+    platform: Deployed
+    workload: Workload
+    node: str
+    evicted: list[Object] = field(default_factory=list)
+    refusal: str = ""
+    is_blocked: bool = False
+    stranded: str = ""
+    waits_for: str = ""
+    began_s: float = 0.0
+    asked_s: float = float("-inf")
+    changing_s: float = 0.0
+    unschedulable_s: float | None = None
+
+    def advance(self) -> bool:
+        """Asks again for those that are left. Whether none is, or none will ever be let go."""
+        view, now_s = self.platform.view, self.platform.recorder.clock.now_s()
+        if now_s - self.asked_s < _ASK_AGAIN_S:
+            return False
+        self.asked_s, self.began_s, before = now_s, self.began_s or now_s, len(self.evicted)
+        done, pods = set(map(uid_of, self.evicted)), view.pods(self.workload)
+        left = [pod for pod in pods if pod["spec"].get("nodeName") == self.node and uid_of(pod) not in done]
+        self.refusal = next(filter(None, [self._evict(pod) for pod in left if not is_ending(pod)]), "")
+        if len(self.evicted) > before or not self.changing_s or not view.is_complete(self.workload):
+            self.changing_s = now_s
+        self.is_blocked = bool(self.refusal) and now_s - self.changing_s > _BLOCKED_S
+        return not self.refusal or self.is_blocked
+
+    def _evict(self, pod: Object) -> str:
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name_of(pod)}}
+        try:
+            self.platform.cluster.api.request("POST", PODS.path(namespace_of(pod), name_of(pod), "eviction"), eviction)
+        except Refused as error:
+            if error.code != NOT_FOUND:
+                return error.evidence or f"status {error.code}"
+        self.evicted.append(pod)
+        return ""
+
+    def is_placed(self) -> bool:
+        """Also once a successor has stayed unschedulable although the evicted pods have ended."""
+        if controller_of(self.workload)[0] == "Pod":
+            return True
+        view, gone = self.platform.view, set(map(uid_of, self.evicted))
+        pods, now_s = view.pods(self.workload), self.platform.recorder.clock.now_s()
+        tried = [pod for pod in pods if uid_of(pod) not in gone and pod["status"].get("conditions")]
+        waiting = [pod for pod in tried if why_unschedulable(pod) and not view.is_getting_a_node(pod)]
+        if not waiting or any(uid_of(pod) in gone for pod in pods):
+            self.unschedulable_s, self.stranded = None, ""
+            return not waiting and len(tried) >= view.wanted(self.workload)
+        self.unschedulable_s = self.unschedulable_s or now_s
+        if now_s - self.unschedulable_s > _RESCHEDULED_S:
+            self.stranded = why_unschedulable(waiting[0])
+        return bool(self.stranded)
+
+    def hit(self) -> Hit:
+        evidence = f"evicted from {self.node}: {len(self.evicted)} of its pods"
+        is_over = are_gone(self.platform, self.workload, self.evicted)
+        if self.waits_for:
+            why = f"its PDB waited for pods that were not Ready while {self.waits_for} was unschedulable"
+            return Hit(self.began_s, evidence, is_over, why, left_out=True)
+        by_budget = self.is_blocked and bool(_NAMES_A_PDB.search(self.refusal))
+        return Hit(self.began_s, evidence, is_over, self.refusal, by_budget, self.stranded)
+
+
+_DRAIN = Drill(
+    name=DRAINED,
+    option="drain",
+    permissions=Disruption(
+        "drain a node",
+        (
+            *permissions("", "pods/eviction", "create"),
+            *READ_PDBS,
+            *permissions("", "nodes", "list patch", cluster_wide=True),
+            *permissions(RBAC, "clusterroles", "create delete", cluster_wide=True),
+            *permissions(RBAC, "clusterrolebindings", "create", cluster_wide=True),
+        ),
+        cordons=True,
+    ),
+    effect=Effect.DISRUPTS_PODS,
+    facts=DrillFacts(
+        "a drain deleted its pod",
+        all_at_once_fix="Add a PodDisruptionBudget with maxUnavailable: 1, or spread its pods with podAntiAffinity.",
+        is_routine=True,
+    ),
+    does="Cordons the node, and evicts the pods",
+    undo="the node is uncordoned",
+    suits=lambda _survey, workload: workload.id.kind != "DaemonSet",
+    aim=_on_busiest_node,
+    inject=_drain,
+    tests_clients=True,
+)
+_EVICTION = replace(
+    _DRAIN,
+    name=EVICTED,
+    facts=replace(_DRAIN.facts, when="its pod was evicted"),
+    does="Evicts each workload's pods from one node, which stays as it is",
+    aim=_each_on_its_busiest,
+    inject=partial(_drain, cordons=False),
+)
+DRILL = replace(_DRAIN, without_own_nodes=_EVICTION)

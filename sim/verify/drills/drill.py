@@ -1,0 +1,161 @@
+"""The record of a drill, and what its functions receive and return."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.drilled import Activity, Undo
+from sim.backends.kubernetes.permissions import Disruption
+from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.errors import SimError
+from sim.manifests.discover.model import Workload
+from sim.topology.object_id import ObjectId
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.drills.survey import Survey
+from sim.verify.events.drill_facts import DrillFacts, Reason
+
+_AT_ONCE = 16
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """``pods`` are named as they are before the first drill. ``node``: for a drill that acts on one.
+
+    ``only_primary``: one of the pods is hit. Which, the servers say when they are asked. ``turn``: targets with
+    the same are hit together, the lowest first. ``clients``: the programs that a drill watches it fail.
+    """
+
+    workload: Workload
+    pods: tuple[str, ...]
+    node: str = ""
+    only_primary: bool = False
+    turn: int = 0
+    clients: tuple[Workload, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Attempt:
+    """One drill on some of its targets. ``check`` raises once the error limit is exceeded, so every wait calls it.
+
+    ``undos`` are those that the injection leaves to ``Drill.restore``. ``recorder`` records under the drill's name.
+    """
+
+    platform: Deployed
+    recorder: Recorder
+    targets: Sequence[Target]
+    check: Callable[[], None]
+    undos: dict[ObjectId, Undo] = field(default_factory=dict)
+    held: dict[ObjectId, object] = field(default_factory=dict)
+    """What ``Drill.prepare`` leaves to the drill's other functions."""
+
+    @property
+    def workloads(self) -> list[Workload]:
+        return [each.workload for each in self.targets]
+
+
+@dataclass(frozen=True, slots=True)
+class Hit:
+    """``is_over``: whether the pods that were hit have been replaced or restarted. ``refusal``: why none was hit.
+
+    ``stranded``: why a successor could not be scheduled for as long as the fault lasted. ``left_out``: the refusal
+    says that this host or server cannot have the fault, so it is not checked rather than UNKNOWN. ``gave_up``: the
+    drill has waited itself, and this is why the workload does not come back.
+    """
+
+    began_s: float
+    evidence: str
+    is_over: Callable[[], bool]
+    refusal: str = ""
+    by_budget: bool = False
+    stranded: str = ""
+    left_out: bool = False
+    gave_up: Cause | None = None
+
+
+Hits = Mapping[ObjectId, Hit]
+
+
+def first_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
+    def target(workload: Workload) -> Target:
+        pods, server = tuple(map(name_of, survey.view.ready_pods(workload))), survey.server_of(workload)
+        if len(pods) > 1 and server and server.store.ledger and server.store.ledger.access.is_replica:
+            return Target(workload, pods, only_primary=True)
+        return Target(workload, pods[:1])
+
+    return list(map(target, workloads))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Drill:
+    """``name`` is the aspect of its results, and ``option`` its name for ``--drills``.
+
+    Without ``permissions`` it runs only on what sim has deployed. ``does`` and ``undo`` are its wording in a dry run.
+    ``suits``: whether it applies to a workload. ``spares``: a reason of its own to leave one out; those of all drills
+    are in :mod:`.exemptions`. ``aim`` chooses among the rest, and is told whose every pod an earlier drill replaces.
+    ``restore`` runs on every way out of an attempt, and is told which workloads have recovered.
+    ``in_two_turns``: programs with several pods go apart from the servers, whose downtime would look like their own.
+    """
+
+    name: str
+    option: str
+    permissions: Disruption | None = None
+    effect: Effect = Effect.CHANGES_USER_DATA
+    facts: DrillFacts
+    does: str
+    undo: str = ""
+    suits: Callable[[Survey, Workload], bool] = lambda _survey, _workload: True
+    spares: Callable[[Survey, Workload], Reason | None] = lambda _survey, _workload: None
+    aim: Callable[[Survey, Sequence[Workload], Collection[ObjectId]], Sequence[Target]] = first_pods
+    prepare: Callable[[Attempt], None] | None = None
+    """Runs before the ledger begins."""
+    inject: Callable[[Attempt], Hits]
+    restore: Callable[[Attempt, Collection[ObjectId]], None] = lambda _attempt, _recovered: None
+    in_two_turns: bool = False
+    tests_clients: bool = False
+    """It also shows how the programs cope, so no other workload stands for one that they use."""
+    restores_delays: bool = False
+    """Its new pods have the readiness delay of the manifests."""
+    writes_per_s: float = 5.0
+    """With 0 it has no ledger."""
+    needs_own_nodes: bool = False
+    without_own_nodes: Drill | None = None
+    """Runs in its place with ``--deploy``."""
+
+    @property
+    def is_rescheduling(self) -> bool:
+        return self.facts.replaces_pod and self.facts.is_routine
+
+
+def hit_each(attempt: Attempt, hit: Callable[[Workload, Object], Hit]) -> Hits:
+    """Calls ``hit`` for all workloads at the same time, each with its primary or else its first ready pod."""
+    platform, workloads = attempt.platform, attempt.workloads
+
+    def try_one(workload: Workload) -> Hit:
+        began_s, pods = platform.recorder.clock.now_s(), platform.view.ready_pods(workload)
+        primaries = _primaries(platform, workload)
+        pods.sort(key=lambda pod: name_of(pod) not in primaries)
+        try:
+            return hit(workload, pods[0]) if pods else Hit(began_s, "", lambda: True, "it had no ready pod")
+        except SimError as error:
+            return Hit(began_s, "", lambda: True, f"{error.what} {error.evidence}")
+
+    with ThreadPoolExecutor(_AT_ONCE) as pool:
+        return dict(zip((each.id for each in workloads), pool.map(try_one, workloads), strict=True))
+
+
+def _primaries(platform: Deployed, workload: Workload) -> set[str]:
+    """Asking takes a login."""
+    if Activity.LEDGERS in platform.cluster.left_out:
+        return set()
+    servers = (each for each in platform.real_servers() if each.workload.id == workload.id and not each.obstacle)
+    return {each.pod for server in servers for each in platform.replication.primary(server) or ()}
+
+
+def are_gone(platform: Deployed, workload: Workload, pods: Sequence[Object]) -> Callable[[], bool]:
+    uids = set(map(uid_of, pods))
+    return lambda: uids.isdisjoint(map(uid_of, platform.view.pods(workload)))

@@ -1,0 +1,71 @@
+"""A server hangs for longer than its clients' liveness probes tolerate: it accepts connections and answers nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+
+from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.errors import RigError
+from sim.manifests.discover.model import Workload
+from sim.support.waiting import poll
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.drills.dependency import hold, in_turns, stands_alone
+from sim.verify.drills.drill import Attempt, Drill, Hits
+from sim.verify.drills.survey import Survey
+from sim.verify.events.drill_facts import DrillFacts
+
+_REPORTED_S = 10.0
+
+
+def _has_clients(survey: Survey, workload: Workload) -> bool:
+    """A hang in a replicated server is a failover, which other drills try."""
+    return stands_alone(survey, workload) and any(not each.runs_to_completion for each in survey.clients_of(workload))
+
+
+@contextmanager
+def _frozen(platform: Deployed, workload: Workload) -> Iterator[str]:
+    container = next(each.container.name for each in platform.real_servers() if each.workload.id == workload.id)
+    pod = next(iter(platform.view.ready_pods(workload)), None)
+    if pod is None:
+        raise RigError("It had no ready pod.")
+
+    def status_in(found: Object) -> Object:
+        states: Sequence[Object] = (
+            *found["status"].get("containerStatuses", ()),
+            *found["status"].get("initContainerStatuses", ()),
+        )
+        return next(each for each in states if each["name"] == container)
+
+    def has_ended() -> bool:
+        now = [status_in(each) for each in platform.view.pods(workload) if uid_of(each) == uid_of(pod)]
+        return not any("running" in each["state"] and each["containerID"] == status["containerID"] for each in now)
+
+    status = status_in(pod)
+    try:
+        platform.cluster.freeze(pod, status, frozen=True)
+        yield f"{name_of(pod)} was stopped with SIGSTOP"
+    finally:
+        try:
+            platform.cluster.freeze(pod, status, frozen=False)
+        except RigError:  # its own liveness probe may have had it killed
+            if not poll(has_ended, platform.recorder.clock, deadline_s=_REPORTED_S):
+                raise
+
+
+def _freeze(attempt: Attempt) -> Hits:
+    return hold(attempt, partial(_frozen, attempt.platform))
+
+
+DRILL = Drill(
+    name="hang",
+    option="hang",
+    facts=DrillFacts("it hung", replaces_pod=False, stops_all_pods=True),
+    does="Stops the server's processes, for longer than its clients' liveness probes tolerate",
+    suits=_has_clients,
+    aim=in_turns,
+    inject=_freeze,
+    tests_clients=True,
+    needs_own_nodes=True,
+)

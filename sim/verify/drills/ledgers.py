@@ -1,0 +1,136 @@
+"""The ledgers of step 5 as a whole: their names, and their removal from the user's servers on every way out."""
+
+from __future__ import annotations
+
+import re
+import secrets
+import threading
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass, field
+
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.shared.consent import Consent
+from sim.errors import SimError, Unreachable
+from sim.history import Outcome
+from sim.manifests.discover.model import Server
+from sim.support.waiting import poll
+from sim.topology.object_id import ObjectId
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.cluster.server_access import backends_of
+from sim.verify.drills.table import chosen_drills
+from sim.verify.events import operations as ops
+from sim.verify.observers.ledgers import open_ledger, take_inventory, try_ledger, why_not_written
+from sim.verify.observers.own_names import as_letters, own_suffix
+from sim.verify.observers.queues import imitate_queues
+from sim.verify.observers.replicated_servers import Clustered
+from sim.verify.observers.server_settings import record_settings
+
+_AT_ONCE = 16
+_BACK_S = 180.0
+"""How long a removal waits for a server that a drill has just taken down."""
+_SILENT_S = 60.0
+"""And for one that confirmed no write: it may only have been slow, and have stored one all the same."""
+_CONTROL = "control"
+
+
+@dataclass(slots=True)
+class Ledgers:
+    """``usable``: the servers that took the control's write. ``refusing``: those that confirmed none."""
+
+    platform: Deployed
+    consent: Consent | None
+    pool: ThreadPoolExecutor
+    of_this_run: str = ""
+    """Ends the names on a kept cluster, which has the ledgers of earlier runs."""
+    usable: dict[ObjectId, Server] = field(default_factory=dict)
+    refusing: set[ObjectId] = field(default_factory=set)
+    stopping: threading.Event = field(default_factory=threading.Event)
+    _clustered: dict[ObjectId, Clustered] = field(default_factory=dict)
+
+    def name(self, server: Server, drill: str) -> str:
+        return re.sub("[^a-z]", "", drill) + own_suffix(self.consent, server.workload.namespace) + self.of_this_run
+
+    def try_all(self, recorder: Recorder, servers: Sequence[Server]) -> None:
+        def try_one(server: Server) -> None:
+            self.platform.cluster.permit(Effect.ADDS_TEST_DATA, server.workload.namespace)
+            imitate_queues(self.platform, recorder, server)
+            if try_ledger(self.platform, recorder, server, self.name(server, _CONTROL)):
+                self.usable[server.workload.id] = server
+                self._clustered[server.workload.id] = clustered = Clustered(self.platform, server, self.stopping)
+                clustered.before_drills(recorder)
+                record_settings(self.platform, recorder, server)
+                if self.consent is not None:  # entries of a run that was killed would count as never written
+                    with suppress(SimError):  # the control has shown whether a ledger can be emptied
+                        self.remove(server)
+            else:
+                self.platform.cluster.require_leave()
+                self.refusing.add(server.workload.id)
+
+        list(self.pool.map(try_one, servers))
+
+    def take_inventories(self, recorder: Recorder, workloads: Sequence[ObjectId]) -> None:
+        def take(server: Server) -> None:
+            self._clustered[server.workload.id].after_drill(recorder)
+            with closing(open_ledger(self.platform, server, self.name(server, recorder.part))) as store:
+                take_inventory(recorder, server, store)
+            for primary in self.platform.replication.primary(server) or ():
+                recorder.record(ops.PRIMARY, str(server.workload.id), Outcome.OK, primary=primary.pod)
+
+        list(self.pool.map(take, [self.usable[each] for each in workloads if each in self.usable]))
+
+    def remove(self, server: Server) -> None:
+        """From each pod, since they may be separate servers. Raises SimError."""
+        pods = [each.pod for each in backends_of(self.platform, server)]
+        if not pods:
+            raise Unreachable(f"{server.workload.name} has no ready pod.")
+        for pod in pods:
+            for drill in (_CONTROL, *(each.name for each in chosen_drills(()) if each.permissions)):
+                with closing(open_ledger(self.platform, server, self.name(server, drill), pod)) as store:
+                    store.clear()
+
+    def remove_or_note(self, server: Server) -> None:
+        platform, refused = self.platform, server.workload.id in self.refusing
+        if why_not_written(platform, server):
+            return
+        try:
+            poll(
+                lambda: self.remove(server),
+                platform.recorder.clock,
+                deadline_s=_SILENT_S if refused else _BACK_S,
+                satisfied=lambda _: True,
+                retry=Unreachable if refused else SimError,
+                poll_s=1.0,
+            )
+        except SimError as error:
+            if not refused or isinstance(error, Unreachable):
+                suffix = own_suffix(self.consent, server.workload.namespace)
+                platform.note(
+                    f"sim's test data may be left in {server.workload.id}: {error.what} Its names contain {suffix};"
+                    " the next run of step 5 removes it"
+                )
+
+
+@contextmanager
+def keeping_ledgers(
+    platform: Deployed, consent: Consent | None, servers: Sequence[Server], *, reused: bool = False
+) -> Iterator[Ledgers]:
+    """A cluster of sim's own is removed as a whole, so there Ctrl-C waits for no server."""
+    ledgers = Ledgers(
+        platform,
+        consent,
+        ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="ledger"),
+        as_letters(secrets.token_bytes()) * reused,
+    )
+    try:
+        yield ledgers
+    finally:
+        ledgers.stopping.set()
+        with platform.cluster.cleaning_up():
+            ledgers.pool.shutdown(wait=consent is not None, cancel_futures=True)
+            if consent is not None and servers:
+                platform.say("removing the test data")
+                with ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="ledger") as pool:
+                    list(pool.map(ledgers.remove_or_note, servers))

@@ -1,0 +1,92 @@
+"""Follows the workloads of one drill until they are back, and records how that ended."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from functools import partial
+from typing import Any
+
+from sim.actions.load.pacing import Progress
+from sim.checks import operations as ledger_ops
+from sim.checks.outages import HEAL, INJECT
+from sim.history import Outcome
+from sim.manifests.discover.model import Workload
+from sim.topology.object_id import ObjectId
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.recorder import Recorder, outcome_of
+from sim.verify.drills.drill import Drill, Hit, Hits
+
+_AFTER = 3
+"""How many answers a workload gives after it has recovered."""
+_ROUNDED_S = 1.0
+"""A container's start is reported in whole seconds."""
+
+
+@dataclass(slots=True)
+class Recovery:
+    """``whole_s``: when a workload had all its pods again."""
+
+    platform: Deployed
+    hits: Hits
+    answers: Mapping[ObjectId, Sequence[Progress]]
+    whole_s: dict[ObjectId, float] = field(default_factory=dict)
+
+    def is_done(self, workload: Workload) -> bool:
+        if not self.hits[workload.id].is_over():
+            return False
+        if not self.platform.view.is_complete(workload):
+            return stays_gone(self.platform, workload)
+        since_s = self.whole_s.setdefault(workload.id, self.platform.recorder.clock.now_s())
+        if not all(each.confirmed_since(since_s) >= _AFTER for each in self.answers[workload.id]):
+            return False
+        stop_all({workload.id: self.answers[workload.id]})  # the others need the cores
+        return True
+
+    def record(self, recorder: Recorder, drill: Drill, workload: Workload, cause: Cause | None) -> None:
+        """In the form of every fault's history: its injection, and its healing."""
+        hit: Hit = self.hits[workload.id]
+        record = partial(recorder.record_at, op=ledger_ops.FAULT, target=str(workload.id), actor="fault")
+        record(
+            hit.began_s,
+            outcome=outcome_of(not hit.refusal),
+            name=recorder.part,
+            phase=INJECT,
+            evidence=hit.refusal or hit.evidence,
+            by_budget=hit.by_budget,
+            stranded=hit.stranded,
+            left_out=hit.left_out,
+            facts=asdict(drill.facts),
+        )
+        if stays_gone(self.platform, workload):
+            cause = Cause("NoController", "nothing replaces a pod that has no controller", float("inf"))
+        elif cause is not None and workload.id in self.whole_s and self.platform.view.is_complete(workload):
+            cause = Cause("NotAnswering", "its pods are Ready, but do not answer")
+        if cause is None:
+            contention = self.platform.contention(hit.began_s, self.whole_s[workload.id])
+            detail = {"contention": contention, **self._real_delay(workload)}
+            record(self.whole_s[workload.id], outcome=Outcome.OK, name=recorder.part, phase=HEAL, **detail)
+        else:
+            detail = self.platform.described(workload, cause)
+            detail["evidence"] = detail["message"]
+            record(recorder.clock.now_s(), outcome=Outcome.FAILED, name=recorder.part, phase=HEAL, **detail)
+
+    def _real_delay(self, workload: Workload) -> dict[str, Any]:
+        """Nothing unless the drill has started its server again, with a shortened delay."""
+        platform, began_s = self.platform, self.hits[workload.id].began_s
+        ends_s = platform.end_of_delay_s(workload)
+        if ends_s is None or ends_s - platform.delays[workload.id].real_s < began_s - _ROUNDED_S:
+            return {}
+        return {"delay_s": platform.delays[workload.id].real_s, "unready_s": round(ends_s - began_s, 2)}
+
+
+def stays_gone(platform: Deployed, workload: Workload) -> bool:
+    return workload.id.kind == "Pod" and not platform.view.pods(workload)
+
+
+def stop_all(answers: Mapping[ObjectId, Sequence[Progress]]) -> None:
+    """Each may be in a write that has to time out, so all are told before the first is waited for."""
+    for each in answers.values():
+        for progress in each:
+            progress.stop.set()

@@ -1,0 +1,97 @@
+"""What the drills are planned from. It is only read, so ``--dry-run`` and a real run make the same."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.permissions import permissions
+from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
+from sim.backends.kubernetes.shared.consent import Consent
+from sim.manifests.discover.clusters import Cluster, clusters_of
+from sim.manifests.discover.containers import Sources
+from sim.manifests.discover.dependencies import dependencies
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Server, Workload
+from sim.manifests.read.values import selector
+from sim.topology.object_id import ObjectId
+from sim.topology.policy.objects import LabelSelector
+from sim.verify.cluster.view import View
+
+_PDBS = Resource("policy/v1", "poddisruptionbudgets", "PodDisruptionBudget")
+READ_PDBS = permissions("policy", _PDBS.plural, "list")
+"""Every drill needs it: only an eviction is checked against a PDB by the API server."""
+
+
+@dataclass(frozen=True, slots=True)
+class Pdb:
+    """``never_allows``: it requires every pod that there is to be."""
+
+    namespace: str
+    name: str
+    selects: LabelSelector
+    disruptions_allowed: int
+    never_allows: bool
+
+    @classmethod
+    def of(cls, live: Object) -> Pdb:
+        status = live.get("status") or {}
+        never = 0 < status.get("expectedPods", 0) <= status.get("desiredHealthy", 0)
+        selects = selector(live["spec"]["selector"])
+        return cls(namespace_of(live), name_of(live), selects, status.get("disruptionsAllowed", 0), never)
+
+
+@dataclass(frozen=True)
+class Survey:
+    """``servers`` run their own program. ``consent`` is None where sim has deployed them, and everything is allowed.
+
+    ``needs`` has each workload that runs a program of the user's, with those that it connects to.
+    """
+
+    view: View
+    inventory: Inventory
+    servers: Sequence[Server]
+    pdbs: Sequence[Pdb]
+    consent: Consent | None
+    needs: Mapping[ObjectId, Collection[ObjectId]] = field(default_factory=dict)
+    own_nodes: bool = True
+
+    @cached_property
+    def sources(self) -> Sources:
+        return Sources(self.inventory.objects)
+
+    @cached_property
+    def named(self) -> Mapping[ObjectId, Collection[ObjectId]]:
+        """The workloads that each one names; servers too."""
+        return dependencies(self.inventory)
+
+    @cached_property
+    def clusters(self) -> Sequence[Cluster]:
+        return clusters_of(self.inventory)
+
+    def allows(self, effect: Effect, workload: Workload) -> bool:
+        return self.consent is None or self.consent.allows(effect, workload.namespace)
+
+    def may_drain(self, node: str) -> bool:
+        return self.consent is None or node in self.consent.nodes
+
+    def server_of(self, workload: Workload) -> Server | None:
+        return next((each for each in self.servers if each.workload.id == workload.id), None)
+
+    def clients_of(self, workload: Workload) -> list[Workload]:
+        return [each for each in self.inventory.workloads if workload.id in self.needs.get(each.id, ())]
+
+    def pdbs_of(self, workload: Workload) -> list[Pdb]:
+        labels = [pod["metadata"].get("labels") or {} for pod in self.view.pods(workload)]
+        return [
+            pdb for pdb in self.pdbs if pdb.namespace == workload.namespace and any(map(pdb.selects.matches, labels))
+        ]
+
+
+def read_pdbs(api: KubernetesApi, namespaces: Iterable[str]) -> list[Pdb]:
+    """Leaves out those without a selector: they select no pod."""
+    found = (each for namespace in namespaces for each in api.items(_PDBS, namespace))
+    return [Pdb.of(each) for each in found if each["spec"].get("selector") is not None]

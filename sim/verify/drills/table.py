@@ -1,0 +1,47 @@
+"""The drills, in the order in which they run. Permissions, ``--dry-run`` and the real run derive from this table."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from sim.backends.kubernetes.permissions import Disruption
+from sim.verify.drills import (
+    cold_start,
+    delete,
+    drain,
+    full_stop,
+    hang,
+    kill,
+    memory,
+    outage,
+    partition,
+    power_loss,
+    rollout,
+    upgrade,
+)
+from sim.verify.drills.drill import Drill
+
+DRILLS = (
+    kill.DRILL,
+    drain.DRILL,
+    delete.DRILL,
+    rollout.DRILL,
+    outage.DRILL,
+    hang.DRILL,
+    partition.DRILL,
+    full_stop.DRILL,
+    cold_start.DRILL,
+    memory.DRILL,
+    power_loss.DRILL,
+    upgrade.DRILL,
+)
+
+
+def chosen_drills(options: Collection[str]) -> list[Drill]:
+    """Those that ``--drills`` names; all without it."""
+    return [each for each in DRILLS if not options or each.option in options]
+
+
+def permissions_of(options: Collection[str]) -> list[Disruption]:
+    """What the chosen drills need in a cluster of the user's."""
+    return [each.permissions for each in chosen_drills(options) if each.permissions]

@@ -1,0 +1,1 @@
+"""What is watched and measured on the running workloads: requests, test writes, pod changes, servers, connections."""

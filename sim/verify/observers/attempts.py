@@ -1,0 +1,85 @@
+"""Repeats a drill or a load test that contention has left undecided."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from sim.history import ATTEMPT_MARK
+from sim.result import Result
+from sim.support.contention import MOST_ATTEMPTS
+from sim.verify.checks.contention import shortage_in
+from sim.verify.checks.fast import is_too_slow
+from sim.verify.checks.survives.attempts import part_of
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import outcome_of
+from sim.verify.events import operations as ops
+
+Figures = dict[str, Any]
+
+
+def load_until_decided(platform: Deployed, load: Callable[[], Figures], before_again: Callable[[], None]) -> Figures:
+    """The figures of the last attempt, with its ``contention``, and those of the ``earlier`` ones."""
+    earlier: list[Figures] = []
+    while True:
+        began_s = platform.recorder.clock.now_s()
+        figures = load()
+        if is_too_slow(figures):
+            platform.meter.catch_up()
+        figures["contention"] = platform.contention(began_s)
+        shortage = shortage_in(figures) if is_too_slow(figures) else ""
+        if not shortage or len(earlier) + 1 == MOST_ATTEMPTS:
+            return {**figures, "earlier": earlier}
+        earlier.append(figures)
+        platform.say(f"measuring again: {shortage}")
+        before_again()
+
+
+@dataclass(slots=True)
+class DrillAttempts:
+    """``results`` judges all drills so far."""
+
+    platform: Deployed
+    results: Callable[[], Iterable[Result]]
+    _given_up: set[tuple[str, str, str]] = field(default_factory=set)
+
+    def until_decided(
+        self, drill: str, turn: int, run: Callable[[str], None], is_as_before: Callable[[], bool]
+    ) -> None:
+        """``run`` makes the drill and writes to that part of the history.
+
+        ``is_as_before``: whether all its targets are in the state for another attempt.
+        """
+        began_s = self._now_s()
+        run(drill)
+        undecided = self._undecided(began_s)
+        for attempt in range(2, MOST_ATTEMPTS + 1):
+            ended_s = self._now_s()
+            if not undecided or not is_as_before():
+                break
+            if attempt == 2:
+                self._record(drill, turn, 1, (began_s, ended_s), is_finished=True)
+            self.platform.note(f"{drill} was repeated (attempt {attempt}): {undecided[0].shortage}")
+            began_s, is_finished = self._now_s(), False
+            try:
+                run(part_of(drill, attempt))
+                is_finished = True
+            finally:
+                self._record(drill, turn, attempt, (began_s, self._now_s()), is_finished=is_finished)
+            undecided = self._undecided(began_s)
+        self._given_up.update(result.key for result in undecided)
+
+    def _undecided(self, began_s: float) -> Sequence[Result]:
+        """Without those of earlier drills, which no further attempt of this one decides."""
+        if not any(period.is_noticeable for period in self.platform.meter.since(began_s).periods):
+            return ()  # judging takes time
+        return [result for result in self.results() if result.shortage and result.key not in self._given_up]
+
+    def _now_s(self) -> float:
+        return self.platform.recorder.clock.now_s()
+
+    def _record(self, drill: str, turn: int, number: int, span_s: tuple[float, float], *, is_finished: bool) -> None:
+        recorder, (began_s, ended_s) = self.platform.recorder.of(ops.SURVIVES), span_s
+        detail: Figures = {"drill": drill, "turn": turn, "number": number, "began_s": began_s - recorder.origin_s}
+        recorder.record_at(ended_s, ATTEMPT_MARK, "", outcome_of(is_finished), **detail)

@@ -1,0 +1,66 @@
+"""Two pods of sim's own: they show that probes can see both open and closed, and what closed looks like here."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from sim.backends.kubernetes.probing import own_pods
+from sim.backends.kubernetes.probing.prober import PodProber, full_name
+from sim.backends.kubernetes.probing.relay import ready_pod
+from sim.backends.kubernetes.resources import NETWORK_POLICIES, PODS, Object, name_of
+from sim.backends.probing.model import Answer, Edge, Question, Reach
+from sim.support.waiting import poll
+from sim.topology.policy.objects import Protocol
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import Recorder, outcome_of
+from sim.verify.events import operations as ops
+
+PROBE_TIMEOUT_S = 1.0
+SECOND_TIMEOUT_S = 4.0
+REJECTED = frozenset({Reach.REFUSED, Reach.NO_ROUTE})
+"""How a denied connection ends where the network rejects it, as that of k3s does, instead of dropping it."""
+_STRANGER, _CANARY = "stranger", "canary"
+_PORT = 8080
+_FOLLOWED_S = 30.0
+# The kernel completes a handshake by itself, so nothing has to accept.
+_LISTEN = f"import signal, socket; server = socket.create_server(('', {_PORT}), backlog=4096); signal.pause()"
+
+
+def probe_twice(prober: PodProber, edges: Sequence[Edge]) -> list[Answer]:
+    """What looks dropped is tried again for longer, since a busy machine also drops packets."""
+    answers = dict(zip(edges, prober.probe(list(map(Question, edges)), PROBE_TIMEOUT_S), strict=True))
+    dropped = [edge for edge, answer in answers.items() if answer.reach is Reach.DROPPED]
+    answers.update(zip(dropped, prober.probe(list(map(Question, dropped)), SECOND_TIMEOUT_S), strict=True))
+    return [answers[edge] for edge in edges]
+
+
+def canary_pods(platform: Deployed) -> tuple[Object, Object]:
+    """On sim's own cluster the first also stands for any pod that the manifests know nothing of."""
+    cluster = platform.cluster
+    for role in (_STRANGER, _CANARY):
+        spec = own_pods.python_spec(cluster.probe_image, _LISTEN)
+        cluster.create(PODS, {"metadata": own_pods.named(role, cluster.home), "spec": spec})
+    return ready_pod(cluster, _STRANGER), ready_pod(cluster, _CANARY)
+
+
+def try_canary(platform: Deployed, recorder: Recorder, prober: PodProber, source: Object, target: Object) -> Reach:
+    """One edge while a policy allows it, and after that policy allows nothing. Returns how it ended then."""
+    cluster, edge = platform.cluster, Edge(full_name(source), full_name(target), Protocol.TCP, _PORT)
+
+    def once(*, connected: bool) -> Reach:
+        return poll(
+            lambda: prober.probe([Question(edge)], PROBE_TIMEOUT_S)[0].reach,
+            recorder.clock,
+            deadline_s=_FOLLOWED_S,
+            satisfied=lambda reach: (reach is Reach.CONNECTED) == connected,
+        )
+
+    policy = cluster.create(NETWORK_POLICIES, own_pods.way_in(cluster.home, _CANARY, _STRANGER))
+    before = once(connected=True)
+    cluster.api.patch(NETWORK_POLICIES, cluster.home, name_of(policy), {"spec": {"ingress": None}})
+    seen = once(connected=False)
+    after = Reach.DROPPED if seen in REJECTED else seen  # its port is known to be open
+    worked = (before, after) == (Reach.CONNECTED, Reach.DROPPED)
+    detail = {"before": before.value, "after": after.value, "closed_as": seen.value}
+    recorder.record(ops.CANARY, "canary", outcome_of(worked), actor="prober", **detail)
+    return seen

@@ -1,0 +1,154 @@
+"""Waits until the pods of a cluster are one server again. Only on sim's own cluster."""
+
+from __future__ import annotations
+
+import math
+import secrets
+import threading
+from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+from dataclasses import dataclass, field
+
+from sim.backends.kubernetes.resources import Object, name_of
+from sim.errors import RigError, SimError
+from sim.history import Outcome
+from sim.manifests.discover.model import Server
+from sim.servers.clustering import Membership
+from sim.support.waiting import poll
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.events import operations as ops
+from sim.verify.observers.ledgers import access_to, open_ledger
+from sim.verify.observers.queues import command_in
+
+_LEDGER = "rejoin"
+_REJOINS_S = 120.0
+"""A replica of MySQL tries its source again only after 60 s."""
+_RESTARTS_S = 300.0
+"""Members that are equals heal by a restart of the losing side."""
+_CONFIRMED_S = 10.0
+_POLL_S = 1.0
+_PROMPT_LOOKS = 60
+"""Pods that have all answered so often have had the CPU time to replicate a few entries."""
+
+
+@dataclass(frozen=True, slots=True)
+class Split:
+    """``is_known``: the servers have said so. ``setting``: the one for which it stays so.
+
+    ``may_be_slow``: a busy machine could explain it.
+    """
+
+    how: str
+    is_known: bool = True
+    setting: str = ""
+    may_be_slow: bool = True
+
+
+def until_set(stopping: threading.Event) -> Callable[[], None]:
+    """A check for a long wait in a thread, which Ctrl-C does not reach."""
+
+    def check() -> None:
+        if stopping.is_set():
+            raise RigError("The drills were stopped.")
+
+    return check
+
+
+def memberships(platform: Deployed, server: Server) -> Mapping[str, Membership | None]:
+    """By pod, ready or not. None for one that does not answer."""
+    read, pods = server.store.clustering.membership, platform.view.pods(server.workload)
+
+    def of(pod: Object) -> Membership | None:
+        try:
+            return read(command_in(platform, server, pod)) if read else None
+        except SimError:
+            return None
+
+    with ThreadPoolExecutor(len(pods) or 1) as pool:
+        return dict(zip(map(name_of, pods), pool.map(of, pods), strict=True))
+
+
+@dataclass(slots=True)
+class Rejoining:
+    """``check`` raises when the wait is to end."""
+
+    platform: Deployed
+    server: Server
+    check: Callable[[], None]
+    _marks: set[str] = field(default_factory=set)
+    _full_looks: int = 0
+
+    def wait(self, deadline_s: float) -> Split | None:
+        """None once they are one server."""
+        clock, for_good_s = self.platform.recorder.clock, math.inf
+        look = self._by_membership if self.server.store.clustering.membership else self._by_marks
+
+        def is_decided(split: Split | None) -> bool:
+            nonlocal for_good_s
+            self.check()
+            for_good_s = min(for_good_s, clock.now_s()) if split and split.setting else math.inf
+            return split is None or clock.now_s() - for_good_s >= _CONFIRMED_S
+
+        split = poll(look, clock, deadline_s=deadline_s, satisfied=is_decided, poll_s=_POLL_S)
+        if self._marks:
+            with suppress(SimError), closing(open_ledger(self.platform, self.server, _LEDGER)) as store:
+                store.clear()
+        return split
+
+    def record(self, recorder: Recorder) -> Split | None:
+        began_s = recorder.clock.now_s()
+        split = self.wait(_RESTARTS_S if self.server.store.clustering.membership else _REJOINS_S)
+        recorder.record(
+            ops.REJOINED,
+            str(self.server.workload.id),
+            Outcome.OK if split is None else Outcome.FAILED if split.is_known else Outcome.INDETERMINATE,
+            waited_s=round(recorder.clock.now_s() - began_s, 1),
+            message=split.how if split else "",
+            setting=split.setting if split else "",
+            contention=self.platform.contention(began_s) if split and split.may_be_slow else [],
+        )
+        return split
+
+    def _by_membership(self) -> Split | None:
+        found, wanted = memberships(self.platform, self.server), self.platform.view.wanted(self.server.workload)
+        answers = {pod: each for pod, each in found.items() if each is not None}
+        if len(answers) < wanted:
+            return Split(f"only {len(answers)} of its {wanted} pods answer", is_known=False)
+        if all(each.sees >= wanted for each in answers.values()):
+            return None
+        sides = (
+            f"{pod} works with {each.sees} of {wanted} members" if each.sees else f"{pod} has paused"
+            for pod, each in answers.items()
+        )
+        return Split("; ".join(sides), setting=max(each.stays_split for each in answers.values()))
+
+    def _by_marks(self) -> Split | None:
+        """Each look writes one more: the pod that took the last may have been demoted since."""
+        replication, mark = self.platform.replication, secrets.token_hex(8)
+        with closing(open_ledger(self.platform, self.server, _LEDGER)) as store:
+            written = store.write(mark)
+        if written.outcome is Outcome.OK:
+            self._marks.add(mark)
+        if not self._marks:
+            return Split(f"it accepts no writes: {written.message}", is_known=False)
+        has: dict[str, set[str]] = {}
+        for member, backend in replication.pods(self.server):
+            try:
+                with closing(access_to(member).open(replication.login(member, backend), _LEDGER)) as copy:
+                    has[backend.pod] = self._marks.intersection(copy.inventory())
+            except SimError as error:
+                return Split(f"{backend.pod} cannot be read: {error.what} {error.evidence}", is_known=False)
+        self._full_looks += 1
+        if len(has) < 2:
+            return Split("fewer than two of its pods are ready", is_known=False)
+        if set.intersection(*has.values()):
+            return None
+        roles, most = replication.roles(self.server), max(has.values(), key=len)
+        primaries = [pod for pod, is_replica in roles.items() if is_replica is False]
+        behind = [pod for pod, marks in has.items() if marks.isdisjoint(most)] or list(has)
+        how = f"what is written does not reach {', '.join(behind)}"
+        if len(primaries) > 1:  # their monitors may be the slow ones
+            return Split(f"{' and '.join(primaries)} are primaries, and {how}")
+        return Split(how, may_be_slow=self._full_looks < _PROMPT_LOOKS)

@@ -1,0 +1,106 @@
+"""HTTP load from Locust's workers as pods: it passes through the Service, and grows with the cluster."""
+
+from __future__ import annotations
+
+import csv
+from typing import Any
+
+from sim.backends.kubernetes.drilled import DrilledCluster
+from sim.backends.kubernetes.probing import own_pods
+from sim.backends.kubernetes.probing.relay import ready_pod
+from sim.backends.kubernetes.resources import NETWORK_POLICIES, NODES, PODS, Object, name_of
+from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
+from sim.clock import SystemClock
+from sim.errors import RigError
+from sim.support.waiting import wait_until
+from sim.verify.context import LiveOptions
+
+USERS = 20
+"""For each worker."""
+_MOST_BY_DEFAULT = 4
+"""With ``--deploy`` there is a worker for each node, up to this many."""
+_MEASURED_S = 10
+_ENDS_S = 300
+_PART = "\n--- next part ---\n"
+_LEADER = "load-leader"
+_SPREAD: Object = {"maxSkew": 1, "topologyKey": "kubernetes.io/hostname", "whenUnsatisfiable": "ScheduleAnyway"}
+_GETTING = """\
+import os
+from locust import FastHttpUser, constant_throughput, task
+
+class Visitor(FastHttpUser):
+    wait_time = constant_throughput(2)
+    network_timeout = connection_timeout = 2
+
+    @task
+    def get(self):
+        self.client.get(os.environ["SIM_PATH"] or "/", headers={"Host": os.environ["SIM_HOST"]})
+"""
+# The user's text travels in variables, so that no shell reads it.
+_RUN = 'cd /tmp; printenv SIM_LOCUSTFILE > load.py; locust -f load.py --loglevel WARNING "$@" > /dev/null 2> said'
+_REPORT = f'for file in load_stats.csv load_failures.csv; do cat $file; printf -- "{_PART}"; done; tail -c 400 said'
+
+
+def load_from_pods(
+    cluster: DrilledCluster, origin: str, asked: tuple[str, str], options: LiveOptions
+) -> dict[str, Any]:
+    """``asked``: the Host header and the path. The pods end by themselves. Raises RigError."""
+    (host, path), file = asked, options.locustfile
+    workers = options.workers or (min(len(cluster.api.items(NODES)), _MOST_BY_DEFAULT) if options.deploy else 1)
+    image = options.images.get(LOCUST_IMAGE, LOCUST_IMAGE)
+    cluster.image_for(image)
+    text = file.read_text(encoding="utf-8", errors="replace") if file else _GETTING
+    variables = {"SIM_LOCUSTFILE": text, "SIM_HOST": host, "SIM_PATH": path, "HOME": "/tmp"}  # noqa: S108 - the pod's
+
+    def create(role: str, name: str, script: str, *words: str) -> Object:
+        spec = own_pods.pod_spec(
+            image,
+            ["sh", "-c", script, "sh", *(word.replace("$", "$$") for word in words)],
+            env=[{"name": key, "value": value.replace("$", "$$")} for key, value in variables.items()],
+            volumeMounts=[{"name": "files", "mountPath": variables["HOME"]}],
+        )
+        spec |= {
+            "restartPolicy": "Never",
+            "activeDeadlineSeconds": _ENDS_S,
+            "volumes": [{"name": "files", "emptyDir": {}}],
+            "topologySpreadConstraints": [_SPREAD | {"labelSelector": {"matchLabels": {own_pods.ROLE: role}}}],
+        }
+        return cluster.create(PODS, {"metadata": own_pods.named(role, cluster.home, name), "spec": spec})
+
+    cluster.create(NETWORK_POLICIES, own_pods.way_in(cluster.home, _LEADER, "load"))
+    users = ("--users", str(USERS * workers), "--spawn-rate", str(USERS * workers), "--run-time", f"{_MEASURED_S}s")
+    leading = ("--master", "--headless", "--only-summary", "--expect-workers", str(workers), "--csv", "load")
+    target = origin + (path.rstrip("/") if file else "")
+    leader = create(_LEADER, "", f"{_RUN}; {_REPORT}", *leading, *users, "--host", target)
+    address = ready_pod(cluster, _LEADER)["status"]["podIP"]
+    for number in range(1, workers + 1):
+        create("load", f"sim-load-{number}", _RUN, "--worker", "--master-host", address)
+
+    def running() -> str | None:
+        cluster.require_leave()
+        phase = (cluster.api.get(PODS, cluster.home, name_of(leader)) or leader)["status"].get("phase")
+        return None if phase in {"Succeeded", "Failed"} else f"its pod is {phase}"
+
+    wait_until(running, "Locust has ended", SystemClock(), deadline_s=_ENDS_S, poll_s=1.0)
+    log = cluster.api.request("GET", PODS.path(cluster.home, name_of(leader), "log")).text
+    stats, failures, said = [*log.split(_PART), "", ""][:3]
+    what = f"of {file.name}" if file else "that each GET twice a second"
+    return locust_figures(
+        stats, failures, f"{USERS * workers} users {what}, from {workers} pods through the Service", said
+    )
+
+
+def locust_figures(stats: str, failures: str, how: str, said: str) -> dict[str, Any]:
+    """From Locust's two CSV files. Raises RigError with the end of what it ``said`` if it sent nothing."""
+    rows, failed = (list(csv.DictReader(text.splitlines())) for text in (stats, failures))
+    total = next((row for row in rows if row.get("Name") == "Aggregated" and int(row["Request Count"])), None)
+    if total is None:
+        raise RigError("Locust sent no request.", evidence=said[-400:])
+    return {
+        "how": how,
+        "duration_s": int(total["Request Count"]) / (float(total["Requests/s"]) or 1.0),
+        "acknowledged": int(total["Request Count"]) - int(total["Failure Count"]),
+        "failed": int(total["Failure Count"]),
+        "p99_s": float(total["99%"]) / 1000,
+        "message": next((f"{row['Name']}: {row['Error']}" for row in failed), ""),
+    }

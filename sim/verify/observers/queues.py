@@ -1,0 +1,91 @@
+"""Reads the user's own queues from a running broker, and has sim's queues made like them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import asdict
+from functools import partial
+from http import HTTPStatus
+
+from sim.backends.kubernetes.resources import Object
+from sim.backends.kubernetes.streams import execute
+from sim.errors import Refused, SimError, Unreachable
+from sim.history import Outcome
+from sim.manifests.discover.model import Server
+from sim.servers.clustering import Command, Queue, Queues
+from sim.servers.container import text_of
+from sim.servers.web import http_get
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.events import operations as ops
+
+_API_S = 30.0
+
+
+def command_in(platform: Deployed, server: Server, pod: Object) -> Command:
+    return partial(execute, platform.cluster.api, pod, server.container.name)
+
+
+def read_queues(platform: Deployed, recorder: Recorder, server: Server) -> Sequence[Queue]:
+    """Records them, too. Empty for a server that has none, or does not tell."""
+    if (queues := server.store.clustering.queues) is None:
+        return ()
+    subject = str(server.workload.id)
+    try:
+        found = _read(platform, server, queues)
+    except SimError as error:
+        recorder.record(ops.QUEUES, subject, Outcome.INDETERMINATE, message=f"{error.what} {error.evidence}")
+        return ()
+    pods = platform.view.wanted(server.workload)
+    recorder.record(ops.QUEUES, subject, Outcome.OK, pods=pods, queues=list(map(asdict, found)))
+    return found
+
+
+def _read(platform: Deployed, server: Server, queues: Queues) -> Sequence[Queue]:
+    """In the user's cluster, sim's Role lets it run no command in a pod."""
+    pod = _ready_pod(platform, server)
+    if not platform.cluster.shared:
+        return queues.by_command(command_in(platform, server, pod))
+    if platform.relay.refusal(address := pod["status"]["podIP"], queues.api_port):
+        raise Unreachable("It has no management API, and sim runs no command in a pod of your cluster.")
+    account = server.credentials
+    endpoint = platform.relay.endpoint(address, queues.api_port)
+
+    def get(path: str) -> object:
+        answer = http_get(endpoint, path, auth=(text_of(account.user), text_of(account.password)), timeout_s=_API_S)
+        if answer.status != HTTPStatus.OK:
+            raise Refused(f"Its management API answered {answer.status}.", str(answer.status))
+        try:
+            return answer.json()
+        except ValueError:
+            raise Unreachable("Its management API did not answer with JSON.") from None
+
+    return queues.by_api(get)
+
+
+def _ready_pod(platform: Deployed, server: Server) -> Object:
+    if not (pods := platform.view.ready_pods(server.workload)):
+        raise Unreachable(f"{server.workload.name} has no ready pod.")
+    return pods[0]
+
+
+def weakest(found: Sequence[Queue]) -> Queue | None:
+    """Of the durable ones: that the others lose their messages needs no drill. A stream is read in another way."""
+    durable = (each for each in found if each.is_durable and each.type in {"classic", "quorum"})
+    return min(durable, key=lambda each: (each.type != "classic", each.is_replicated), default=None)
+
+
+def imitate_queues(platform: Deployed, recorder: Recorder, server: Server) -> None:
+    """A policy is set only on sim's own cluster. Without it, a mirrored queue is most like a quorum queue."""
+    model, queues = weakest(read_queues(platform, recorder, server)), server.store.clustering.queues
+    if model is None or queues is None or (model.replication and platform.cluster.shared):
+        return
+    if model.replication:
+        try:
+            command = command_in(platform, server, _ready_pod(platform, server))
+            queues.imitate(command, model, text_of(server.credentials.database) or "/")
+        except SimError as error:
+            platform.note(f"The drills of {server.workload.id} use a quorum queue, unlike yours: {error.what}")
+            return
+    platform.replication.queue_types[server.workload.id] = model.type
+    recorder.record(ops.QUEUE_MODEL, str(server.workload.id), Outcome.OK, queue=model.label, type=model.type)

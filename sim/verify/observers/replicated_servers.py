@@ -1,0 +1,51 @@
+"""What is looked at around every drill of a server: its Services, its queues, and whether a failover has split it."""
+
+from __future__ import annotations
+
+import threading
+from dataclasses import dataclass, field
+
+from sim.history import Outcome, only
+from sim.manifests.discover.clusters import Written
+from sim.manifests.discover.model import Server
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.events import operations as ops
+from sim.verify.observers.cluster_membership import Rejoining, until_set
+from sim.verify.observers.queues import read_queues
+from sim.verify.observers.service_writes import follow_failover, try_services
+
+
+@dataclass(slots=True)
+class Clustered:
+    platform: Deployed
+    server: Server
+    stopping: threading.Event
+    _primaries: set[str] = field(default_factory=set)
+    _services: list[Written] = field(default_factory=list)
+    _was_drilled: bool = False
+
+    def before_drills(self, recorder: Recorder) -> None:
+        self._primaries = self._primaries_now()
+        if self._primaries:
+            self._services = try_services(self.platform, recorder, self.server)
+
+    def after_drill(self, recorder: Recorder) -> None:
+        """Before its ledger is read: a primary that is about to be demoted still has what it will lose."""
+        if not self._was_drilled:  # an application may declare a queue at its first request
+            self._was_drilled = True
+            read_queues(self.platform, recorder, self.server)
+        if not self._primaries or self._primaries_now() in (self._primaries, set()):
+            return
+        if not self.platform.cluster.shared and not self._is_known(recorder):
+            Rejoining(self.platform, self.server, until_set(self.stopping)).record(recorder)
+        self._primaries = self._primaries_now() or self._primaries
+        self._services = follow_failover(self.platform, recorder, self.server, self._services)
+
+    def _primaries_now(self) -> set[str]:
+        return {pod for pod, is_replica in self.platform.replication.roles(self.server).items() if is_replica is False}
+
+    def _is_known(self, recorder: Recorder) -> bool:
+        """The drill has looked itself, or it has stayed split before."""
+        seen = (each for each in only(recorder.history, ops.REJOINED) if each.target == str(self.server.workload.id))
+        return any(each.scenario == recorder.part or each.outcome is not Outcome.OK for each in seen)

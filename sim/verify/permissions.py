@@ -1,0 +1,30 @@
+"""``sim verify --context``: what it needs in a cluster of the user's, and what it would do there."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+
+from sim.backends.kubernetes.drilled import Activity, Work
+from sim.manifests.discover.inventory import Inventory
+from sim.result import Step
+from sim.verify.drills.table import permissions_of
+
+_ACTIVITIES: Mapping[Step, Sequence[Work]] = {
+    Step.STARTS: (),
+    Step.ISOLATED: (Activity.PROBE, Activity.LEDGERS),
+    Step.SURVIVES: (Activity.LEDGERS,),
+    Step.FAST: (Activity.LOAD,),
+}
+
+
+def activities_of(steps: Sequence[Step], drills: Sequence[str] = ()) -> tuple[Work, ...]:
+    """Empty if no step uses a cluster."""
+    live = [step for step in steps if step in _ACTIVITIES]
+    needs = {**_ACTIVITIES, Step.SURVIVES: (*_ACTIVITIES[Step.SURVIVES], *permissions_of(drills))}
+    return tuple(dict.fromkeys(each for step in live for each in (Activity.OBSERVE, *needs[step])))
+
+
+def namespaces_of(inventory: Inventory) -> Iterator[str]:
+    """Those with workloads, the one with the most first."""
+    return (name for name, _ in Counter(each.namespace for each in inventory.workloads).most_common())

@@ -1,0 +1,1 @@
+"""The SVG charts that only the page of ``sim verify`` has."""

@@ -1,0 +1,72 @@
+"""A report as one self-contained page, without scripts. The template engine escapes all text."""
+
+from __future__ import annotations
+
+import json
+
+from sim import __version__
+from sim.report.explanation import docs_command
+from sim.report.groups import Group, grouped
+from sim.report.labels import LABELS, SYMBOLS
+from sim.report.page import write_page
+from sim.result import Severity, Step
+from sim.verdict import Status
+from sim.verify.checks.acceptance import FILE
+from sim.verify.report.causes import Cause, causes_of, summary_of
+from sim.verify.report.differences import split_findings, what_differs
+from sim.verify.report.figures import Figures
+from sim.verify.report.fixes import PATCH_FILE, Fix
+from sim.verify.report.model import Report
+from sim.verify.report.words import replacement_rows, single_points
+
+
+def render_page(report: Report) -> str:
+    causes, (_, differences) = causes_of(report), split_findings(report.failures)
+    figures = Figures(report)
+    passed = [each for each in report.results if each.status is Status.PASS]
+
+    def fixes_of(cause: Cause) -> list[Fix]:
+        keys = {each.key for each in cause.results}
+        return [each for each in report.fixes if not keys.isdisjoint(each.keys)]
+
+    return write_page(
+        "verify.html.j2",
+        "verify.css",
+        labels=LABELS,
+        symbols=SYMBOLS,
+        what_differs=what_differs,
+        entry=_entry,
+        docs_command=docs_command,
+        names=lambda cause: list(dict.fromkeys(map(figures.name, cause.subjects))),
+        report=report,
+        causes=[each for each in causes if not _is_folded(each)],
+        folded=[each for each in causes if _is_folded(each)],
+        group_of=Group,
+        summary_of=summary_of,
+        fixes_of=fixes_of,
+        figures=figures,
+        is_partial=any(each.carried_from for each in report.results),
+        ran={each.step.value for each in report.steps},
+        differences=differences,
+        undecided=grouped(report.undecided),
+        better=grouped(report.against.changes.better if report.against else ()),
+        accepted=grouped(report.accepted),
+        beyond=grouped(report.beyond),
+        passed=grouped(passed),
+        replaced=replacement_rows(report),
+        single_points=single_points(report),
+        accepted_file=FILE,
+        patch_file=PATCH_FILE,
+        version=__version__,
+    )
+
+
+def _is_folded(cause: Cause) -> bool:
+    """Small differences from the topology have their table."""
+    only_differs = all(each.rule.step is Step.DOCUMENTED for each in cause.results)
+    return cause.is_hygiene or (only_differs and cause.severity is Severity.WARNING)
+
+
+def _entry(cause: Cause) -> str:
+    """What accepts it with all its consequences."""
+    return f"- cause: {json.dumps(cause.key, ensure_ascii=False)}\n  reason: why this is acceptable"

@@ -1,0 +1,30 @@
+"""All that the pictures take from a history."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sim.history import Observation
+from sim.manifests.discover.inventory import Inventory
+from sim.result import Result
+from sim.verify.checks.survives.attempts import last_attempts
+from sim.verify.report.pictures.blast import Blast, blasts_in
+from sim.verify.report.pictures.connections import Connection, connections_in
+from sim.verify.report.pictures.timelines import Timeline, timelines_in
+
+
+@dataclass(frozen=True, slots=True)
+class Measured:
+    connections: tuple[Connection, ...] = ()
+    timelines: tuple[Timeline, ...] = ()
+    blasts: tuple[Blast, ...] = ()
+
+
+def measured_in(observations: Sequence[Observation], inventory: Inventory, results: Sequence[Result]) -> Measured:
+    observations = last_attempts(observations)
+    return Measured(
+        connections_in(observations, inventory, results),
+        timelines_in(observations, inventory, results),
+        blasts_in(observations, inventory),
+    )

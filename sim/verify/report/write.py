@@ -1,0 +1,39 @@
+"""Writes a report's files."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from pathlib import Path
+
+from sim.errors import RigError
+from sim.verify.report.ci import render_junit, render_sarif
+from sim.verify.report.document import render_json
+from sim.verify.report.markdown import render_markdown
+from sim.verify.report.model import Report
+from sim.verify.report.page import render_page
+
+PAGE_FILE = "index.html"
+JSON_FILE = "verify.json"
+JUNIT_FILE = "junit.xml"
+SARIF_FILE = "findings.sarif"
+MARKDOWN_FILE = "summary.md"
+WRITERS: Mapping[str, tuple[str, Callable[[Report], str]]] = {
+    "junit": (JUNIT_FILE, render_junit),
+    "sarif": (SARIF_FILE, render_sarif),
+    "markdown": (MARKDOWN_FILE, render_markdown),
+    "html": (PAGE_FILE, render_page),
+}
+"""Each format, by the name of its option: its file in the report's folder, and its writer."""
+
+
+def write_report(report: Report, folder: Path) -> dict[str, str]:
+    """Returns the text of each file by its name. Raises RigError."""
+    files = {JSON_FILE: render_json(report, folder), **{file: write(report) for file, write in WRITERS.values()}}
+    try:
+        for name, text in files.items():
+            (folder / name).write_text(text, encoding="utf-8", errors="replace", newline="\n")
+    except OSError as error:
+        raise RigError(
+            f"the report could not be written to {folder} ({error.strerror}).", next_step="free some disk space"
+        ) from error
+    return files

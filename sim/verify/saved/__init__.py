@@ -1,0 +1,1 @@
+"""What a verification keeps in its report folder, and judging it again from there."""

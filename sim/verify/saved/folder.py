@@ -1,0 +1,186 @@
+"""What a verification keeps in its folder for ``sim judge``, and judging it again without engine or manifests."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from datetime import date
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from sim.errors import BadInput
+from sim.history import read_history
+from sim.record import HISTORY_FILE, TOPOLOGY_FILE, read_text
+from sim.result import Result, StepRun
+from sim.topology.load import parse_topology
+from sim.verify.checks.acceptance import Acceptance, with_acceptances
+from sim.verify.checks.against import compare_results
+from sim.verify.checks.coverage import Covered, coverage_of, covered_in, summed
+from sim.verify.checks.judge import LIVE_STEPS, Evidence, judge_step
+from sim.verify.checks.outcome import Coverage
+from sim.verify.checks.predicted.confirmation import settled
+from sim.verify.checks.repeats import Repeat, repeats_in
+from sim.verify.report.causes import cause_keys
+from sim.verify.report.model import Against, Report
+from sim.verify.report.pictures.measured import measured_in
+from sim.verify.saved.carried import Carried
+from sim.verify.saved.inputs import Inputs
+from sim.verify.saved.inventory import Places, from_document, to_document
+
+EVIDENCE_FILE = "evidence.json"
+_SCHEMA = 1
+_SIMS_OWN_WORDS = frozenset(
+    {"phase", "of", "id", "whole", "broken", "facts", "drill", "fidelity", "reach", "resolved", "before", "after"}
+    | {"option", "kind", "software", "group", "protocol", "source", "parts", "places"}
+)
+"""Keys whose values never come from a Secret. Redacting one, because a password is the same word, would garble it."""
+
+
+@dataclass(frozen=True, slots=True)
+class OldSide:
+    """What ``--against`` compared with. Without ``new_is_whole``, parts of the new side could not be read."""
+
+    name: str
+    results: tuple[Result, ...]
+    new_is_whole: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Saved:
+    """``heading`` has no steps. ``steps`` have the results that do not follow from the history.
+
+    Those are all of steps 1 and 2, which read the manifests themselves, and why a later step did not finish.
+    ``inputs`` let a later run build on this one, and ``carried`` is what this one has taken from an earlier one.
+    """
+
+    heading: Report
+    steps: tuple[StepRun, ...]
+    acceptances: tuple[Acceptance, ...]
+    today: date
+    old: OldSide | None
+    inputs: Inputs | None = None
+    why_no_inputs: str = ""
+    carried: Carried | None = None
+
+    def joined(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Sequence[StepRun]:
+        """With the results that are carried over."""
+        return self.carried.joined(runs, self._coverage(evidence)) if self.carried else runs
+
+    def covered(self, evidence: Evidence | None) -> dict[str, Covered]:
+        own = covered_in(evidence.observations, evidence.inventory) if evidence else {}
+        return own | dict(self.carried.covered if self.carried else {})
+
+    def repeats(self, evidence: Evidence | None, results: Sequence[Result]) -> tuple[Repeat, ...]:
+        own = repeats_in(evidence, [each for each in results if not each.carried_from]) if evidence else ()
+        return (*(self.carried.repeats if self.carried else ()), *own)
+
+    def _coverage(self, evidence: Evidence | None) -> Coverage | None:
+        if self.carried:
+            return summed(self.covered(evidence))
+        return coverage_of(evidence.observations, evidence.inventory) if evidence else None
+
+    def report(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Report:
+        """With accepted findings, the comparison, the coverage and what the pictures show."""
+        runs = settled(self.joined(runs, evidence))
+        cause_of = cause_keys(replace(self.heading, steps=tuple(runs)))
+        runs = [
+            replace(run, results=with_acceptances(run.results, self.acceptances, self.today, cause_of)) for run in runs
+        ]
+        against, results = None, [each for run in runs for each in run.results]
+        if old := self.old:
+            against = Against(old.name, compare_results(old.results, results, new_is_whole=old.new_is_whole))
+        own = [each for each in results if not each.carried_from]
+        measured = measured_in(evidence.observations, evidence.inventory, own) if evidence else None
+        coverage, repeats = self._coverage(evidence), self.repeats(evidence, results)
+        return replace(
+            self.heading, steps=tuple(runs), against=against, measured=measured, coverage=coverage, repeats=repeats
+        )
+
+
+def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str, redact: Callable[[str], str]) -> None:
+    """The history is written again, value by value: a Secret's ``8080`` must not be cut out of a time."""
+    redact, inventory = cache(redact), None
+    if evidence is not None:
+        with (folder / HISTORY_FILE).open("wb") as file:
+            clean = (replace(each, detail=_redacted(dict(each.detail), redact)) for each in evidence.observations)
+            file.writelines(each.line() + b"\n" for each in clean)
+        places = evidence.inventory.locator
+        inventory = _redacted(
+            to_document(evidence.inventory, places if isinstance(places, Places) else Places()), redact
+        )
+        if topology:
+            (folder / TOPOLOGY_FILE).write_text(topology, encoding="utf-8")
+    document = {"schema": _SCHEMA, "saved": msgspec.to_builtins(saved), "inventory": inventory}
+    (folder / EVIDENCE_FILE).write_text(json.dumps(document) + "\n", encoding="utf-8")
+
+
+def save_fixes(folder: Path, report: Report) -> None:
+    """Adds what ``--fix`` found to a saved verification. Raises OSError."""
+    document = json.loads((folder / EVIDENCE_FILE).read_bytes())
+    added = {"fixes": report.fixes, "notes": report.notes, "patch_root": report.patch_root}
+    document["saved"]["heading"] |= msgspec.to_builtins(added)
+    (folder / EVIDENCE_FILE).write_text(json.dumps(document) + "\n", encoding="utf-8")
+
+
+def _redacted(value: Any, redact: Callable[[str], str]) -> Any:
+    if isinstance(value, dict):
+        return {key: each if key in _SIMS_OWN_WORDS else _redacted(each, redact) for key, each in value.items()}
+    if isinstance(value, list | tuple):
+        return [_redacted(each, redact) for each in value]
+    return redact(value) if isinstance(value, str) else value
+
+
+def judge_folder(folder: Path, *, strict: bool = False) -> Report:
+    """Changes nothing there. Raises BadInput."""
+    saved, runs, evidence = read_folder(folder)
+    with _unless_damaged(folder):
+        saved = replace(saved, heading=replace(saved.heading, strict=strict or saved.heading.strict))
+        return saved.report(runs, evidence)
+
+
+def read_folder(folder: Path) -> tuple[Saved, list[StepRun], Evidence | None]:
+    """With the steps' own results, judged again. Raises BadInput."""
+    file = folder / EVIDENCE_FILE
+    if not file.is_file():
+        raise BadInput(
+            f"{folder} is a report of 'sim verify' without {EVIDENCE_FILE}, so it cannot be evaluated again.",
+            evidence="sim 0.3 and earlier did not store what they had read of the manifests",
+            next_step=f"run sim verify again; its index.html and sim verify PATH --against {folder} still work",
+        )
+    with _unless_damaged(folder):
+        document = json.loads(file.read_bytes())
+        if document["schema"] != _SCHEMA:
+            raise BadInput(f"{file} was written by a newer sim.", next_step="run sim judge from that version")
+        saved = msgspec.convert(document["saved"], Saved)
+        evidence = _evidence(folder, document["inventory"], saved) if document["inventory"] else None
+        return saved, [_judged(run, saved, evidence) for run in saved.steps], evidence
+
+
+@contextmanager
+def _unless_damaged(folder: Path) -> Iterator[None]:
+    try:
+        yield
+    except (OSError, ValueError, LookupError, TypeError, AttributeError, StopIteration, RuntimeError) as error:
+        raise BadInput(
+            f"{folder} cannot be evaluated: one of its files is damaged or missing.",
+            evidence=f"{type(error).__name__}: {error}",
+            next_step="run sim verify again",
+        ) from error
+
+
+def _evidence(folder: Path, inventory: dict[str, Any], saved: Saved) -> Evidence:
+    file = folder / TOPOLOGY_FILE
+    topology = parse_topology(read_text(file), str(file)) if saved.heading.topology else None
+    return Evidence(tuple(read_history(folder / HISTORY_FILE)), from_document(inventory), topology)
+
+
+def _judged(run: StepRun, saved: Saved, evidence: Evidence | None) -> StepRun:
+    if evidence is None or run.step not in LIVE_STEPS:
+        return run
+    steps = [each.step for each in saved.steps]
+    return replace(run, results=(*judge_step(run.step, steps, evidence, finished=not run.results), *run.results))

@@ -1,0 +1,1 @@
+"""The six steps, one file each, and the table that runs them."""

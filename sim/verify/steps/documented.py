@@ -1,0 +1,50 @@
+"""Step 2: whether the manifests deploy what the topology documents."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from sim.errors import RigError
+from sim.manifests.discover.inventory import discover
+from sim.manifests.read.manifest_set import ManifestSet
+from sim.manifests.units.finding import Unit
+from sim.manifests.units.results import across
+from sim.result import Result
+from sim.topology.model import Topology
+from sim.topology.policy.kinds import POLICY, POLICY_GROUPS
+from sim.topology.policy.manifests import read_policy
+from sim.topology.policy.objects import NetworkPolicy
+from sim.verdict import Status
+from sim.verify.checks.documented.differences import differences
+from sim.verify.checks.documented.rules import MISSING, Sides
+from sim.verify.context import Verification
+
+
+def as_documented(context: Verification) -> Iterator[Result]:
+    if context.topology is None:
+        return
+    compared = [(each, documented) for each in context.units if (documented := context.documented(each))]
+    yield from across([(unit, _compared(context, context.topology, unit, documented)) for unit, documented in compared])
+
+
+def _compared(context: Verification, topology: Topology, unit: Unit, documented: ManifestSet) -> Iterator[Result]:
+    for unread in documented.unread:
+        raise RigError(
+            "The topology's own manifests were not built.", evidence=unread.message, next_step=unread.next_step
+        )
+    sides = Sides(discover(documented.objects), unit.inventory, topology)
+    policies = _policies(documented), _policies(unit.manifests)
+    results = list(differences(sides, policies, whole=unit.manifests.is_whole))
+    deployed = Counter(each.status for each in results if each.rule is MISSING)
+    if deployed[Status.FAIL] > 2 * deployed[Status.PASS]:
+        context.notes.append(
+            f"most of the topology {topology.name} is not in these paths. For another platform, give"
+            " --no-topology, or a --topology of its own; for a part of this one, name the other paths too"
+        )
+    yield from results
+
+
+def _policies(manifests: ManifestSet) -> list[NetworkPolicy]:
+    own = (each for known, each in manifests.manifests.items() if known.kind == POLICY and known.group in POLICY_GROUPS)
+    return [read_policy(each.top) for each in own]

@@ -1,0 +1,216 @@
+"""Step 6: writes to one server at a time, in a burst and then at a steady rate, and loads the named Service."""
+
+from __future__ import annotations
+
+import json
+import random
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, suppress
+from dataclasses import asdict, dataclass, replace
+from functools import partial
+from typing import Any
+
+from sim.actions.load.direct import DirectLoad
+from sim.actions.load.writing import Entries, writing
+from sim.backends.kubernetes.drilled import Activity
+from sim.checks import operations as ledger_ops
+from sim.checks.statistics.histogram import Latencies
+from sim.errors import Refused, SimError
+from sim.history import History, Outcome, only
+from sim.manifests.discover.model import Server, Workload
+from sim.servers.ledger_store import LedgerStore
+from sim.support.objectives import ANY, Objective, keys_for, objective_of
+from sim.support.wording import counted, listed
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.context import Verification
+from sim.verify.deployment.deploy import deployed
+from sim.verify.drills.shapes import program_of
+from sim.verify.events import operations as ops
+from sim.verify.observers.attempts import load_until_decided
+from sim.verify.observers.http_load import load_service, steady_figures, target_of
+from sim.verify.observers.ledgers import first_write, open_ledger, why_not_written
+
+_WRITERS = 4
+_WARM_UP_S, _MEASURED_S = 1.0, 3.0
+_UNBOUNDED_PER_S = 100_000.0
+_STEADY_PER_S = 25.0
+"""For an objective that names no rate."""
+_STEADY_WRITERS = 16
+_LEDGER = "rate"
+_STEADY_AT_ONCE = 6
+
+
+def fast_enough(context: Verification) -> None:
+    platform = context.once(deployed)
+    scope = context.scope
+    recorder, objectives = platform.recorder.of(ops.FAST), _objectives(context)
+    if not platform.cluster.own_nodes:
+        recorder.leave_out("the servers' rates", "they would be those of the API server's port-forward")
+    else:
+        servers = [each for each in platform.real_servers() if not scope or each.workload.id in scope.rated]
+        written = _measure_servers(platform, recorder, servers, objectives)
+        if context.kept_cluster:  # an object store takes longer over that than over the measurement
+            _empty_ledgers(platform, written)
+    if context.options.url and (why := platform.cluster.left_out.get(Activity.LOAD)):
+        recorder.leave_out("the HTTP load", why, on_purpose=False)
+    elif context.options.url and (not scope or scope.loads_url):
+        service = target_of(context.options.url, platform.inventory).service.id
+        load_service(platform, recorder, context.options, objective_of(objectives, service.name, service.created_in))
+
+
+def _objectives(context: Verification) -> Mapping[str, Objective]:
+    """The project's; for all others, the topology's. A misspelt name must not go unnoticed."""
+    own, inventory = context.options.objectives, context.inventory
+    subjects = (*(each.workload.id for each in inventory.servers), *(each.id for each in inventory.services))
+    known = {ANY, *(key for each in subjects for key in keys_for(each.name, each.created_in))}
+    context.notes += (f"the objective {name} names no server and no Service" for name in own if name not in known)
+    if context.topology is None:
+        return own
+    documented = context.topology.gateway.objectives
+    return {ANY: Objective(documented.p99_s * 1000, error_share=documented.error_share), **own}
+
+
+@dataclass(frozen=True, slots=True)
+class _Measured:
+    """``burst``: its figures, which are recorded once the steady rate is known, too."""
+
+    server: Server
+    objective: Objective | None
+    restarts: int
+    burst: dict[str, Any]
+
+
+def _measure_servers(
+    platform: Deployed, recorder: Recorder, servers: Sequence[Server], objectives: Mapping[str, Objective]
+) -> list[Server]:
+    """Returns those that were written to: several at once at sim's own low rate, and alone at a rate of the user's."""
+    running, first, light = {each.id for each in platform.running()}, dict[object, str](), list[_Measured]()
+    for server in servers:
+        objective = objective_of(objectives, server.workload.name, server.workload.namespace)
+        subject, settings = str(server.workload.id), (rate_settings(server), objective)
+        if server.workload.id not in running:
+            recorder.record(ops.RATE, subject, Outcome.FAILED, message="it does not run")
+        elif obstacle := why_not_written(platform, server):
+            recorder.record(ops.RATE, subject, Outcome.INDETERMINATE, message=obstacle)
+        elif settings in first:
+            recorder.record(ops.RATE, subject, Outcome.OK, same_as=first[settings])
+        elif measured := _burst(platform, recorder, server, objective):
+            first[settings] = subject
+            if objective and not objective.rate_per_s:
+                light.append(measured)
+            else:
+                _finish(platform, recorder, [measured])
+    for start in range(0, len(light), _STEADY_AT_ONCE):
+        _finish(platform, recorder, light[start : start + _STEADY_AT_ONCE])
+    return [each for each in servers if str(each.workload.id) in first.values()]
+
+
+def rate_settings(server: Server) -> str:
+    """What decides a server's speed. Eleven databases from one template are measured once."""
+    container, volume = server.container, server.data.kind if server.data else ""
+    parts = (program_of(container, is_server=True), container.spec.get("resources"), server.workload.replicas, volume)
+    return json.dumps(parts, sort_keys=True, default=str)
+
+
+def _burst(platform: Deployed, recorder: Recorder, server: Server, objective: Objective | None) -> _Measured | None:
+    subject = str(server.workload.id)
+    platform.say(f"writing to {server.workload.name}")
+    with closing(open_ledger(platform, server, _LEDGER, direct=True)) as store:
+        if refusal := first_write(platform, store):
+            recorder.record(ops.RATE, subject, Outcome.FAILED, message=refusal)
+            return None
+    restarts = _restarts(platform, server)
+    burst = _until_decided(platform, server, partial(_burst_figures, platform, recorder, server))
+    return _Measured(server, objective, restarts, burst)
+
+
+def _until_decided(platform: Deployed, server: Server, load: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+    """Each further attempt finds an empty ledger, since it writes the same entries."""
+    return load_until_decided(platform, load, before_again=partial(_empty_ledgers, platform, [server]))
+
+
+def _burst_figures(platform: Deployed, recorder: Recorder, server: Server) -> dict[str, Any]:
+    aside = replace(recorder, history=History())
+    entries = Entries(ledger_ops.WRITE, str(server.workload.id), _LEDGER, _UNBOUNDED_PER_S, _WRITERS)
+    with writing(aside, entries, lambda: open_ledger(platform, server, _LEDGER, direct=True)) as progress:
+        recorder.clock.sleep_s(_WARM_UP_S + _MEASURED_S)
+    from_s = progress.began_s - recorder.origin_s + _WARM_UP_S
+    # With those that were under way at the end: the slowest would otherwise be left out.
+    writes = [each for each in only(aside.history, ledger_ops.WRITE) if each.t_s >= from_s]
+    good = [each for each in writes if each.outcome is Outcome.OK]
+    return {
+        "connections": _WRITERS,
+        "duration_s": round(max([from_s + _MEASURED_S, *(each.t_s for each in writes)]) - from_s, 3),
+        "acknowledged": len(good),
+        "failed": len(writes) - len(good),
+        "p99_s": Latencies(each.detail["latency_s"] for each in good).quantile_s(0.99),
+        "message": next((each.detail["message"] for each in writes if "message" in each.detail), progress.failure),
+    }
+
+
+def _finish(platform: Deployed, recorder: Recorder, together: Sequence[_Measured]) -> None:
+    """The steady rate of those with an objective."""
+    workloads = [each.server.workload for each in together]
+
+    def finish(measured: _Measured) -> None:
+        server, steady = measured.server, None
+        if measured.objective:
+            steady = _until_decided(platform, server, partial(_steady, platform, server, measured.objective, workloads))
+        recorder.record(
+            ops.RATE,
+            str(server.workload.id),
+            Outcome.OK,
+            kind=server.kind,
+            restarts=_restarts(platform, server) - measured.restarts,
+            fidelity=platform.fidelity(server.workload).value,
+            steady=steady,
+            **measured.burst,
+        )
+
+    if any(each.objective for each in together):
+        platform.say(f"writing at a steady rate to {listed(each.name for each in workloads)}")
+    # The first in this thread, where Ctrl-C ends it at once: at a low rate of the user's it takes minutes.
+    pool = ThreadPoolExecutor(len(together), thread_name_prefix="steady")
+    try:
+        others = pool.map(finish, together[1:])
+        finish(together[0])
+        list(others)
+    finally:
+        pool.shutdown(wait=False)
+
+
+def _empty_ledgers(platform: Deployed, servers: Sequence[Server]) -> None:
+    for server in servers:
+        with suppress(SimError), closing(open_ledger(platform, server, _LEDGER, direct=True)) as store:
+            store.clear()
+
+
+def _steady(platform: Deployed, server: Server, objective: Objective, loaded: Sequence[Workload]) -> dict[str, Any]:
+    """Open loop: a write's time counts from when it was due, so a server that falls behind shows it."""
+    rate_per_s = objective.rate_per_s or _STEADY_PER_S
+    with ExitStack() as closed:
+        stores = [
+            closed.enter_context(closing(open_ledger(platform, server, _LEDGER, direct=True)))
+            for _ in range(_STEADY_WRITERS)
+        ]
+        for number, store in enumerate(stores):  # it connects at its first write
+            store.write(f"connect-{number}")
+        load = DirectLoad([partial(_write, each) for each in stores], platform.recorder.clock, random.Random(0))  # noqa: S311
+        figures = steady_figures(load, rate_per_s)
+    how = f"{rate_per_s:g} a second for {figures['duration_s']:.0f} s, on {_STEADY_WRITERS} connections"
+    how += f", beside {counted(len(loaded) - 1, 'other server')} under the same load" * (len(loaded) > 1)
+    return figures | {"how": how, "objective": asdict(objective)}
+
+
+def _write(store: LedgerStore, number: int) -> str:
+    written = store.write(f"steady-{number}")
+    if written.outcome is not Outcome.OK:
+        raise Refused(written.message or "no answer", "")
+    return "write"
+
+
+def _restarts(platform: Deployed, server: Server) -> int:
+    pods = platform.view.pods(server.workload)
+    return sum(each["restartCount"] for pod in pods for each in pod["status"].get("containerStatuses", ()))

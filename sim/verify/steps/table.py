@@ -1,0 +1,88 @@
+"""The table of steps, and running them: each goes on after a finding, and none ends the others."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import partial
+
+from sim.errors import SimError
+from sim.result import Origin, Result, Step, StepRun, unfinished
+from sim.verify.checks.judge import LIVE_STEPS
+from sim.verify.context import Verification
+from sim.verify.steps.accepted import accepted
+from sim.verify.steps.documented import as_documented
+from sim.verify.steps.results import StepFunction, judged, results_of
+
+# The live steps only write history. They are imported when they run: the servers' drivers would double the time that
+# steps 1 and 2 take to begin.
+
+
+def _starts(context: Verification) -> Iterable[Result]:
+    from sim.verify.steps.starts import starts  # noqa: PLC0415
+
+    starts(context)
+    return ()
+
+
+def _isolated(context: Verification) -> Iterable[Result]:
+    from sim.verify.steps.isolated import isolated  # noqa: PLC0415
+
+    isolated(context)
+    return ()
+
+
+def _survives(context: Verification) -> Iterable[Result]:
+    from sim.verify.steps.survives import survives  # noqa: PLC0415
+
+    survives(context)
+    return ()
+
+
+def _fast(context: Verification) -> Iterable[Result]:
+    from sim.verify.steps.fast import fast_enough  # noqa: PLC0415
+
+    fast_enough(context)
+    return ()
+
+
+STEPS: Mapping[Step, StepFunction] = {
+    Step.ACCEPTED: accepted,
+    Step.DOCUMENTED: as_documented,
+    Step.STARTS: _starts,
+    Step.ISOLATED: _isolated,
+    Step.SURVIVES: _survives,
+    Step.FAST: _fast,
+}
+
+
+def run_steps(context: Verification, last: Callable[[], None] = lambda: None) -> Iterator[StepRun]:
+    """Runs the selected steps in their order, calls ``last``, and then removes what they have started.
+
+    A step that is interrupted gives the results that it has.
+    """
+    steps = context.steps
+    if context.scope and not context.scope.needs_cluster:  # step 1 asks an API server alone
+        context.steps = tuple(each for each in steps if each not in LIVE_STEPS)
+        context.server = context.server is not False
+    try:
+        for step in context.steps:
+            context.say(f"{step.number} {step.question}")
+            began_s, results = time.monotonic(), list[Result]()
+            try:
+                results.extend(results_of(step, context, STEPS[step]))
+            except KeyboardInterrupt:
+                results.append(unfinished(step).unknown("", "Interrupted.", origin=Origin.SIM))
+                raise
+            finally:
+                results[:0] = results_of(step, context, partial(judged, step, finished=not results))
+                yield StepRun(step, tuple(results), time.monotonic() - began_s)
+            context.found(step, results)
+        yield from (StepRun(step, ()) for step in steps[len(context.steps) :])
+        last()
+    finally:
+        context.steps = steps
+        try:
+            context.resources.close()
+        except SimError as error:
+            context.notes.append(f"not everything was removed: {error.what} Try: sim sweep")

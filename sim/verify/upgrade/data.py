@@ -1,0 +1,87 @@
+"""A server's ledger across the upgrade, during which its pods, its name and its passwords may change."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing
+from dataclasses import replace
+from functools import partial
+
+from sim.clock import Clock
+from sim.errors import Refused, SimError
+from sim.history import Outcome
+from sim.manifests.discover.model import Server
+from sim.manifests.discover.successors import Succession
+from sim.servers.ledger_store import LedgerStore
+from sim.servers.messaging_protocol import OperationResult
+from sim.support.waiting import poll
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.observers.ledgers import open_ledger
+
+LEDGER = "upgrade"
+_PAUSE_S = 0.25
+_READ_S = 30.0
+
+
+class Following:
+    """Writes through one of ``ways``, and takes the next after each failure."""
+
+    def __init__(self, ways: Sequence[Callable[[], LedgerStore]], clock: Clock) -> None:
+        self._ways, self._clock, self._turn = ways, clock, 0
+        self._store = ways[0]()
+
+    def write(self, id: str) -> OperationResult:  # noqa: A002 - the entry's name
+        written = self._store.write(id)
+        if written.outcome is not Outcome.OK:
+            self._store.close()
+            self._turn += 1
+            self._store = self._ways[self._turn % len(self._ways)]()
+            self._clock.sleep_s(_PAUSE_S)
+        return written
+
+    def begin(self, id: str) -> bool:  # noqa: A002 - the entry's name
+        return self._store.begin(id)
+
+    def inventory(self) -> Mapping[str, bool]:
+        return self._store.inventory()
+
+    def clear(self) -> None:
+        self._store.clear()
+
+    def close(self) -> None:
+        self._store.close()
+
+
+def following(old: Deployed, new: Deployed, succession: Succession) -> Following:
+    """It stays with the old account's schema, so that all entries are in one place."""
+    ways = ((old, succession.old), (new, _with_new_passwords(succession)))
+    return Following([partial(open_ledger, *each, LEDGER) for each in ways], old.recorder.clock)
+
+
+def _with_new_passwords(succession: Succession) -> Server:
+    was, now = succession.old.credentials, succession.new.credentials
+    return replace(succession.new, credentials=replace(was, password=now.password, root_password=now.root_password))
+
+
+def read_back(new: Deployed, succession: Succession, expected: set[str]) -> list[str]:
+    """The whole entries that the new server has, whichever side's account it accepts. Raises SimError.
+
+    One of several pods may be Ready before it has caught up, so it gets time for the ``expected`` ones.
+    """
+    server = succession.new
+    logins = (_with_new_passwords(succession), replace(server, credentials=succession.old.credentials), server)
+
+    def read() -> list[str]:
+        for each in logins:
+            try:
+                with closing(open_ledger(new, each, LEDGER)) as store:
+                    return [entry for entry, is_whole in store.inventory().items() if is_whole]
+            except Refused:
+                if each is server:
+                    raise
+        return []
+
+    def is_final(found: list[str]) -> bool:
+        return server.workload.replicas == 1 or expected.issubset(found)
+
+    return poll(read, new.recorder.clock, deadline_s=_READ_S, satisfied=is_final, retry=SimError, poll_s=1.0)

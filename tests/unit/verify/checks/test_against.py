@@ -1,0 +1,72 @@
+"""``--against``: evidence that has disappeared is never better, and evidence that is new is never worse."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from sim.result import Origin, Result, Rule, Severity, Step
+from sim.verdict import Fidelity
+from sim.verify.checks.against import compare_results
+from sim.verify.checks.isolated.connections import OPEN_SERVER
+from sim.verify.checks.left_out import left_out
+from sim.verify.checks.outcome import no_evidence
+from sim.verify.checks.starts import NOT_STARTED
+from sim.verify.checks.survives.availability import NO_RETURN, SINGLE_POINT
+from sim.verify.checks.survives.durability import WRITES_LOST
+
+_DB = "Deployment shop/db"
+_LOST = WRITES_LOST.failed(_DB, "lost", aspect="pod deleted")
+_KEPT = WRITES_LOST.passed(_DB, "kept", aspect="pod deleted")
+_KEPT_IN_A_CRASH = replace(_KEPT, aspect="pod killed")
+_NOT_WRITTEN = WRITES_LOST.unknown(_DB, "a stand-in ran", origin=Origin.STAND_IN, beyond_fidelity=True)
+_STARTS = NOT_STARTED.passed(_DB, "Ready")
+_STAND_IN = NOT_STARTED.unknown(_DB, "a stand-in ran", origin=Origin.STAND_IN, beyond_fidelity=True)
+_CRASHES_HERE = NOT_STARTED.unknown(_DB, "It crashes here, but its host is outside")
+_RECOVERS, _ALONE = NO_RETURN.passed(_DB, "back"), SINGLE_POINT.failed(_DB, "down")
+_OPEN = OPEN_SERVER.failed(_DB, "open")
+_BLIND = no_evidence(Step.SURVIVES).unknown("", "none of your programs ran")
+_REFUSED = Rule("refused", Step.ACCEPTED, Severity.ERROR, "An API server refuses it")
+_UNASKED = _REFUSED.unknown("", "--no-server", beyond_fidelity=True)
+
+_CASES: dict[str, tuple[list[Result], list[Result], str]] = {
+    "a loss is fixed": ([_LOST], [_KEPT], "better"),
+    "a loss is new": ([_KEPT], [_LOST], "worse"),
+    "a loss stays": ([_LOST], [_LOST], ""),
+    "a server became a stand-in": ([_LOST], [_NOT_WRITTEN], "undecided"),
+    "a stand-in became a server that loses": ([_NOT_WRITTEN], [_LOST], "undecided"),
+    "a stand-in became a server that keeps": ([_NOT_WRITTEN], [_KEPT], ""),
+    "a stand-in stays": ([_STAND_IN], [_STAND_IN], ""),
+    "a server is no longer recognised": ([_LOST, _RECOVERS], [_RECOVERS], ""),
+    "only another drill passed": ([_LOST], [_KEPT_IN_A_CRASH], ""),
+    "its drill was left out": ([_LOST], [_KEPT_IN_A_CRASH, left_out(Step.SURVIVES, "to delete", "no")], "undecided"),
+    "it passes on another image": ([_LOST], [replace(_KEPT, fidelity=Fidelity.SAME_SOFTWARE)], "undecided"),
+    "a program became a stand-in": ([_STARTS], [_STAND_IN], "undecided"),
+    "a stand-in became a program that crashes": ([_STAND_IN], [_CRASHES_HERE], "undecided"),
+    "a doubt stays": ([_CRASHES_HERE], [_CRASHES_HERE], ""),
+    "a second replica": ([_ALONE, _RECOVERS], [_RECOVERS], "better"),
+    "no evidence on both sides": ([_BLIND], [_BLIND], "undecided"),
+    "no evidence before": ([_BLIND], [_LOST], "undecided"),
+    "no evidence now": ([_ALONE], [_BLIND], "undecided"),
+    "an old report has no extent": ([_OPEN], [replace(_OPEN, extent={"web": 1})], ""),
+    "an object is accepted now": ([_REFUSED.failed(_DB, "no")], [_REFUSED.passed("", "none")], "better"),
+    "broken YAML is fixed, and no side asked an API server": (
+        [_REFUSED.failed(_DB, "no"), replace(_UNASKED, rule=replace(_REFUSED, name="warned"))],
+        [_UNASKED, replace(_REFUSED, name="other").passed("", "none")],
+        "better",
+    ),
+    "no API server was asked": (
+        [_REFUSED.failed(_DB, "no")],
+        [_UNASKED],
+        "undecided",
+    ),
+}
+
+
+@pytest.mark.parametrize("case", _CASES)
+def test_a_change_is_called_what_the_evidence_shows(case: str) -> None:
+    old, new, expected = _CASES[case]
+    changes = compare_results(old, new)
+    found = [word for word in ("worse", "better", "undecided") for _ in getattr(changes, word)]
+    assert found == [expected] * bool(expected)

@@ -1,0 +1,80 @@
+"""``--deploy`` starts no workload until a canary has shown that egress is blocked."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from sim.backends.kubernetes.ephemeral.cluster import ephemeral_cluster
+from sim.backends.kubernetes.ephemeral.site import Site
+from sim.backends.kubernetes.resources import NETWORK_POLICIES, PODS, Object
+from sim.backends.kubernetes.shared.limits import Limits
+from sim.errors import RigError
+from sim.verify.deployment.egress_block import block_egress, start_listener
+from tests.unit.samples.api_server_stub import Request
+from tests.unit.samples.stored_cluster import StoredCluster, stored_cluster
+from tests.unit.samples.verify_live_sample import deployment, inventory_of, made
+
+_WORKLOADS = inventory_of(deployment("web"), deployment("api"), deployment("db")).workloads
+
+
+@pytest.fixture
+def cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[StoredCluster]:
+    with stored_cluster(tmp_path, monkeypatch) as stored:
+        yield stored
+
+
+def _fence(cluster: StoredCluster, *policies: Object) -> int:
+    """Applies the user's policies and then the fence. Returns the number of canaries, none of which may stay."""
+    with ephemeral_cluster(Site("staging", Limits()), {"shop": {}}, lambda _: None) as deployed:
+        for policy in policies:
+            deployed.create(NETWORK_POLICIES, policy)
+        canaries = block_egress(deployed, start_listener(deployed), _WORKLOADS, policies)
+        assert "sim-no-egress" in cluster.names(NETWORK_POLICIES, "shop")
+        assert cluster.names(PODS, "shop") == []
+        return canaries
+
+
+def test_one_canary_runs_for_each_combination_of_the_users_policies(cluster: StoredCluster) -> None:
+    spec = {"podSelector": {"matchLabels": {"app": "db"}}, "policyTypes": ["Egress"]}
+    assert _fence(cluster) == 1
+    assert _fence(cluster, made("NetworkPolicy", "db-only", "networking.k8s.io/v1", spec=spec)) == 2
+
+
+@pytest.mark.parametrize(
+    ("status", "evidence"),
+    [
+        (
+            {"phase": "Failed", "containerStatuses": [{"state": {"terminated": {"message": "port 8126 is open\n"}}}]},
+            "sim's canary: port 8126 is open",
+        ),
+        ({"phase": "Pending"}, "sim's canary: it did not run"),
+    ],
+    ids=["it gets out", "it never runs"],
+)
+def test_canary_that_does_not_succeed_ends_the_run(cluster: StoredCluster, status: Object, evidence: str) -> None:
+    cluster.pod_status = status
+    with pytest.raises(RigError, match="could not be confirmed as blocked") as raised:
+        _fence(cluster)
+    assert raised.value.evidence == evidence
+
+
+def test_canary_that_is_not_admitted_ends_the_run(cluster: StoredCluster) -> None:
+    cluster.reject("POST", PODS.path("shop"), 403)
+    with pytest.raises(RigError, match="does not admit sim's canary in shop"):
+        _fence(cluster)
+
+
+@pytest.mark.parametrize(
+    "trigger", [NETWORK_POLICIES.path("shop"), PODS.path("shop")], ids=["before the fence", "beside the canary"]
+)
+def test_policy_that_the_cluster_generates_ends_the_run(cluster: StoredCluster, trigger: str) -> None:
+    def generate(request: Request) -> None:
+        if request.path == trigger:
+            cluster.add(NETWORK_POLICIES, "shop", "allow-all", spec={"podSelector": {}, "egress": [{}]})
+
+    cluster.intercept = generate
+    with pytest.raises(RigError, match="has added the NetworkPolicy allow-all"):
+        _fence(cluster)

@@ -1,0 +1,204 @@
+"""Whom the drills hit in the user's cluster and whom they spare, and what is reported of those."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, replace
+from typing import Any
+
+import pytest
+
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.resources import PODS
+from sim.backends.kubernetes.shared.cluster import Remit
+from sim.backends.kubernetes.shared.limits import Limits
+from sim.result import Result, Step
+from sim.verify.checks.survives.availability import judge_survives
+from sim.verify.drills.drill import Drill
+from sim.verify.drills.plan import Planned, allowed_drills, plan
+from sim.verify.drills.survey import Pdb, Survey
+from sim.verify.drills.table import chosen_drills
+from sim.verify.dry_run import plan_lines
+from sim.verify.events import operations as ops
+from sim.verify.permissions import activities_of
+from tests.unit.samples.verify_cluster_sample import NODE, Sample, consent
+from tests.unit.samples.verify_live_sample import Object, deployment, made, seen
+
+DRILLS = [each for each in chosen_drills(()) if each.permissions]
+"""Those that may run in a cluster of the user's."""
+KILL, DRAIN, DELETE, ROLLOUT = (each.name for each in DRILLS)
+_PVC: Object = {"persistentVolumeClaim": {"claimName": "data"}}
+_EMPTY: Object = {"emptyDir": {}}
+_AOF = ["redis-server", "--appendonly", "yes"]
+
+
+def stored(image: str, path: str, volume: Object, *, kind: str = "StatefulSet", **own: Any) -> Object:
+    mounts = [{"name": "data", "mountPath": path, **own.pop("mount", {})}]
+    found = deployment("it", image, pod={"volumes": [{"name": "data", **volume}]}, volumeMounts=mounts, **own)
+    return found | {"kind": kind}
+
+
+def with_spec(found: Object, **spec: Any) -> Object:
+    return found | {"spec": found["spec"] | spec}
+
+
+def pdb(allowed: int, desired: int) -> Object:
+    status = {"expectedPods": 2, "desiredHealthy": desired, "disruptionsAllowed": allowed}
+    return made("PodDisruptionBudget", "it", spec={"selector": {"matchLabels": {"app": "it"}}}, status=status)
+
+
+def planned(
+    workload: Object, *pdbs: Object, disposable: bool = False, sample: Sample | None = None
+) -> tuple[list[Planned], Survey]:
+    platform = (sample or Sample()).run(workload)
+    allowed = consent(disposable=disposable)
+    survey = Survey(platform.view, platform.inventory, platform.real_servers(), list(map(Pdb.of, pdbs)), allowed)
+    return plan(DRILLS, survey, platform.workloads), survey
+
+
+def hits(plans: list[Planned]) -> list[str]:
+    return [each.drill.name for each in plans if each.targets]
+
+
+def reported(plans: list[Planned], survey: Survey) -> list[Result]:
+    history = [seen(ops.CLUSTER, "", shared=True, command="sim verify k8s/")]
+    for each in plans:
+        for workload, reason in each.spared:
+            detail: Object = {"drill": each.drill.name, "facts": asdict(each.drill.facts), "wanted": workload.replicas}
+            history.append(seen(ops.SPARED, str(workload.id), reason=asdict(reason), **detail))
+    return [each for each in judge_survives(history, survey.inventory) if each.subject]
+
+
+_ALL = [KILL, DRAIN, ROLLOUT]
+"""The drain has deleted its only pod."""
+_ROLLING = {"strategy": {"type": "RollingUpdate"}}
+
+
+@pytest.mark.parametrize(
+    ("workload", "hit", "outcomes"),
+    [
+        (stored("mysql:8.0", "/var/lib/mysql", _PVC), _ALL, []),
+        (stored("mysql:8.0", "/var/lib/mysql", _EMPTY), [KILL], ["critical"]),
+        (stored("mysql:8.0", "/var/lib/mysql", {"emptyDir": {"medium": "Memory"}}), [KILL], ["critical"]),
+        (stored("mysql:8.0", "/var/lib/mysql", {"ephemeral": {}}), [KILL], ["critical"]),
+        (stored("mysql:8.0", "/var/lib/mysql", {"hostPath": {"path": "/srv"}}), [KILL], ["UNKNOWN"]),
+        (with_spec(stored("mysql:8.0", "/var/lib/mysql", _EMPTY), replicas=2), [KILL], ["warning"]),
+        (with_spec(stored("mysql:8.0", "/var/lib/mysql", _PVC, kind="Deployment"), **_ROLLING), _ALL[:2], ["UNKNOWN"]),
+        (deployment("it", "mysql:8.0"), [], ["critical"]),
+        (deployment("it", "postgres:16"), [], ["critical"]),
+        (stored("postgres:16", "/var/lib/postgresql", _PVC), [], ["critical"]),
+        (stored("postgres:16", "/var/lib/postgresql/data", _PVC), _ALL, []),
+        (stored("mongo:7", "/data/db", _PVC), _ALL[1:], ["UNKNOWN"]),
+        (stored("mongo:7", "/data/db", _EMPTY), [], ["UNKNOWN", "critical"]),
+        (stored("rabbitmq:3.12", "/var/lib/rabbitmq", _PVC), _ALL, []),
+        (stored("rabbitmq:3.12", "/var/lib/rabbitmq", _PVC, kind="Deployment"), [KILL], ["critical"]),
+        (stored("redis:7", "/data", _PVC, args=_AOF), _ALL, []),
+        (stored("redis:7", "/data", _EMPTY, args=_AOF), [KILL], ["error"]),
+        (stored("redis:7", "/data", _PVC), _ALL[1:], ["warning"]),
+        (stored("redis:7", "/data", _PVC, args=["--save", ""]), [], ["warning", "warning"]),
+        (deployment("it"), _ALL[1:], []),
+        (stored("shop/app:1", "/files", _EMPTY), [], ["UNKNOWN"]),
+        (stored("shop/app:1", "/files", _EMPTY, mount={"readOnly": True}), _ALL[1:], []),
+        (stored("shop/app:1", "/files", {"emptyDir": {"medium": "Memory"}}), _ALL[1:], []),
+    ],
+)
+def test_only_a_pod_whose_data_survives_is_hit(workload: Object, hit: list[str], outcomes: list[str]) -> None:
+    plans, survey = planned(workload)
+    assert hits(plans) == hit
+    assert [each.severity if each.status == "FAIL" else each.status for each in reported(plans, survey)] == outcomes
+    assert not any(each.spared for each in planned(workload, disposable=True)[0])
+
+
+def test_a_predicted_loss_has_its_cause_and_the_command_that_proves_it() -> None:
+    (result,) = reported(*planned(stored("mysql:8.0", "/var/lib/mysql", _EMPTY)))
+    assert (result.rule.name, result.aspect) == ("writes-lost", DRAIN)
+    assert "/var/lib/mysql, is on the emptyDir volume data" in result.message
+    assert "to see it on a local cluster: sim verify k8s/ --only survives" in result.evidence
+    assert "--disposable shop" in result.evidence[-1]
+
+
+def test_the_volume_that_counts_is_that_of_the_running_pod() -> None:
+    sample = Sample()
+    plans, survey = planned(stored("mysql:8.0", "/var/lib/mysql", _PVC), sample=sample)
+    pod = sample.pod("it-0")
+    sample.put(PODS, pod | {"spec": pod["spec"] | {"volumes": [{"name": "data", **_EMPTY}]}})
+    assert (hits(plans), hits(plan(DRILLS, survey, survey.inventory.workloads))) == (_ALL, [KILL])
+
+
+@pytest.mark.parametrize(("updated", "hit"), [(2, [DRAIN, DELETE]), (1, [])])
+def test_no_drill_applies_an_update_that_is_held_back(updated: int, hit: list[str]) -> None:
+    held = with_spec(stored("shop/app:1", "/files", _PVC), replicas=2, updateStrategy={"type": "OnDelete"})
+    assert hits(planned(held | {"status": {"updatedReplicas": updated}})[0]) == hit
+
+
+@pytest.mark.parametrize("disposable", [False, True])
+@pytest.mark.parametrize(
+    ("budget", "hit", "rules"),
+    [
+        (pdb(1, 1), [DRAIN, DELETE, ROLLOUT], []),
+        (pdb(0, 2), [], ["drain-blocked"]),
+        (pdb(0, 1), [], ["survives-left-out"]),
+    ],
+)
+def test_no_drill_bypasses_a_pdb(*, budget: Object, hit: list[str], rules: list[str], disposable: bool) -> None:
+    plans, survey = planned(deployment("it", replicas=2), budget, disposable=disposable)
+    assert (hits(plans), [each.rule.name for each in reported(plans, survey)]) == (hit, rules)
+
+
+def test_the_label_spares_a_workload_even_in_a_disposable_namespace() -> None:
+    labelled = deployment("it")
+    labelled["metadata"]["labels"] = {"sim.local/drills": "never"}
+    assert hits(planned(labelled, disposable=True)[0]) == []
+
+
+def test_a_drill_that_declares_no_effect_needs_a_disposable_namespace() -> None:
+    (usual,) = chosen_drills(["delete"])
+    new = Drill(
+        name="new",
+        option="new",
+        permissions=usual.permissions,
+        facts=usual.facts,
+        does="",
+        undo="",
+        inject=usual.inject,
+    )
+    assert new.effect is Effect.CHANGES_USER_DATA
+    for disposable in (False, True):
+        _, survey = planned(deployment("it"), disposable=disposable)
+        assert hits(plan([new], survey, survey.inventory.workloads)) == ["new"] * disposable
+
+
+def test_sims_own_cluster_spares_nothing() -> None:
+    _, survey = planned(deployment("it", "mysql:8.0"), pdb(0, 2))
+    assert hits(plan(DRILLS, replace(survey, consent=None), survey.inventory.workloads)) == [
+        each.name for each in DRILLS
+    ]
+
+
+@pytest.mark.parametrize(
+    ("disposable", "line"),
+    [
+        (False, "(unless --disposable shop)"),
+        (True, f"  hits StatefulSet shop/it: it-0 on {NODE}; ITS DATA MAY BE LOST"),
+    ],
+)
+def test_the_dry_run_says_what_is_at_stake(*, disposable: bool, line: str) -> None:
+    plans, survey = planned(stored("mysql:8.0", "/var/lib/mysql", _EMPTY), disposable=disposable)
+    remit = Remit(consent(disposable=disposable), activities_of([Step.SURVIVES]), Limits())
+    printed = "\n".join(plan_lines(plans, survey, remit))
+    assert line in printed
+    assert "  hits StatefulSet shop/it: it-0\n" in printed
+
+
+def test_a_drill_without_permissions_runs_only_on_sims_own_cluster() -> None:
+    own = replace(DRILLS[0], permissions=None)
+    _, survey = planned(deployment("it"), disposable=True)
+    assert (allowed_drills([own], survey.consent), allowed_drills([own], None)) == ([], [own])
+
+
+@pytest.mark.parametrize(("path", "is_drained"), [("/var/lib/mysql/binlog", False), ("/run/mysqld", True)])
+def test_an_emptydir_inside_the_data_directory_spares_the_pod(path: str, is_drained: bool) -> None:
+    database = stored("mysql:8.0", "/var/lib/mysql", _PVC)
+    pod = database["spec"]["template"]["spec"]
+    pod["volumes"].append({"name": "more", **_EMPTY})
+    pod["containers"][0]["volumeMounts"].append({"name": "more", "mountPath": path})
+    assert (DRAIN in hits(planned(database)[0])) is is_drained

@@ -1,0 +1,207 @@
+"""What the drills request, which changes of pods they record, and how they treat a program that stays broken."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Sequence
+from typing import Any
+
+import pytest
+
+from sim.backends.kubernetes.probing.http_clients import HttpAnswer, HttpClient
+from sim.backends.kubernetes.resources import EVENTS, PODS
+from sim.history import Outcome, only
+from sim.verify.context import LiveOptions
+from sim.verify.drills import cold_start, hang, outage
+from sim.verify.drills.drill import Attempt
+from sim.verify.drills.plan import plan
+from sim.verify.drills.survey import Survey
+from sim.verify.dry_run import request_lines
+from sim.verify.events import operations as ops
+from sim.verify.observers import http_requests as requesting
+from sim.verify.observers.clients import needs_of
+from sim.verify.observers.pod_changes import PodChanges
+from sim.verify.observers.reconnection import Reconnecting
+from sim.verify.observers.request_paths import routes_of, unusable_urls
+from tests.unit.samples.verify_cluster_sample import Sample, pod_of
+from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, made, service
+
+_PROBE = {"httpGet": {"path": "/healthz", "port": 80}}
+WEB = deployment("web", readinessProbe=_PROBE, env=env(API_URL="http://api"))
+API = deployment("api", env=env(REDIS_HOST="store"))
+_RULE = {
+    "host": "shop.example",
+    "http": {"paths": [{"path": "/cart", "backend": {"service": {"name": "web", "port": {"number": 80}}}}]},
+}
+SHOP = inventory_of(WEB, service("web", 80), made("Ingress", "web", "networking.k8s.io/v1", spec={"rules": [_RULE]}))
+_RUNNING = {"name": "main", "restartCount": 0, "started": True, "state": {"running": {}}}
+
+
+def test_paths_come_from_probes_ingresses_and_urls() -> None:
+    options = LiveOptions(urls=("http://web/a b?token=1", "http://elsewhere.example/"))
+    routes = routes_of(SHOP, SHOP.workloads, options)
+    assert {(each.path, each.probe) for each in routes} == {
+        ("/", False),
+        ("/a%20b", False),
+        ("/cart", False),
+        ("/healthz", True),
+    }
+    assert ("shop.example", "/cart") in [each.request for each in routes]
+    assert ["elsewhere.example" in each for each in unusable_urls(SHOP, options)] == [True]
+
+
+def test_in_the_users_cluster_only_probe_paths_and_the_url_are_requested() -> None:
+    remit: Any = object()
+    lines = request_lines(
+        SHOP, SHOP.workloads, LiveOptions(url="http://web/given", urls=("http://web/a",), shared=remit)
+    )
+    assert [each.rpartition(" ")[2] for each in lines[2:]] == ["/given", "/healthz"]
+
+
+def test_the_rate_is_bounded_however_many_services_there_are() -> None:
+    objects = [each for n in range(40) for each in (deployment(f"web{n}"), service(f"web{n}", 80))]
+    platform = Sample().run(*objects)
+    routes = requesting.Routes(routes_of(platform.inventory, platform.workloads, LiveOptions()))
+    clients = [each for each, _ in requesting._plan(platform, routes, platform.workloads)]
+    assert sum(1 / each.every_s for each in clients) == pytest.approx(requesting.MOST_PER_S)
+    assert {each.keeps_alive for each in clients} == {True, False}
+
+
+@pytest.mark.parametrize(
+    ("code", "second", "expected"), [(137, 30, "killed"), (0, 1, "stopped"), (137, 1, "stopped"), (0, 30, "stopped")]
+)
+def test_a_pods_changes_are_recorded_until_it_is_gone(code: int, second: int, expected: str) -> None:
+    sample = Sample(shared=False)
+    platform, pod = sample.run(WEB), pod_of(WEB, 1, containerStatuses=[dict(_RUNNING)])
+    PodChanges(platform, platform.recorder).start()
+    state = pod["status"]["containerStatuses"][0]
+    sample.put(PODS, copy.deepcopy(pod))
+    about = {"uid": "web-1", "name": "web-1", "fieldPath": "spec.containers{main}"}
+    sample.put(EVENTS, made("Event", "e", involvedObject=about, message="Liveness probe failed: statuscode: 503"))
+    state["restartCount"] = 1
+    pod["metadata"] |= {"deletionTimestamp": "2026-01-01T00:00:30Z", "deletionGracePeriodSeconds": 30}
+    sample.put(PODS, copy.deepcopy(pod))
+    state["state"] = {"terminated": {"exitCode": code, "finishedAt": f"2026-01-01T00:00:{second:02}Z"}}
+    sample.store(PODS).update("DELETED", pod)
+    changes = [each.detail["change"] for each in platform.recorder.history]
+    assert changes == ["created", "ready", "liveness-failed", "ending", "restarted", expected, "gone"]
+
+
+@pytest.mark.parametrize(
+    ("heals_s", "shared", "expected"),
+    [(20, False, []), (900, False, [Outcome.OK]), (900, True, [Outcome.INDETERMINATE])],
+)
+def test_only_the_program_that_stays_broken_is_restarted_and_not_its_clients(
+    monkeypatch: pytest.MonkeyPatch, heals_s: float, shared: bool, expected: list[Outcome]
+) -> None:
+    sample = Sample(shared=shared)
+    platform = sample.run(WEB, API, service("web", 80), service("api", 80))
+    for each in (WEB, API):
+        sample.put(PODS, pod_of(each, 0, containerStatuses=[_RUNNING]))
+
+    def replace_pod(method: str, _path: str, _body: object) -> bytes:
+        if method == "DELETE":
+            sample.store(PODS).update("DELETED", sample.pod("api-0"))
+            sample.put(PODS, pod_of(API, 1, containerStatuses=[_RUNNING]))
+        return b""
+
+    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[HttpAnswer]:
+        status = 503 if sample.time.at_s < heals_s and sample.store(PODS).get("shop", "api-0") else 200
+        return [HttpAnswer(n, 0, 0.0, 0.0, status, "", kept_alive=False, retried=False) for n in range(len(clients))]
+
+    sample.answer = replace_pod
+    monkeypatch.setattr(requesting, "all_answers", answers)
+    routes = routes_of(platform.inventory, platform.workloads, LiveOptions())
+    Reconnecting(platform, needs_of(platform)).await_programs(platform.recorder, platform.workloads, routes, ())
+    stuck = only(platform.recorder.history, ops.STUCK)
+    assert [(each.target, each.outcome) for each in stuck] == [("Deployment shop/api", each) for each in expected]
+    assert [path for method, path in sample.sent if method == "DELETE"] == [PODS.path("shop", "api-0")] * (
+        expected == [Outcome.OK]
+    )
+    assert sample.time.at_s < 70
+
+
+@pytest.mark.parametrize(("failure", "for_s", "waits_s"), [("refused", 1, 1), ("refused", 99, 10), ("timeout", 99, 0)])
+def test_a_drill_begins_once_the_ready_pods_are_routed_to(
+    monkeypatch: pytest.MonkeyPatch, failure: str, for_s: float, waits_s: float
+) -> None:
+    sample = Sample(shared=False)
+    platform, began_s = sample.run(WEB, service("web", 80)), sample.time.at_s
+
+    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[HttpAnswer]:
+        now = (0, failure) if sample.time.at_s - began_s < for_s else (200, "")
+        return [HttpAnswer(n, 0, 0.0, 0.0, *now, kept_alive=False, retried=False) for n in range(len(clients))]
+
+    monkeypatch.setattr(requesting, "all_answers", answers)
+    routes = requesting.Routes(routes_of(platform.inventory, platform.workloads, LiveOptions()))
+    requesting.await_routing(platform, routes)
+    assert sample.time.at_s - began_s == pytest.approx(waits_s, abs=0.6)
+
+
+def test_servers_go_away_together_unless_one_program_needs_both() -> None:
+    def redis(name: str, replicas: int = 1) -> tuple[Object, Object]:
+        return deployment(name, "redis:7", replicas), service(name, 6379)
+
+    shop = deployment("shop", env=env(A_HOST="carts", B_HOST="sessions"))
+    platform = Sample().run(shop, API, *redis("carts"), *redis("sessions"), *redis("store", 3))
+    survey = Survey(platform.view, platform.inventory, platform.real_servers(), (), None, needs_of(platform))
+    planned = plan([outage.DRILL, hang.DRILL, cold_start.DRILL], survey, platform.workloads)
+    assert [{one.workload.name: one.turn for one in each.targets} for each in planned] == [
+        {"carts": 0, "sessions": 1, "store": 0},
+        {"carts": 0, "sessions": 1},
+        {"shop": 0, "api": 0},  # these servers would lose their data
+    ]
+
+
+def test_servers_and_sentinels_without_a_program_get_none_of_these_drills() -> None:
+    sentinel = deployment("sentinel", "redis:7", args=["redis-sentinel", "/conf"], env=env(PRIMARY_HOST="store"))
+    platform = Sample().run(deployment("store", "redis:7"), service("store", 6379), sentinel)
+    survey = Survey(platform.view, platform.inventory, platform.real_servers(), (), None, needs_of(platform))
+    assert not any(
+        each.targets for each in plan([outage.DRILL, hang.DRILL, cold_start.DRILL], survey, platform.workloads)
+    )
+
+
+@pytest.mark.parametrize(("takes_effect", "is_open"), [(True, True), (False, True), (True, False)])
+def test_an_outage_outlasts_the_liveness_probe_and_proves_its_effect(takes_effect: bool, is_open: bool) -> None:
+    web = deployment("web", env=env(REDIS_HOST="store"), livenessProbe=_PROBE | {"periodSeconds": 5})
+    sample: Any = Sample(shared=False)
+    platform, scripts = sample.run(web, deployment("store", "redis:7"), service("store", 6379)), list[str]()
+
+    def in_network(_pod: Object, _argv: Sequence[str], stdin: str) -> tuple[int, str]:
+        scripts.extend(filter(None, [stdin]))
+        return 0, "default via 10.0.0.9 dev eth0"
+
+    sample.in_network, sample.refusal = (
+        in_network,
+        lambda *_: "refused" * (not is_open or (takes_effect and bool(scripts))),
+    )
+    survey = Survey(platform.view, platform.inventory, platform.real_servers(), (), None, needs_of(platform))
+    (planned,) = plan([outage.DRILL], survey, platform.workloads)
+    (hit,) = outage.DRILL.inject(Attempt(platform, platform.recorder, planned.targets, lambda: None)).values()
+    held = [each.detail["held_s"] for each in only(platform.recorder.history, ops.HELD)]
+    assert (not hit.refusal, hit.left_out) == (takes_effect and is_open, not is_open)
+    assert [16 < each < 20 for each in held] == [True] * (not hit.refusal)
+    assert ["reject" in each for each in scripts] == [True, False] * is_open
+
+
+@pytest.mark.parametrize(
+    ("status", "early_s", "counts"), [(0, 3, True), (503, 3, True), (0, 60, False), (404, 3, False)]
+)
+def test_a_path_counts_although_kube_proxy_was_late(
+    monkeypatch: pytest.MonkeyPatch, status: int, early_s: float, counts: bool
+) -> None:
+    sample = Sample(shared=False)
+    platform = sample.run(WEB, service("web", 80))
+
+    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[HttpAnswer]:
+        now = status if sample.time.at_s < early_s else 200
+        return [
+            HttpAnswer(number, 0, 0.0, 0.0, now, "refused" * (not now), kept_alive=False, retried=False)
+            for number in range(len(clients))
+        ]
+
+    monkeypatch.setattr(requesting, "all_answers", answers)
+    found = requesting._first_answers(platform, routes_of(platform.inventory, platform.workloads, LiveOptions()))
+    assert {each.status == 200 for each in found.values()} == {counts}
+    assert sample.time.at_s < 15

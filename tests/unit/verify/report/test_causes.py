@@ -1,0 +1,262 @@
+"""The causes of a verification: what belongs together, what does not, and the last screen."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from pathlib import Path
+
+import click
+import pytest
+
+from sim.manifests.audit.audit import RULES, audit_manifests
+from sim.report.groups import Alike
+from sim.result import Place, Result, Severity, Step, StepRun, unfinished
+from sim.verify.causes.edits import RULE_ORDER
+from sim.verify.causes.links import LINKS
+from sim.verify.checks.against import compare_results
+from sim.verify.checks.documented import rules as documented
+from sim.verify.checks.isolated import connections as isolated
+from sim.verify.checks.isolated.host_names import UNREACHABLE
+from sim.verify.checks.starts import NOT_STARTED
+from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.report.causes import causes_of, summary_of
+from sim.verify.report.causes_text import News
+from sim.verify.report.ci import render_sarif
+from sim.verify.report.document import render_json
+from sim.verify.report.fixes import Fix, FixState
+from sim.verify.report.markdown import render_markdown
+from sim.verify.report.model import Against, Report, ServerRow
+from sim.verify.report.terminal import View
+from tests.bench.causes import large_report
+
+_WEB, _DB, _POLICY = "Deployment shop/web", "Deployment shop/db", "NetworkPolicy shop/open"
+_AUDIT = {rule.name: rule for rule in RULES}
+_SHOP = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: shop}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+        - name: web
+          image: web:1
+          env:
+            - {name: DB_HOST, value: "db:3306"}
+            - {name: CACHE_URL, value: "redis://cache.shop.svc:6379"}
+            - {name: TOKEN, valueFrom: {secretKeyRef: {name: tokens, key: api}}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: db, namespace: shop}
+spec:
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec:
+      containers:
+        - {name: db, image: "mysql:8.4", volumeMounts: [{name: data, mountPath: /var/lib/mysql}]}
+      volumes: [{name: data, emptyDir: {}}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: db, namespace: shop}
+spec: {selector: {app: db}, ports: [{port: 3306}]}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: deny, namespace: shop}
+spec: {podSelector: {}, policyTypes: [Ingress]}
+"""
+
+
+@pytest.fixture(scope="module")
+def audited(tmp_path_factory: pytest.TempPathFactory) -> list[Result]:
+    """From the rules themselves, since causes are read from their messages."""
+    folder = tmp_path_factory.mktemp("shop")
+    (folder / "shop.yaml").write_text(_SHOP)
+    return list(audit_manifests(folder, folder).findings)
+
+
+def _report(*results: Result) -> Report:
+    steps = (StepRun(step, tuple(each for each in results if each.rule.step is step)) for step in Step)
+    servers = (ServerRow("mysql", _DB, "mysql:8.4", 1, "emptyDir", "its image", Place("shop.yaml", 1)),)
+    return Report(("k8s",), "2030-01-01", servers=servers, steps=tuple(each for each in steps if each.results))
+
+
+def _screen(report: Report, *, everything: bool = False) -> str:
+    view = View(80, everything=everything, command="sim verify k8s")
+    return click.unstyle(view.text(report, Path("reports/verify/latest/index.html")))
+
+
+def _crash(*evidence: str, subject: str = _WEB) -> Result:
+    return NOT_STARTED.failed(subject, "It crashes (CrashLoopBackOff).", *evidence)
+
+
+def _unreachable(named: str, problem: str) -> Result:
+    return UNREACHABLE.failed(_WEB, f"{named}: {problem}.", aspect=f"{named.split(maxsplit=1)[0]}: {problem}")
+
+
+@pytest.mark.parametrize(
+    ("effect", "key"),
+    [
+        (_crash('secret "tokens" not found'), "reference-missing/secret-tokens"),
+        (_crash('secret "others" not found'), "does-not-start/crashloopbackoff"),
+        (_crash("log: connect to db:3306 timed out"), "ingress-blocked/shop/db"),
+        (_crash("log: getaddrinfo ENOTFOUND cache.shop.svc"), "host-without-service"),
+        (_crash("log: division by zero"), "does-not-start/crashloopbackoff"),
+        (_crash('secret "tokens" not found', subject=_DB), "does-not-start/crashloopbackoff"),
+        (replace(_crash('secret "tokens" not found'), units=("staging",)), "does-not-start/crashloopbackoff"),
+        (_unreachable("DB_HOST (db:3306)", "the policies drop the connection"), "ingress-blocked/shop/db"),
+        (_unreachable("CACHE_URL (cache.shop.svc:6379)", "the name does not resolve"), "host-without-service"),
+        (_unreachable("MAIL (mail:25)", "the name does not resolve"), "host-unreachable/the-name-does-not-resolve"),
+        (WRITES_LOST.failed(_DB, "Lost.", mend="Keep /data on a PersistentVolumeClaim."), "data-not-persistent/mysql"),
+        (WRITES_LOST.failed(_DB, "Lost.", mend="Turn on its log."), "writes-lost/mysql"),
+    ],
+)
+def test_a_live_failure_joins_a_cause_only_with_evidence(audited: list[Result], effect: Result, key: str) -> None:
+    report = _report(*audited, effect)
+    causes = causes_of(report)
+    assert (causes[0].key, causes[0].results[0], causes[0].is_measured) == (key, effect, True)
+    assert sorted(id(each) for cause in causes for each in cause.results) == sorted(map(id, report.failures))
+
+
+def test_a_vague_failure_has_the_fix_and_the_line_of_step_1(audited: list[Result]) -> None:
+    missing = next(each for each in audited if each.rule.name == "reference-missing")
+    report = _report(*audited, _crash('secret "tokens" not found'))
+    against = replace(report, against=Against("main", compare_results(audited, report.results)))
+    for each in (report, against):
+        cause = causes_of(each)[0]
+        assert (cause.fix, cause.places, cause.severity) == (missing.mend, (missing.place,), Severity.ERROR)
+        assert NOT_STARTED.mend not in _screen(each) + render_markdown(each)
+    assert len(causes_of(against)) == 1
+    assert missing.mend in json.loads(render_sarif(against))["runs"][0]["results"][0]["message"]["text"]
+
+
+def test_one_policy_under_five_rules_is_one_cause() -> None:
+    voided = _AUDIT["deny-all-voided"].failed(_POLICY, "voids deny", place=Place("rbac.yaml", 7))
+    opened = documented.OPEN.failed(_DB, "port 3306 is open", "allowed by shop/open ingress[0]")
+    reached = (isolated.OWN_DATABASE, isolated.SERVICE_TO_SERVICE, isolated.GATEWAY)
+    measured = [rule.failed(_POLICY, "It lets web reach db.", place=Place("rbac.yaml", 6)) for rule in reached]
+    other = isolated.GATEWAY.failed("NetworkPolicy shop/other", "It lets db reach web.")
+    causes = causes_of(_report(voided, opened, *measured, other))
+    assert [(each.key, len(each.results)) for each in causes] == [
+        ("policy-too-wide/shop/open", 5),
+        ("policy-too-wide/shop/other", 1),
+    ]
+    assert (causes[0].severity, causes[0].places) == (Severity.CRITICAL, (voided.place,))
+
+
+def test_servers_that_lose_different_counts_are_one_cause_and_hygiene_is_last() -> None:
+    causes = causes_of(large_report(11))
+    assert causes[0].title == "11 MySQL servers keep their data on emptyDir"
+    assert summary_of(causes[0].consequences[0]).startswith("550 of 550 acknowledged rows were lost")
+    assert [(each.is_hygiene, len(each.results)) for each in causes[-3:]] == [(True, 11)] * 3
+
+
+def test_measured_harm_is_first_but_no_warning_before_an_error() -> None:
+    foreseen = documented.BUCKET.failed(_WEB, "public", aspect="bucket files")
+    slight = WRITES_LOST.failed(_DB, "Lost.", severity=Severity.WARNING)
+    assert [each.results[0] for each in causes_of(_report(foreseen, slight, _crash()))] == [_crash(), foreseen, slight]
+
+
+def test_lost_rows_rank_before_other_measurements_of_their_severity() -> None:
+    opened = isolated.GATEWAY.failed(_POLICY, "It lets db reach web.", severity=Severity.WARNING)
+    for lost, first in ((3, "unsafe-flush"), (0, opened.rule.name)):
+        rule = replace(WRITES_LOST, name="unsafe-flush", severity=Severity.WARNING)
+        cut = rule.failed(_DB, "The power was cut.", numbers={"lost": lost, "acknowledged": 9})
+        assert causes_of(_report(opened, cut))[0].results[0].rule.name == first
+
+
+def test_a_proof_without_losses_is_added_up_too() -> None:
+    said = "9 rows acknowledged and 0 lost."
+    kept = [WRITES_LOST.passed(each, said, aspect="kill", numbers={"lost": 0, "acknowledged": 9}) for each in "ab"]
+    assert summary_of(Alike(kept)) == "0 of 18 acknowledged rows were lost (kill)."
+    assert summary_of(Alike(kept[:1])) == f"a: {said}"
+
+
+def test_the_tables_name_only_rules_that_exist() -> None:
+    root = Path(documented.__file__).parents[3]
+    folders = (root / "manifests/audit", root / "verify/checks")
+    source = "".join(each.read_text() for one in folders for each in one.rglob("*.py") if each.parent.name != "causes")
+    names = {*RULE_ORDER, *(name for link in LINKS for name in f"{link.effects} {link.causes}".split())}
+    assert not [each for each in names if f'{each.removeprefix("documented-").removeprefix("upgrade-")}"' not in source]
+
+
+def test_the_end_fits_one_screen_and_all_has_everything() -> None:
+    report = large_report(11)
+    lines = _screen(report).splitlines()
+    assert (len(lines) <= 23, max(map(len, lines)) <= 80) == (True, True)
+    assert lines[:2] == [
+        "CRITICAL  11 MySQL servers keep their data on emptyDir",
+        "  k8s/db-0.yaml:8 and 10 more  (sim docs data-not-persistent)",
+    ]
+    assert lines[-2:] == ["Report: reports/verify/latest/index.html", "Next: sim verify k8s --fix"]
+    whole = " ".join(_screen(report, everything=True).split())
+    assert all(each.message in whole for each in report.results)
+    assert not set("".join(lines) + whole) & set("…✓✗≈·")
+
+
+def test_the_last_screen_says_why_there_is_no_verdict() -> None:
+    warnings = [each for each in large_report(11).results if each.severity is Severity.WARNING]
+    screen = _screen(_report(*warnings, unfinished(Step.STARTS).unknown("", "No engine.", mend="sim doctor")))
+    assert ("No engine." in screen, "Try: sim doctor" in screen, len(screen.splitlines()) <= 23) == (True, True, True)
+
+
+def test_a_cause_is_news_again_only_when_it_is_measured(audited: list[Result]) -> None:
+    news, later = News(80), _report(*audited, _crash('secret "tokens" not found'))
+    assert "Secret tokens does not exist" in news.text(_report(*audited))
+    assert click.unstyle(news.text(later)).splitlines()[-1] == "  Measured: It crashes (CrashLoopBackOff)."
+    assert not news.text(later)
+
+
+def test_fixes_are_in_every_format_and_text_stays_text() -> None:
+    fix = Fix("A <b>PVC</b>\x1b[2J", (), ("db.yaml",), FixState.PROVED, "the present rows", "9 lost", "0 lost")
+    missing = _AUDIT["reference-missing"].failed("Pod <i>@all\x1b[2J", "Secret a is absent", place=Place("`<i>\x1b", 1))
+    report = replace(_report(missing), fixes=(fix,))
+    raw, markdown = View(80, everything=False).text(report, Path("r/index.html")), render_markdown(report)
+    for text in (click.unstyle(raw), markdown):
+        assert all(each in text for each in ("PROVED", "Before: 9 lost", "After: 0 lost", "Cost: the present rows"))
+    assert "\x1b[2J" not in raw + markdown
+    assert not any(each in markdown for each in ("<b>", "@all", "Pod <i>"))
+    assert raw.endswith("Next: git apply r/fixes.patch")
+    assert json.loads(render_json(report, Path("r")))["fixes"][0]["state"] == "proved"
+
+
+def test_two_causes_never_share_a_title() -> None:
+    absent, refused = _unreachable("A (a:1)", "the name does not resolve"), _unreachable("B (b:1)", "it is refused")
+    plain = f"{UNREACHABLE.title} ({_WEB})"
+    assert [each.title for each in causes_of(_report(absent))] == [plain]
+    titles = [each.title for each in causes_of(_report(absent, refused))]
+    assert titles == [f"{plain}: the name does not resolve", f"{plain}: it is refused"]
+
+
+def test_a_blocked_servers_fix_names_the_policy_to_add(audited: list[Result]) -> None:
+    def fix(*results: Result) -> str:
+        return next(each.fix for each in causes_of(_report(*results)) if each.key == "ingress-blocked/shop/db")
+
+    assert fix(*audited) == "Add a NetworkPolicy in namespace shop that selects db and admits its clients on port 3306."
+    both = documented.BLOCKED.failed(_DB, "port 3306 is shut", "no egress rule allows it", "no ingress rule allows it")
+    assert fix(both).endswith("on port 3306. Allow their egress to it, too.")
+
+
+def test_blocked_egress_has_the_namespace_of_the_clients_in_its_fix() -> None:
+    blocked = documented.BLOCKED.failed(_DB, "port 3306 is shut", "no egress rule allows it in front/deny")
+    assert causes_of(_report(blocked))[0].fix.startswith(
+        "Add a NetworkPolicy in namespace front that allows this egress on port 3306."
+    )
+
+
+def test_advice_that_refers_to_a_log_comes_with_it(audited: list[Result]) -> None:
+    assert "log: division by zero" in News(80).text(_report(_crash("log: division by zero")))
+    assert "|" not in News(80).text(_report(*audited, _crash('secret "tokens" not found')))
+
+
+def test_the_last_screen_says_what_the_patch_costs_and_leaves() -> None:
+    fix = Fix("A PVC", (_crash().key,), ("db.yaml",), FixState.PROVED)
+    assert "Fixes: 1 proved.\n" in _screen(replace(_report(_crash()), fixes=(fix,)))
+    report = replace(_report(_crash(), WRITES_LOST.failed(_DB, "Lost.")), fixes=(replace(fix, cost="Its rows."),))
+    assert "Fixes: 1 proved. Read the costs above. The patch leaves 1 failing cause.\n" in _screen(report)
