@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import TypedDict, Unpack
 
+from sim.facts import NO_FACTS, Facts
 from sim.verdict import Fidelity, Status
 
 
@@ -82,6 +83,7 @@ class Details(TypedDict, total=False):
     found: str
     extent: Mapping[str, float]
     shortage: str
+    facts: Facts
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,6 +132,7 @@ class Result:
     ``carried_from``: with ``--since``, the earlier run that has measured it.
     ``same_as``: the workload of the same shape that was drilled in its subject's place.
     ``shortage``: what something outside the run took from it, where that has left a time undecided.
+    ``facts``: what it is about. ``message``, ``evidence`` and ``mend`` are for people, and no code parses them.
     """
 
     rule: Rule
@@ -153,11 +156,17 @@ class Result:
     carried_from: str = ""
     same_as: str = ""
     shortage: str = ""
+    facts: Facts = NO_FACTS
 
     @property
     def key(self) -> tuple[str, str, str]:
         """What identifies a result from one run to the next."""
         return self.rule.name, self.subject, self.aspect
+
+    @property
+    def was_measured(self) -> bool:
+        """Whether it was observed on a cluster, and not inferred from the manifests."""
+        return self.rule.step.number > Step.DOCUMENTED.number and not self.facts.predicted
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,6 +30,8 @@ class Unsynced:
     is_default: bool = False
     tears_its_log: bool = False
     """The unsynced end of its log may be left in a state that the server refuses to start on."""
+    is_buffered: bool = False
+    """It is the setting with which a crash of the process alone can lose writes: see ``Durability.lost_in_crash``."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -56,19 +56,20 @@ class Redactor:
         return self._in_context(redact(text, self.unique))
 
     def results(self, results: Sequence[Result]) -> list[Result]:
-        """Subjects, rules and places come from names, and stay."""
-        texts = tuple((each.message, each.aspect, each.mend, each.found, *each.evidence) for each in results)
-        clean = ([self._in_context(text) for text in own] for own in redact_value(texts, self.unique))
+        """The results without secrets. Subjects, rules and places come from names, and stay."""
+        texts = tuple({text for result in results for text in _texts_of(result)})
+        clean = dict(zip(texts, map(self._in_context, redact_value(texts, self.unique)), strict=True))
         return [
             replace(
-                each,
-                message=message,
-                aspect=aspect,
-                mend=mend,
-                found=found,
-                evidence=tuple(evidence),
+                result,
+                message=clean[result.message],
+                aspect=clean[result.aspect],
+                mend=clean[result.mend],
+                found=clean[result.found],
+                evidence=tuple(clean[line] for line in result.evidence),
+                facts=result.facts.with_texts(clean),
             )
-            for each, (message, aspect, mend, found, *evidence) in zip(results, clean, strict=True)
+            for result in results
         ]
 
     def clean_folder(self, folder: Path) -> None:
@@ -78,6 +79,10 @@ class Redactor:
 
     def _in_context(self, text: str) -> str:
         return self.everyday.sub(rf"\1{MARK}", text) if self.everyday else text
+
+
+def _texts_of(result: Result) -> tuple[str, ...]:
+    return result.message, result.aspect, result.mend, result.found, *result.evidence, *result.facts.texts
 
 
 def _is_a_quoted_setting(line: str) -> bool:

@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+from sim.facts import Facts, Problem
 from sim.manifests.audit.audit import RULES
 from sim.result import Place, Result, Step, StepRun
 from sim.verify.checks.starts import NOT_STARTED
@@ -38,6 +39,12 @@ def large_report(workloads: int = _WORKLOADS) -> Report:
 
 def _failures(subject: str, number: int) -> Iterator[Result]:
     place = Place(f"k8s/db-{number}.yaml", 8)
+    on_empty_dir = Facts(problem=Problem.NO_PVC, server="MySQL", entries="rows", volume_type="emptyDir")
+    facts = {
+        "data-not-persistent": on_empty_dir,
+        "key-missing": Facts(referenced=f"Secret db-{number}", key="password"),
+        "server-unreachable": Facts(denied=("ingress",), ports=(3306,)),
+    }
     for rule, message in (
         ("data-not-persistent", "the data of MySQL in /var/lib/mysql is on emptyDir"),
         ("key-missing", f"Secret db-{number} has no key password"),
@@ -46,9 +53,12 @@ def _failures(subject: str, number: int) -> Iterator[Result]:
         ("password-literal", "MYSQL_PASSWORD holds a password or key in plain text"),
         ("container-privileged", "runAsUser: 0"),
     ):
-        yield _AUDIT[rule].failed(subject, message, place=place)
-    message = "It cannot be configured (CreateContainerConfigError)."
-    yield NOT_STARTED.failed(subject, message, f"couldn't find key password in Secret shop/db-{number}", place=place)
+        yield _AUDIT[rule].failed(subject, message, place=place, facts=facts.get(rule, Facts()))
+    event = f"couldn't find key password in Secret shop/db-{number}"
+    not_ready = Facts(reason="CreateContainerConfigError", quotes=(event,))
+    yield NOT_STARTED.failed(
+        subject, f"It cannot be configured ({not_ready.reason}).", event, place=place, facts=not_ready
+    )
     yield SINGLE_POINT.failed(subject, f"It has one pod: up to {number} s of downtime.", place=place)
     for drill in ("pod deleted", "node drained"):
         rows = 20 + number
@@ -59,6 +69,7 @@ def _failures(subject: str, number: int) -> Iterator[Result]:
             place=place,
             mend="Keep /var/lib/mysql on a PersistentVolumeClaim.",
             numbers={"lost": rows, "acknowledged": rows},
+            facts=on_empty_dir,
         )
 
 

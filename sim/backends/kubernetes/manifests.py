@@ -27,7 +27,7 @@ class Manifests:
 
     def refusal(self, found: Object, words: str) -> str:
         """The API server's ``words``, after the line of the field that they name, or else of the object."""
-        known, (_, path) = identity(found), next(causes(words, found))
+        known, (_, path, _) = identity(found), next(causes(words, found))
         # An Application gives its own namespace to objects that name none.
         manifest = self.read.manifests.get(known) or self.read.manifests.get(replace(known, namespace=""))
         location = manifest.locate(*path) if manifest else Location(self.read.paths[0])

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+from sim.facts import Facts, Problem
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import entries, mapping
 from sim.topology.marked_yaml import Plain
@@ -80,16 +81,21 @@ _SHOWN = 400
 _LISTED = 6
 
 
-def causes(words: str, data: Plain) -> Iterator[tuple[str, FieldPath]]:
+def causes(words: str, data: Plain) -> Iterator[tuple[str, FieldPath, Facts]]:
     """Each cause in a message about ``data``, and its field. Where the server names none, the field is looked for."""
     words = _PREAMBLE.sub("", words.partition("\n")[0])
     for cause in _NEXT_CAUSE.split(words[1:].removesuffix("]") if words.startswith("[") else words):
         named, text = _NAMED_FIELD.match(cause), _STRUCT.sub("Invalid value", cause)
         text = text if len(text) <= _SHOWN else f"{text[:_SHOWN]}…"
         if named:
-            yield text, _resolved(named[1] or named[2], data)
+            problem = Problem.FIELD_MISSING if text.startswith(f"{named[1]}: Required value") else None
+            facts = Facts(field=named[1] or "", problem=problem, quotes=(text,))
+            yield text, _resolved(named[1] or named[2], data), facts
+        elif searched := list(_searched(text, data)):
+            for message, path in searched:
+                yield message, path, Facts(field=spell_path(path))
         else:
-            yield from list(_searched(text, data)) or [(text, ())]
+            yield text, (), Facts(quotes=(text,))
 
 
 def _searched(cause: str, data: Plain) -> Iterator[tuple[str, FieldPath]]:

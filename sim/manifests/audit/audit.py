@@ -135,7 +135,7 @@ def _located(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Resu
         Place(location.relative_to(base), location.line),
         Severity.WARNING if remark.doubtful else rule.severity,
     )
-    return rule.failed(remark.subject, remark.message, place=place, severity=severity)
+    return rule.failed(remark.subject, remark.message, place=place, severity=severity, facts=remark.facts)
 
 
 def _in_order(findings: Iterable[Result]) -> list[Result]:

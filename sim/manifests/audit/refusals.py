@@ -41,7 +41,8 @@ def _remarks(answer: Answer, audited: Audited) -> Iterator[Remark]:
     known = answer.subject
     workload = audited.workloads.get((known.created_in, known.kind, known.name))
     if answer.asked is Asked.POD and workload is not None:
-        for message, path in causes(answer.words, {"spec": dict(workload.spec)}):
-            yield Remark(known, message, (*workload.path, *path[1:]))
+        for message, path, facts in causes(answer.words, {"spec": dict(workload.spec)}):
+            yield Remark(known, message, (*workload.path, *path[1:]), facts=facts)
     else:
-        yield from (Remark(known, message, path) for message, path in causes(answer.words, audited.objects[known]))
+        for message, path, facts in causes(answer.words, audited.objects[known]):
+            yield Remark(known, message, path, facts=facts)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from sim.facts import NO_FACTS, Facts
 from sim.manifests.read.manifest_set import FieldPath
 from sim.topology.object_id import ObjectId
 
@@ -16,3 +17,4 @@ class Remark:
     message: str
     path: FieldPath = ()
     doubtful: bool = False
+    facts: Facts = NO_FACTS

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from sim.facts import Facts, Problem
 from sim.manifests.audit.remark import Remark
 from sim.manifests.read.manifest_set import Manifest, ManifestSet
+from sim.servers.container import FieldPath
 from sim.topology.object_id import ObjectId
+from sim.topology.plain import at
 from sim.topology.policy.kinds import NAMESPACE, POLICY, POLICY_GROUPS, meant
 from sim.topology.policy.manifests import read_policy
 from sim.topology.policy.objects import NetworkPolicy
@@ -27,25 +30,37 @@ def check_syntax(found: ManifestSet) -> Syntax:
     policies, refused = {}, []
     for known, manifest in found.manifests.items():
         top = manifest.top
+        is_served = True
         if known.kind == POLICY and known.group in POLICY_GROUPS:
-            _expect_version(manifest, "networking.k8s.io/v1")
+            is_served = _expect_version(manifest, "networking.k8s.io/v1")
             policies[known] = read_policy(top)
         elif known.kind == NAMESPACE and not known.group:
-            _expect_version(manifest, "v1")
+            is_served = _expect_version(manifest, "v1")
             read_namespace_object(top)
         elif known.kind in WORKLOADS and "." not in known.group:
-            _expect_version(manifest, WORKLOADS[known.kind].api_version)
+            is_served = _expect_version(manifest, WORKLOADS[known.kind].api_version)
             read_workload(top, known.kind)
         elif known.kind not in _COMMON and (kind := meant(known.kind, known.group)):
             top.child("kind").refuse(f"{shown(known.kind)} is not a Kubernetes kind; did you mean '{kind}'?")
         for problem in top.document.problems:
             path = problem.path[len(top.path) :]
-            refused.append(Remark(known, f"{spell_path(path)}: {problem.message}", path))
+            facts = _facts_about(path, manifest, is_served=is_served)
+            refused.append(Remark(known, f"{spell_path(path)}: {problem.message}", path, facts=facts))
         top.document.problems.clear()  # the members of a List share their document
     return Syntax(policies, refused)
 
 
-def _expect_version(manifest: Manifest, expected: str) -> None:
+def _expect_version(manifest: Manifest, expected: str) -> bool:
+    """Whether the manifest has that apiVersion. Another is added to its document's problems."""
     version = manifest.top.child("apiVersion")
     if version.data != expected:
         version.refuse(f"{shown(str(version.data))} is not served: expected {expected}")
+    return bool(version.data == expected)
+
+
+def _facts_about(path: FieldPath, manifest: Manifest, *, is_served: bool) -> Facts:
+    if path == ("apiVersion",) and not is_served:
+        return Facts(field="apiVersion", api_version=str(at(manifest.data, "apiVersion")))
+    keys = [part for part in path if isinstance(part, str)]
+    is_missing = len(keys) == len(path) and at(manifest.data, *keys) is None
+    return Facts(field=spell_path(path), problem=Problem.FIELD_MISSING if is_missing else None)

@@ -70,7 +70,7 @@ def _changed(known: ObjectId, old: Objects, new: Objects) -> Iterator[tuple[str,
 def _by_server(old: Objects, new: Objects, answers: ServerAnswers) -> Iterator[tuple[ObjectId, str, FieldPath]]:
     for answer in answers.refusals:
         known = answer.subject
-        for message, path in causes(answer.words, new[known]):
+        for message, path, _ in causes(answer.words, new[known]):
             if answer.asked is Asked.POD:
                 yield known, f"its pods: {message}", ("spec", "template")
             elif path == ("spec",) and known in old and (fields := list(_changed(known, old, new))):

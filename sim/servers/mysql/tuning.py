@@ -28,7 +28,7 @@ def _unsynced(settings: SettingValues) -> list[Unsynced]:
     found, every = [], settings.get(_SYNC_BINLOG, "1")
     if settings.get(FLUSH) in {"0", "2"}:
         window = f"the commits of about the last {settings.get(_TIMEOUT, '1')} s"
-        found.append(Unsynced(f"{FLUSH}={settings[FLUSH]}", f"Set {FLUSH} to 1.", window))
+        found.append(Unsynced(f"{FLUSH}={settings[FLUSH]}", f"Set {FLUSH} to 1.", window, is_buffered=True))
     if every.isdigit() and every != "1" and not is_off(settings.get("log_bin", "OFF")):
         # Crash recovery rolls back a prepared transaction that the binary log lacks.
         window = "the commits that its binary log has not synced"

@@ -29,7 +29,7 @@ def _unsynced(settings: SettingValues) -> list[Unsynced]:
         found.append(Unsynced("fsync=off", "Set fsync to on."))
     if is_off(settings.get("synchronous_commit", "on")):
         window = "the commits of up to three times wal_writer_delay"
-        found.append(Unsynced("synchronous_commit=off", "Set synchronous_commit to on.", window))
+        found.append(Unsynced("synchronous_commit=off", "Set synchronous_commit to on.", window, is_buffered=True))
     return found
 
 

@@ -1,6 +1,7 @@
 """The edit that a failure asks for, taken by itself. Rules of different steps can ask for the same one.
 
-Only results are read, so a stored report has the same causes. A rule that is not named here is an edit of its own.
+Only the fields of results are read, so a stored report has the same causes. A rule that is not named here is an edit
+of its own.
 """
 
 from __future__ import annotations
@@ -9,7 +10,9 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
+from sim.facts import Problem
 from sim.result import Result, Severity
+from sim.verify.checks.isolated.host_names import ASPECTS
 
 Servers = Mapping[str, str]
 """A workload → the name of its software, such as MySQL."""
@@ -29,6 +32,9 @@ EXPLAINED_BY = {
 }
 """The kinds of edit that are not named after a rule → the rule that ``sim docs`` prints for their keys."""
 
+_PLAIN_FIELD = re.compile(r"[\w./\[\]-]+")
+_LIST_INDEX = re.compile(r"\[\d+\]")
+
 
 @dataclass(frozen=True, slots=True)
 class Edit:
@@ -39,23 +45,18 @@ class Edit:
 
     @property
     def key(self) -> str:
-        """Needs no quotes in YAML or a shell, and has no line or count that changes between runs."""
+        """The key of its cause. It needs no quotes in YAML or a shell, and has no line or count that may change."""
         target = re.sub(r"[^\w./-]+", "-", self.target.lower()).strip("-")
         return f"{self.kind}/{target}" if target else self.kind
 
 
-def edit_of(result: Result, servers: Servers) -> Edit:
-    read = _EDITS.get(result.rule.name)
-    return read(result, servers) if read else Edit(result.rule.name)
-
-
-def found_in(text: str, pattern: str) -> str:
-    match = re.search(pattern, text)
-    return match[1] if match else ""
+def edit_of(failure: Result, servers: Servers) -> Edit:
+    find_edit = _EDITS.get(failure.rule.name)
+    return find_edit(failure, servers) if find_edit else Edit(failure.rule.name)
 
 
 def name_of(subject: str) -> str:
-    """With its namespace, and without its kind."""
+    """The subject without its kind: ``shop/db``, or ``db`` if it has no namespace."""
     return subject.rpartition(" ")[2]
 
 
@@ -64,88 +65,129 @@ def namespace_of(subject: str) -> str:
 
 
 def in_namespace(subject: str) -> str:
+    """The subject as ``namespace/name``."""
     return f"{namespace_of(subject)}/{name_of(subject).rpartition('/')[2]}"
 
 
-def _storage(result: Result, servers: Servers) -> Edit:
-    return Edit(NO_PVC, servers.get(result.subject) or found_in(result.message, r"the data of (.+?) (?:in|is) "))
+def _add_pvc(failure: Result, servers: Servers) -> Edit:
+    return Edit(NO_PVC, servers.get(failure.subject) or failure.facts.server)
 
 
-def _documented_storage(result: Result, servers: Servers) -> Edit:
-    """Its warning is about a volume's size."""
-    return Edit(result.rule.name) if result.severity is Severity.WARNING else _storage(result, servers)
+def _documented_storage(failure: Result, servers: Servers) -> Edit:
+    is_only_too_small = failure.severity is Severity.WARNING
+    return Edit(failure.rule.name) if is_only_too_small else _add_pvc(failure, servers)
 
 
-def _lost_writes(result: Result, servers: Servers) -> Edit:
-    if re.match(r"Keep \S+ on a PersistentVolumeClaim", result.mend):
-        return _storage(result, servers)
-    return Edit(result.rule.name, servers.get(result.subject, ""))
+def _lost_writes(failure: Result, servers: Servers) -> Edit:
+    if failure.facts.problem is Problem.NO_PVC:
+        return _add_pvc(failure, servers)
+    return _by_software(failure, servers)
 
 
-def _open(result: Result, _: Servers) -> Edit:
-    if result.subject.startswith("NetworkPolicy "):
-        return Edit(OPEN_POLICY, in_namespace(result.subject))
-    policy = found_in("\n".join(result.evidence), r"allowed by (\S+)")
-    return Edit(OPEN_POLICY, policy) if policy else Edit(NO_POLICY, namespace_of(result.subject))
+def _by_software(failure: Result, servers: Servers) -> Edit:
+    return Edit(failure.rule.name, servers.get(failure.subject, ""))
 
 
-def _documented_policy(result: Result, _: Servers) -> Edit:
-    is_namespace = result.subject.startswith("Namespace ")
-    return Edit(NO_POLICY, name_of(result.subject)) if is_namespace else Edit(result.rule.name)
+def _close_connection(failure: Result, _: Servers) -> Edit:
+    if failure.subject.startswith("NetworkPolicy "):
+        return Edit(OPEN_POLICY, in_namespace(failure.subject))
+    if failure.facts.policy:
+        return Edit(OPEN_POLICY, failure.facts.policy)
+    return Edit(NO_POLICY, namespace_of(failure.subject))
 
 
-def _blocked_client(result: Result, _: Servers) -> Edit:
-    target = found_in(result.message, r"the ingress of (\S+ \S+)")
-    return Edit(INGRESS_BLOCKED, in_namespace(target)) if target else Edit(EGRESS_BLOCKED, namespace_of(result.subject))
+def _documented_policy(failure: Result, _: Servers) -> Edit:
+    if failure.subject.startswith("Namespace "):
+        return Edit(NO_POLICY, name_of(failure.subject))
+    return Edit(failure.rule.name)
 
 
-def _blocked_server(result: Result, _: Servers) -> Edit:
-    said = "\n".join(result.evidence)
-    if "no ingress rule" not in said and (namespace := found_in(said, r"no egress rule allows it in ([^/\s]+)/")):
-        return Edit(EGRESS_BLOCKED, namespace)
-    return Edit(INGRESS_BLOCKED, in_namespace(result.subject))
+def _blocked_client(failure: Result, _: Servers) -> Edit:
+    if "ingress" in failure.facts.denied:
+        return Edit(INGRESS_BLOCKED, in_namespace(failure.facts.referenced))
+    return Edit(EGRESS_BLOCKED, namespace_of(failure.subject))
 
 
-def _unreachable(result: Result, _: Servers) -> Edit:
-    problem = result.aspect.partition(": ")[2]
-    return Edit("dns-blocked") if problem.startswith("DNS") else Edit(result.rule.name, problem)
+def _blocked_server(failure: Result, _: Servers) -> Edit:
+    if failure.facts.denied == ("egress",):
+        return Edit(EGRESS_BLOCKED, namespace_of(failure.facts.policy))
+    return Edit(INGRESS_BLOCKED, in_namespace(failure.subject))
 
 
-def _bucket(result: Result, _: Servers) -> Edit:
-    return Edit(PUBLIC_BUCKET, result.aspect.removeprefix("bucket ") or found_in(result.message, r"bucket (\S+)"))
+def _unreachable_host(failure: Result, _: Servers) -> Edit:
+    problem = failure.facts.problem
+    if problem is Problem.DNS_BLOCKED:
+        return Edit("dns-blocked")
+    return Edit(failure.rule.name, ASPECTS[problem] if problem else "")
 
 
-def _rejected(result: Result, _: Servers) -> Edit:
-    if version := found_in(result.message, r"([\w./]+)'? is not served"):
-        return Edit(OLD_API, version)
-    field = re.sub(r"\[\d+\]", "", found_in(result.message, r"^([\w.\[\]/-]+): "))
-    return Edit(result.rule.name, field if result.subject and field else result.place.file)
+def _close_bucket(failure: Result, _: Servers) -> Edit:
+    return Edit(PUBLIC_BUCKET, failure.facts.bucket)
 
 
-def _by(pattern: str) -> Callable[[Result, Servers], Edit]:
-    return lambda result, _: Edit(result.rule.name, found_in(result.message, pattern))
+def _rejected_manifest(failure: Result, _: Servers) -> Edit:
+    facts = failure.facts
+    if facts.api_version:
+        return Edit(OLD_API, facts.api_version)
+    if failure.subject and _PLAIN_FIELD.fullmatch(facts.field):
+        return Edit(failure.rule.name, _LIST_INDEX.sub("", facts.field))
+    return _by_file(failure, _)
+
+
+def _by_file(failure: Result, _: Servers) -> Edit:
+    return Edit(failure.rule.name, failure.place.file)
+
+
+def _by_referenced_object(failure: Result, _: Servers) -> Edit:
+    return Edit(failure.rule.name, failure.facts.referenced)
+
+
+def _by_reason(failure: Result, _: Servers) -> Edit:
+    return Edit(failure.rule.name, failure.facts.reason)
+
+
+def _by_aspect(failure: Result, _: Servers) -> Edit:
+    return Edit(failure.rule.name, failure.aspect)
+
+
+def _single_point(failure: Result, servers: Servers) -> Edit:
+    """A server needs replication, and an application only more replicas."""
+    return Edit(failure.rule.name, "servers" if failure.subject in servers else "")
+
+
+def _share_data(_failure: Result, _: Servers) -> Edit:
+    return Edit("replicas-diverge")
 
 
 _EDITS: Mapping[str, Callable[[Result, Servers], Edit]] = {
-    "data-not-persistent": _storage,
+    "data-not-persistent": _add_pvc,
     "documented-storage": _documented_storage,
     "writes-lost": _lost_writes,
-    "unsafe-flush": lambda result, servers: Edit(result.rule.name, servers.get(result.subject, "")),
-    **dict.fromkeys(("deny-all-voided", "documented-open", "foreign-database-reached"), _open),
-    **dict.fromkeys(("service-reaches-service", "gateway-reached-from-inside", "server-open-to-cluster"), _open),
+    "unsafe-flush": _by_software,
+    "deny-all-voided": _close_connection,
+    "documented-open": _close_connection,
+    "foreign-database-reached": _close_connection,
+    "service-reaches-service": _close_connection,
+    "gateway-reached-from-inside": _close_connection,
+    "server-open-to-cluster": _close_connection,
     "documented-policy": _documented_policy,
-    **dict.fromkeys(("documented-blocked", "server-unreachable"), _blocked_server),
+    "documented-blocked": _blocked_server,
+    "server-unreachable": _blocked_server,
     "host-blocked": _blocked_client,
-    "host-unreachable": _unreachable,
-    **dict.fromkeys(("bucket-public", "documented-bucket", "bucket-open"), _bucket),
-    **dict.fromkeys(("api-not-served", "manifest-refused"), _rejected),
-    "build-failed": lambda result, _: Edit(result.rule.name, result.place.file),
-    **dict.fromkeys(("reference-missing", "key-missing"), _by(r"^([A-Z]\w+ [\w.-]+) (?:is|has) ")),
-    "does-not-start": _by(r"\((\w+)\)\.$"),
-    "does-not-recover": _by(r": (\w+)\.$"),
-    "service-interrupted": lambda result, _: Edit(result.rule.name, result.aspect),
-    "single-point-of-failure": lambda result, servers: Edit(result.rule.name, "servers" * (result.subject in servers)),
-    "database-replicas-diverge": lambda *_: Edit("replicas-diverge"),
+    "host-unreachable": _unreachable_host,
+    "bucket-public": _close_bucket,
+    "documented-bucket": _close_bucket,
+    "bucket-open": _close_bucket,
+    "api-not-served": _rejected_manifest,
+    "manifest-refused": _rejected_manifest,
+    "build-failed": _by_file,
+    "reference-missing": _by_referenced_object,
+    "key-missing": _by_referenced_object,
+    "does-not-start": _by_reason,
+    "does-not-recover": _by_reason,
+    "service-interrupted": _by_aspect,
+    "single-point-of-failure": _single_point,
+    "database-replicas-diverge": _share_data,
 }
 RULE_ORDER = {name: rank for rank, name in enumerate(_EDITS)}
 """Of the rules that ask for one edit, the first knows best where and how to make it."""

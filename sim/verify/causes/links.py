@@ -1,19 +1,25 @@
-"""Which failures follow from which others."""
+"""Which failures follow from which others. Its patterns are for what Kubernetes, servers and applications say."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
+from sim.facts import Facts, Problem
 from sim.result import Result
-from sim.verify.causes.edits import found_in, in_namespace, namespace_of
+from sim.verify.causes.edits import in_namespace, name_of, namespace_of
 from sim.verify.checks.starts import NETWORK_ERROR
+from sim.verify.checks.survives.availability import DRAINED
+from sim.verify.checks.survives.partition import PARTITION
 
 About = Callable[[Result], Iterable[str]]
+"""The things that a result is about. A cause and its effect have one in common."""
+Condition = Callable[[Facts], bool]
 
 
 def _subject(result: Result) -> Iterable[str]:
-    return [result.subject] * bool(result.subject)
+    return [result.subject] if result.subject else []
 
 
 def _namespace(result: Result) -> Iterable[str]:
@@ -25,90 +31,170 @@ def _name(result: Result) -> Iterable[str]:
 
 
 def _variable(result: Result) -> Iterable[str]:
-    """One step may report it at the pod, and another at the ConfigMap that has it."""
-    variable = found_in(result.message, r"^([\w.-]+)")
-    host = found_in(result.message, r"^\S+ (?:names |\()([\w.-]+)")
+    """The variable, by its pod and by its value: another step may report it at the ConfigMap that has it."""
+    variable, host = result.facts.variable, result.facts.host
     return [f"{result.subject} {variable}", f"{namespace_of(result.subject)} {variable} {host}"]
 
 
-def _named_service(result: Result) -> Iterable[str]:
-    name, _, rest = found_in(result.message, r"^\S+ \(([\w.-]+)").partition(".")
-    return [f"{rest.partition('.')[0] or namespace_of(result.subject)}/{name}"]
+def _service_of_host(result: Result) -> Iterable[str]:
+    name, _, domain = result.facts.host.partition(".")
+    namespace = domain.partition(".")[0] or namespace_of(result.subject)
+    return [f"{namespace}/{name}"]
 
 
-def _subject_and_fix(result: Result) -> Iterable[str]:
-    return [f"{result.subject} {result.mend.partition('. ')[0].rstrip('.')}"]
+def _always(_: Facts) -> bool:
+    return True
+
+
+def _quoted_text(facts: Facts) -> str:
+    return "\n".join((facts.reason, *facts.quotes))
+
+
+def _quotes(pattern: str) -> Condition:
+    """Holds if Kubernetes' reason, an event or a log line matches."""
+    return lambda facts: bool(re.search(pattern, _quoted_text(facts), re.IGNORECASE))
+
+
+def _has(problem: Problem) -> Condition:
+    return lambda facts: facts.problem is problem
+
+
+def _in_drill(drill: str) -> Condition:
+    return lambda facts: drill in facts.drills
+
+
+def _lacks_selector(facts: Facts) -> bool:
+    return facts.field == "spec.selector" and facts.problem is Problem.FIELD_MISSING
+
+
+def _has_old_api(facts: Facts) -> bool:
+    return bool(facts.api_version)
+
+
+def _lost_all_pods_in_a_drain(facts: Facts) -> bool:
+    return facts.problem is Problem.ALL_PODS_DOWN and DRAINED in facts.drills
+
+
+def _is_about_readiness(facts: Facts) -> bool:
+    return facts.probe == "readinessProbe"
+
+
+def _missing_key(facts: Facts) -> str:
+    return facts.key
+
+
+def _missing_object(facts: Facts) -> str:
+    return name_of(facts.referenced)
+
+
+def _kind_of_probe(facts: Facts) -> str:
+    return facts.probe.removesuffix("Probe")
+
+
+def _host_in_variable(facts: Facts) -> str:
+    return facts.host.partition(".")[0] if facts.variable else ""
+
+
+def _first_port(facts: Facts) -> str:
+    return str(facts.ports[0]) if facts.ports else ""
 
 
 @dataclass(frozen=True, slots=True)
 class Link:
-    """A failure of one of the ``effects`` follows from one of the ``causes`` that is about the same thing.
+    """A failure of one of the ``effects`` follows from one of the ``causes`` that is ``about`` the same thing.
 
-    Only if its message or evidence matches ``shows``, and the cause's message matches ``says``: that two findings have
-    one subject is no reason. With ``names``, what that pattern finds in the cause's message must be in its evidence.
+    That two findings have one subject is no reason, so the effect must meet the condition ``when``, and the cause
+    ``cause_when``. With ``quoted_name``, that name of the cause must also occur in what the effect quotes.
     """
 
     effects: str
     causes: str
-    shows: str = ""
-    says: str = ""
-    names: str = ""
+    when: Condition = _always
+    cause_when: Condition = _always
+    quoted_name: Callable[[Facts], str] | None = None
     about: About = _subject
     cause_about: About | None = None
 
+    def is_named_by(self, effect: Result, cause: Result) -> bool:
+        """Whether the effect quotes the name that this link asks for, if it asks for one."""
+        if self.quoted_name is None:
+            return True
+        name = self.quoted_name(cause.facts)
+        return bool(name) and _quotes(rf"(?<![\w-]){re.escape(name)}(?![\w-])")(effect.facts)
+
 
 _DOWN = "does-not-start does-not-recover upgrade-does-not-finish server-crashed-at-start server-restarted"
-_LOGIN = r"access.denied|access.refused|authenticat|NOAUTH|WRONGPASS|password|unknown database"
-_PORTS = "service-port-unknown port-undeclared"
-
+_WRONG_PORTS = "service-port-unknown port-undeclared"
+_LOGIN_ERROR = _quotes(r"access.denied|access.refused|authenticat|NOAUTH|WRONGPASS|password|unknown database")
+_NETWORK_ERROR = _quotes(NETWORK_ERROR.pattern)
 LINKS = (
-    Link(_DOWN, "key-missing", "ConfigError|FailedMount", names=r"has no key ([\w.-]+)"),
-    Link(_DOWN, "reference-missing", "not found", names=r"^\w+ ([\w.-]+)"),
-    Link(_DOWN, "root-refused", "non-root|as root"),
-    Link(_DOWN, "pod-refused", "FailedCreate"),
-    Link(_DOWN, "quota-exceeded", "quota", about=_namespace),
-    Link(_DOWN, "storage-class-empty", "unbound", about=_namespace),
-    Link(_DOWN, "affinity-without-pods", "pod affinity"),
-    Link(_DOWN, "single-writer-volume", "FailedAttachVolume|Multi-Attach"),
-    Link(_DOWN, "probe-creates-erlang-cookie", r"erlang\.cookie"),
-    Link(_DOWN, "data-directory-not-empty", r"lost\+found|not empty|has files in it"),
-    Link(_DOWN, "data-directory-shared", r"\block"),
-    Link(_DOWN, "cache-outgrows-limit", "OOMKilled"),
-    Link(_DOWN, "probe-port-unknown port-undeclared variable-not-expanded", "probe", names=r"^(\w+)Probe"),
-    Link(_DOWN, "broker-too-old-for-operator", "startup probe"),
-    Link(_DOWN, "liveness-before-start", "(liveness|startup) probe"),
-    Link(_DOWN, "client-password-differs client-account-unknown client-without-password", _LOGIN),
-    Link(_DOWN, "dns-blocked", r"resol(ve|ution)|getaddrinfo|EAI_AGAIN|lookup|unknown ?host"),
+    Link(_DOWN, "key-missing", _quotes("ConfigError|FailedMount"), quoted_name=_missing_key),
+    Link(_DOWN, "reference-missing", _quotes("not found"), quoted_name=_missing_object),
+    Link(_DOWN, "root-refused", _quotes("non-root|as root")),
+    Link(_DOWN, "pod-refused", _quotes("FailedCreate")),
+    Link(_DOWN, "quota-exceeded", _quotes("quota"), about=_namespace),
+    Link(_DOWN, "storage-class-empty", _quotes("unbound"), about=_namespace),
+    Link(_DOWN, "affinity-without-pods", _quotes("pod affinity")),
+    Link(_DOWN, "single-writer-volume", _quotes("FailedAttachVolume|Multi-Attach")),
+    Link(_DOWN, "probe-creates-erlang-cookie", _quotes(r"erlang\.cookie")),
+    Link(_DOWN, "data-directory-not-empty", _quotes(r"lost\+found|not empty|has files in it")),
+    Link(_DOWN, "data-directory-shared", _quotes(r"\block")),
+    Link(_DOWN, "cache-outgrows-limit", _quotes("OOMKilled")),
+    Link(
+        _DOWN, "probe-port-unknown port-undeclared variable-not-expanded", _quotes("probe"), quoted_name=_kind_of_probe
+    ),
+    Link(_DOWN, "broker-too-old-for-operator", _quotes("startup probe")),
+    Link(_DOWN, "liveness-before-start", _quotes("(liveness|startup) probe")),
+    Link(_DOWN, "client-password-differs client-account-unknown client-without-password", _LOGIN_ERROR),
+    Link(_DOWN, "dns-blocked", _quotes(r"resol(ve|ution)|getaddrinfo|EAI_AGAIN|lookup|unknown ?host")),
     Link(
         f"{_DOWN} bucket-missing",
         "host-without-service host-port-unknown host-blocked host-unreachable",
-        names=r"^\S+ (?:names |\()([\w-]+)",
-        shows=NETWORK_ERROR.pattern,
+        _NETWORK_ERROR,
+        quoted_name=_host_in_variable,
     ),
-    Link("does-not-start", "start-up-deadlock", "Unhealthy|NotReady|NotListening"),
-    Link("does-not-start", "job-gives-up", NETWORK_ERROR.pattern),
+    Link("does-not-start", "start-up-deadlock", _quotes("Unhealthy|NotReady|NotListening")),
+    Link("does-not-start", "job-gives-up", _NETWORK_ERROR),
     Link("bucket-missing", "host-blocked dns-blocked"),
-    Link("bucket-missing", "server-unreachable", NETWORK_ERROR.pattern, names=r"on port (\d+)", about=_namespace),
+    Link("bucket-missing", "server-unreachable", _NETWORK_ERROR, quoted_name=_first_port, about=_namespace),
     Link("bucket-missing", "job-cannot-fail"),
     Link("not-applied", "manifest-refused api-not-served pod-refused address-taken"),
-    Link("not-applied", "namespace-missing", "namespaces .* not found", about=_namespace),
-    Link("manifest-refused", "manifest-refused api-not-served", r"^spec\.selector: required", "is not served"),
-    Link("service-port-dead", f"{_PORTS} service-without-pods"),
-    Link("host-unreachable", "host-blocked", "policies drop", about=_variable),
-    Link("host-unreachable", "server-unreachable", "policies drop", about=_named_service, cause_about=_name),
-    Link("host-unreachable", "host-without-service", "does not resolve", about=_variable),
-    Link("host-unreachable", "host-port-unknown", "no such port", about=_variable),
-    Link("host-unreachable", "service-without-pods", "selects none", about=_named_service, cause_about=_name),
-    Link("host-unreachable", f"{_PORTS} service-port-dead", "is refused", about=_named_service, cause_about=_name),
+    Link("not-applied", "namespace-missing", _quotes("namespaces .* not found"), about=_namespace),
+    Link("manifest-refused", "manifest-refused api-not-served", _lacks_selector, cause_when=_has_old_api),
+    Link("service-port-dead", f"{_WRONG_PORTS} service-without-pods"),
+    Link("host-unreachable", "host-blocked", _has(Problem.CONNECTION_DROPPED), about=_variable),
+    Link(
+        "host-unreachable",
+        "server-unreachable",
+        _has(Problem.CONNECTION_DROPPED),
+        about=_service_of_host,
+        cause_about=_name,
+    ),
+    Link("host-unreachable", "host-without-service", _has(Problem.NAME_NOT_FOUND), about=_variable),
+    Link("host-unreachable", "host-port-unknown", _has(Problem.SERVICE_LACKS_PORT), about=_variable),
+    Link(
+        "host-unreachable",
+        "service-without-pods",
+        _has(Problem.SERVICE_WITHOUT_PODS),
+        about=_service_of_host,
+        cause_about=_name,
+    ),
+    Link(
+        "host-unreachable",
+        f"{_WRONG_PORTS} service-port-dead",
+        _has(Problem.CONNECTION_REFUSED),
+        about=_service_of_host,
+        cause_about=_name,
+    ),
     Link("password-literal server-password-weak", "documented-credentials"),
     Link("upgrade-loses-data", "data-not-persistent"),
-    Link("writes-lost", "unsafe-flush queue-not-durable queue-on-one-node", about=_subject_and_fix),
-    Link("writes-lost", "split-brain", "partition"),
+    Link("writes-lost", "unsafe-flush", _has(Problem.WRITES_BUFFERED), cause_when=_has(Problem.WRITES_BUFFERED)),
+    Link("writes-lost", "split-brain", _in_drill(PARTITION)),
     Link("single-point-of-failure", "documented-replicas"),
-    Link("service-interrupted requests-dropped", "rollout-stops-all", "rollout"),
-    Link("service-interrupted", "documented-budget", "drained.*at once"),
-    Link("service-interrupted", "no-failover traffic-before-ready", "a pod was left"),
+    Link("service-interrupted requests-dropped", "rollout-stops-all", _in_drill("rollout")),
+    Link("service-interrupted", "documented-budget", _lost_all_pods_in_a_drain),
+    Link("service-interrupted", "no-failover traffic-before-ready", _has(Problem.DOWN_WITH_A_POD_LEFT)),
     Link("requests-dropped", "sigterm-ignored"),
-    Link("traffic-before-ready", "documented-probes", says="readiness"),
+    Link("traffic-before-ready", "documented-probes", cause_when=_is_about_readiness),
 )
 """The first that fits counts."""

@@ -2,62 +2,66 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from sim.result import Result
 from sim.verdict import Status
-from sim.verify.causes.edits import Edit, Servers, edit_of, found_in
+from sim.verify.causes.edits import Edit, Servers, edit_of
 from sim.verify.causes.links import LINKS, Link
+
+_Causes = Mapping[str, Sequence[Result]]
+"""A link's possible causes, by the things that they are about."""
 
 
 class Tracer:
-    """Of all ``results`` of a verification: an accepted or unchanged finding still explains a new one.
+    """Finds the cause of a failure among all ``results``: an accepted or unchanged finding still explains a new one.
 
     ``live_unit``: the unit that results without units are about.
     """
 
     def __init__(self, results: Iterable[Result], servers: Servers, live_unit: str = "") -> None:
-        self._servers, self._live_unit = servers, live_unit
-        self._links: dict[str, list[tuple[Link, dict[str, list[Result]]]]] = defaultdict(list)
-        failures: dict[str, list[Result]] = defaultdict(list)
-        for each in results:
-            if each.status is Status.FAIL:
-                failures[each.rule.name].append(each)
+        self._servers = servers
+        self._live_unit = live_unit
+        self._links_by_effect: dict[str, list[tuple[Link, _Causes]]] = defaultdict(list)
+        failures_by_rule: dict[str, list[Result]] = defaultdict(list)
+        for result in results:
+            if result.status is Status.FAIL:
+                failures_by_rule[result.rule.name].append(result)
         for link in LINKS:
-            causes: dict[str, list[Result]] = defaultdict(list)
-            for cause in (each for rule in link.causes.split() for each in failures[rule]):
-                for thing in (link.cause_about or link.about)(cause) if re.search(link.says, cause.message) else ():
-                    causes[thing].append(cause)
-            for rule in link.effects.split() if causes else ():
-                self._links[rule].append((link, causes))
+            if causes := _possible_causes(link, failures_by_rule):
+                for rule in link.effects.split():
+                    self._links_by_effect[rule].append((link, causes))
 
     def root(self, failure: Result) -> Result:
-        """The failure itself, if it follows from no other."""
+        """The failure at the beginning of its chain of causes; itself, if it follows from no other."""
         chain = [failure]
-        while (cause := self._cause(chain[-1])) and cause not in chain:
+        while (cause := next(self._causes(chain[-1]), None)) and cause not in chain:
             chain.append(cause)
         return chain[-1]
 
     def edit(self, failure: Result) -> Edit:
         return edit_of(self.root(failure), self._servers)
 
-    def _cause(self, effect: Result) -> Result | None:
-        shown = "\n".join((effect.message, *effect.evidence))
-        for link, causes in self._links.get(effect.rule.name, ()):
-            if re.search(link.shows, shown, re.IGNORECASE):
-                for cause in (each for thing in link.about(effect) for each in causes.get(thing, ())):
-                    if self._units(cause) & self._units(effect) and _is_named(link, cause, shown):
-                        return cause
-        return None
+    def _causes(self, effect: Result) -> Iterator[Result]:
+        for link, causes in self._links_by_effect.get(effect.rule.name, ()):
+            if not link.when(effect.facts):
+                continue
+            for thing in link.about(effect):
+                for cause in causes.get(thing, ()):
+                    if self._units(cause) & self._units(effect) and link.is_named_by(effect, cause):
+                        yield cause
 
     def _units(self, result: Result) -> set[str]:
         return set(result.units or (self._live_unit,))
 
 
-def _is_named(link: Link, cause: Result, shown: str) -> bool:
-    if not link.names:
-        return True
-    name = found_in(cause.message, link.names)
-    return bool(name and re.search(rf"(?<![\w-]){re.escape(name)}(?![\w-])", shown, re.IGNORECASE))
+def _possible_causes(link: Link, failures_by_rule: Mapping[str, Sequence[Result]]) -> _Causes:
+    about = link.cause_about or link.about
+    causes: dict[str, list[Result]] = defaultdict(list)
+    for rule in link.causes.split():
+        for failure in failures_by_rule.get(rule, ()):
+            if link.cause_when(failure.facts):
+                for thing in about(failure):
+                    causes[thing].append(failure)
+    return causes

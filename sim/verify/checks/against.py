@@ -15,7 +15,7 @@ from sim.verify.checks.left_out import left_out_rule
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.predicted import upgrade
 from sim.verify.checks.survives import availability, durability
-from sim.verify.earlier_releases import identifying
+from sim.verify.earlier_releases import in_released_words
 
 # kustomize ends the name of a generated Secret or ConfigMap with a hash of its content.
 _HASH = re.compile(r"^((?:Secret|ConfigMap) .*)-[2456789bcdfghkmt]{10}$")
@@ -104,9 +104,9 @@ def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whol
     Without ``new_is_whole``, parts of the new side could not be read: a finding that is gone is then no progress.
     """
     # Without an API server, the audit's rule for it still finds broken YAML. So it hides only what a server had found.
-    unasked = {identifying(each.message) for each in old if _is_unasked(each)}
+    unasked = {in_released_words(each.message) for each in old if _is_unasked(each)}
     old = [each for each in old if not _is_unasked(each) and not _is_of_the_change(each)]
-    new = [each for each in new if not (_is_unasked(each) and identifying(each.message) in unasked)]
+    new = [each for each in new if not (_is_unasked(each) and in_released_words(each.message) in unasked)]
     was, now, failed_before = _Side(old), _Side(new), _failures(old)
     undecided = [each for each in new if each.status is Status.UNKNOWN and _is_news(each, was)]
     worse, better, unchanged = [], [], 0
@@ -164,7 +164,7 @@ def _failures(results: Sequence[Result]) -> dict[_Key, list[Result]]:
 def _key(result: Result) -> _Key:
     """The audit's findings have no aspect: their messages tell them apart, whatever numbers are in them."""
     aspect = result.aspect or (
-        _NUMBER.sub("", identifying(result.message)) if result.rule.step is Step.ACCEPTED else ""
+        _NUMBER.sub("", in_released_words(result.message)) if result.rule.step is Step.ACCEPTED else ""
     )
     return f"{result.rule.step} {result.rule.name}", _HASH.sub(r"\1", result.subject), aspect
 

@@ -63,7 +63,9 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
     stores = {str(each.workload.id) for each in inventory.stateful if each.workload.replicas}
     drilled = {name for name in stores if name in read or any(each.was_read for each in done.get(name, ()))}
     same = {each.target for each in stood_for(observations) if each.detail["same_as"] in drilled}
-    workloads, images = {str(each.id) for each in inventory.workloads}, only(observations, ops.IMAGE)
+    # A CronJob has no pod unless its schedule happens to fire, so nobody expects it to have run.
+    workloads = {str(workload.id) for workload in inventory.workloads if workload.id.kind != "CronJob"} | own
+    images = only(observations, ops.IMAGE)
     return {
         name: Covered(
             is_workload=name in workloads,

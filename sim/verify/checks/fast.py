@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from sim.checks.recovery import GOOD_WITHIN_S, lasted
+from sim.facts import Facts
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -140,6 +141,8 @@ def _failed(
 ) -> Result:
     """A busy machine can make a fast program look slow, but not a slow one fast."""
     message, evidence = f"{_figures(load, what)}.", [*evidence, *filter(None, [load["message"]])]
+    if load["message"]:
+        details = details | {"facts": Facts(quotes=(load["message"],))}
     if (shortage := shortage_in(load)) and load["acknowledged"]:
         return rule.unknown(subject, message, *evidence, shortage, **details | {"shortage": shortage})
     if load.get("cpu_share", 0) > _SATURATED and load["acknowledged"]:

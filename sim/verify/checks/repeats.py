@@ -34,7 +34,7 @@ DRILLS_OF: Mapping[str, tuple[str, ...]] = {
     "split-brain": ("partition",),
     "no-failover": ("partition",),
 }
-"""By rule, the drills that measure it, as ``--drills`` names them. A result's aspect may name another."""
+"""By rule, the drills that measure it, as ``--drills`` names them. A result's facts may name another."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,13 +72,13 @@ def repeats_in(evidence: Evidence, results: Iterable[Result]) -> tuple[Repeat, .
 
 
 def _most_telling(result: Result, turns: Sequence[Observation], own: set[str]) -> Observation:
-    said, options = " ".join((result.message, *result.evidence)), DRILLS_OF.get(result.rule.name, ())
+    """The turn that has shown the result, or else the one that is most likely to."""
+    facts, usual = result.facts, DRILLS_OF.get(result.rule.name, ())
 
-    def rank(turn: Observation) -> tuple[bool, bool, bool, int, bool]:
-        drill, option = turn.scenario, turn.detail["option"]
-        is_named = any(form.format(drill) in said for form in ("({})", "{}: ", "{} of "))
-        order = options.index(option) if option in options else 0
-        return drill != result.aspect, option not in options, not is_named, order, own.isdisjoint(turn.detail["hit"])
+    def rank(turn: Observation) -> tuple[bool, bool, int, bool]:
+        hit, option = set(turn.detail["hit"]), turn.detail["option"]
+        preference = usual.index(option) if option in usual else len(usual)
+        return turn.scenario not in facts.drills, hit.isdisjoint(facts.faulted), preference, hit.isdisjoint(own)
 
     return min(turns, key=rank)
 

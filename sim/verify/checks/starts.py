@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
+from sim.facts import Facts
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -14,7 +15,15 @@ from sim.servers.container import FieldPath, parse_image
 from sim.support.wording import counted
 from sim.verdict import Fidelity
 from sim.verify.checks.contention import shortage_behind
-from sim.verify.checks.subjects import FOR_A_STAND_IN, Subjects, container_named, is_shared, log_lines
+from sim.verify.checks.subjects import (
+    FOR_A_STAND_IN,
+    Subjects,
+    container_named,
+    end_of_log,
+    is_shared,
+    log_lines,
+    not_ready_facts,
+)
 from sim.verify.events import operations as ops
 
 NOT_STARTED = Rule(
@@ -171,7 +180,9 @@ def _refused(seen: Observation, subjects: Subjects) -> Result:
     if seen.detail["no_operator"]:
         message = "This cluster has no operator for its kind, so nothing was created from it."
         return NOT_APPLIED.unknown(seen.target, message, words, place=place, origin=Origin.SIM, beyond_fidelity=True)
-    return NOT_APPLIED.failed(seen.target, "The API server rejected it.", words, place=place)
+    return NOT_APPLIED.failed(
+        seen.target, "The API server rejected it.", words, place=place, facts=Facts(quotes=(words,))
+    )
 
 
 def _started(seen: Observation, subjects: Subjects) -> Result:
@@ -199,8 +210,9 @@ def _crashed(seen: Observation, subjects: Subjects, *, shared: bool) -> Result:
     message = f"It ended with exit code {seen.detail['exit_code']} {when}."
     place = subjects.place(seen.target, *subjects.servers[seen.target].container.path)
     evidence = log_lines(seen.detail)[-2:]
+    facts = Facts(quotes=end_of_log(seen.detail)[-2:])
     return (RESTARTED if shared else CRASHED_FIRST).failed(
-        seen.target, message, *evidence, place=place, fidelity=Fidelity(seen.detail["fidelity"])
+        seen.target, message, *evidence, place=place, fidelity=Fidelity(seen.detail["fidelity"]), facts=facts
     )
 
 
@@ -214,6 +226,7 @@ def _not_started(seen: Observation, subjects: Subjects, stand_ins: set[str], *, 
     place = subjects.place(seen.target, *(container.path if container else workload.path), *field)
     message, evidence = f"It {meaning} ({reason}).", (words, *log_lines(detail))
     details: Details = {"place": place, "fidelity": Fidelity(detail["fidelity"]), "mend": mend or NOT_STARTED.mend}
+    details["facts"] = not_ready_facts(detail)
     if missing := detail.get("operators_object"):
         message = f"It needs {missing}, which an operator would create. This cluster does not have that operator."
         details |= {"origin": Origin.SIM, "beyond_fidelity": True, "mend": "--context, on a cluster that has it."}

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from sim.facts import Facts
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
@@ -15,6 +16,7 @@ from sim.topology.policy.kinds import decides_elsewhere
 from sim.verdict import Fidelity
 from sim.verify.events import operations as ops
 
+_QUOTED_LINES = 4
 FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE."
 
 
@@ -57,4 +59,14 @@ def container_named(workload: Workload, name: str) -> Container | None:
 
 
 def log_lines(detail: Mapping[str, Any]) -> list[str]:
-    return [f"log: {line.strip()}" for line in str(detail.get("log", "")).splitlines()[-4:] if line.strip()]
+    return [f"log: {line}" for line in end_of_log(detail)]
+
+
+def end_of_log(detail: Mapping[str, Any]) -> tuple[str, ...]:
+    lines = str(detail.get("log", "")).splitlines()[-_QUOTED_LINES:]
+    return tuple(line.strip() for line in lines if line.strip())
+
+
+def not_ready_facts(cause: Mapping[str, Any], *drills: str) -> Facts:
+    """The facts of a workload that is not Ready: Kubernetes' reason and event, and the end of its log."""
+    return Facts(drills=drills, reason=str(cause["reason"]), quotes=(str(cause["message"]), *end_of_log(cause)))

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
+from sim.facts import Problem
 from sim.report.groups import Alike, alike, precedence, short_name
 from sim.result import Place, Result, Severity, Step
 from sim.servers.kinds import STORES
 from sim.support.wording import counted
 from sim.verdict import Status
 from sim.verify.causes import edits
-from sim.verify.causes.edits import Edit, found_in
+from sim.verify.causes.edits import Edit
 from sim.verify.causes.tracer import Tracer
 from sim.verify.report.model import Report
 
@@ -34,6 +35,20 @@ _TITLES = {
     edits.OLD_API: "{} is no longer served",
     "reference-missing": "{} does not exist",
     "key-missing": "{} lacks a key that pods need",
+    "manifest-refused": "The API server rejects {}",
+    "build-failed": "{} does not build",
+    "does-not-start": "A workload does not start: {}",
+    "does-not-recover": "A workload does not recover: {}",
+    "host-unreachable": "A pod cannot reach a host: {}",
+    "writes-lost": "{} loses acknowledged writes",
+    "unsafe-flush": "{} acknowledges writes before they are on disk",
+    "service-interrupted": "Downtime despite several pods: {}",
+}
+"""By the kind of an edit. Its target goes into the title, so no two causes share one."""
+_SPECIAL_TITLES = {
+    Edit("single-point-of-failure"): "An application with one pod is a single point of failure",
+    Edit("single-point-of-failure", "servers"): "A server with one pod is a single point of failure",
+    Edit("dns-blocked"): "NetworkPolicies block DNS",
 }
 
 
@@ -58,7 +73,7 @@ class Cause:
     @property
     def consequences(self) -> list[Alike]:
         """One for each rule, worst first."""
-        return alike(self.results, lambda each: (each.rule.name, was_measured(each)))
+        return alike(self.results, lambda each: (each.rule.name, each.was_measured))
 
     @property
     def where(self) -> str:
@@ -73,13 +88,7 @@ def causes_of(report: Report) -> list[Cause]:
     for each in report.failures:
         members[tracer.edit(each).key].append(each)
     repeats = report.repeat_commands()
-    causes = [(_cause(own, tracer, repeats), tracer.edit(own[0]).target) for own in members.values()]
-    titles = Counter(cause.title for cause, _ in causes)
-    distinct = (
-        replace(cause, title=f"{cause.title}: {target}") if target and titles[cause.title] > 1 else cause
-        for cause, target in causes
-    )
-    return sorted(distinct, key=_rank)
+    return sorted((_cause(failures, tracer, repeats) for failures in members.values()), key=_rank)
 
 
 def cause_keys(report: Report) -> Callable[[Result], str]:
@@ -94,17 +103,13 @@ def known_fixes(report: Report) -> Callable[[Result], str]:
     return lambda result: tracer.root(result).mend if result.status is Status.FAIL else result.mend
 
 
-def was_measured(result: Result) -> bool:
-    return result.rule.step.number > Step.DOCUMENTED.number and not result.message.startswith("Predicted")
-
-
 def summary_of(consequence: Alike, *, with_subject: bool = True) -> str:
     """The results of one rule in one sentence: lost writes are added up, and of others the worst is quoted."""
     first, results = consequence.first, consequence.results
     losses = [each.numbers for each in results if {"lost", "acknowledged"} <= each.numbers.keys()]
     if len(losses) > 1:
         lost, written = (sum(each[key] for each in losses) for key in ("lost", "acknowledged"))
-        what = found_in(first.message, r"\d (?:acknowledged )?(\w+) (?:were lost|acknowledged and)") or "writes"
+        what = first.facts.entries or "writes"
         drills = ", ".join(dict.fromkeys(each.aspect for each in results if each.aspect))
         return f"{lost:.0f} of {written:.0f} acknowledged {what} were lost{f' ({drills})' * bool(drills)}."
     subject = f"{short_name(first.subject)}: " * bool(with_subject and first.subject)
@@ -125,7 +130,7 @@ def _tracer(report: Report) -> Tracer:
 
 def _cause(failures: Sequence[Result], tracer: Tracer, repeats: Mapping[tuple[str, str, str], str]) -> Cause:
     edit = tracer.edit(failures[0])
-    results = sorted(failures, key=lambda each: (each.severity.rank, not was_measured(each), precedence(each.rule)))
+    results = sorted(failures, key=lambda each: (each.severity.rank, not each.was_measured, precedence(each.rule)))
     roots = sorted(
         map(tracer.root, results),
         key=lambda each: (edits.RULE_ORDER.get(each.rule.name, 0), each.rule.step.number, each.severity.rank),
@@ -134,7 +139,7 @@ def _cause(failures: Sequence[Result], tracer: Tracer, repeats: Mapping[tuple[st
     # Several steps see one edit, each at a line of its own.
     best = {each.subject: each.rule for each in reversed(roots)}
     edited = [each for each in roots if each.rule == (lead.rule if edit.kind in _OF_ONE_OBJECT else best[each.subject])]
-    is_measured = any(map(was_measured, results))
+    is_measured = any(result.was_measured for result in results)
     is_minor = lead.rule.name in _HYGIENE or (lead.rule.name == edit.kind and lead.rule.step is Step.DOCUMENTED)
     return Cause(
         edit.key,
@@ -160,13 +165,13 @@ def _fix(edit: Edit, roots: Sequence[Result]) -> str:
     if edit.kind not in {edits.INGRESS_BLOCKED, edits.EGRESS_BLOCKED}:
         return ""
     namespace, _, name = edit.target.partition("/")
-    ports = [found_in(each.message, r"\bport (\d+(?:, \d+)*)") for each in roots if each.rule == roots[0].rule]
+    ports = [", ".join(map(str, each.facts.ports)) for each in roots if each.rule == roots[0].rule]
     on_port = f" on port {', '.join(dict.fromkeys(ports))}" * all(ports)
     if edit.kind == edits.EGRESS_BLOCKED:
         return (
             f"Add a NetworkPolicy in namespace {namespace} that allows this egress{on_port}. Its target must admit it."
         )
-    egress = any("egress" in text for each in roots for text in (each.message, *each.evidence))
+    egress = any("egress" in each.facts.denied for each in roots)
     fix = f"Add a NetworkPolicy in namespace {namespace} that selects {name} and admits its clients{on_port}."
     return fix + " Allow their egress to it, too." * egress
 
@@ -176,15 +181,25 @@ def _title(edit: Edit, edited: Alike) -> str:
         return _OF_ONE_OBJECT[edit.kind].format(edit.target)
     if edit.kind == edits.NO_PVC:
         return _storage_title(edit.target, edited)
-    title = _TITLES[edit.kind].format(edit.target) if edit.target and edit.kind in _TITLES else edited.first.rule.title
+    title = _problem_in_words(edit, edited)
     subjects = edited.subjects if all(each.subject for each in edited.results) else ""
     return f"{title} ({subjects})" if subjects else title
 
 
+def _problem_in_words(edit: Edit, edited: Alike) -> str:
+    if edit in _SPECIAL_TITLES:
+        return _SPECIAL_TITLES[edit]
+    if all(result.facts.problem is Problem.ALL_PODS_DOWN for result in edited.results):
+        return f"All pods are down at once: {edit.target}"
+    if edit.target and edit.kind in _TITLES:
+        return _TITLES[edit.kind].format(edit.target)
+    return edited.first.rule.title
+
+
 def _directory_beside_its_pvc(results: Sequence[Result]) -> str:
     """Their data directory, if each of these servers has a PVC that is only mounted elsewhere."""
-    pattern = r" in (\S+) is on no volume: its PVC is mounted at "
-    found = {each.subject: directory for each in results if (directory := found_in(each.message, pattern))}
+    misplaced = [each for each in results if each.facts.problem is Problem.PVC_MOUNTED_ELSEWHERE]
+    found = {each.subject: each.facts.data_directory for each in misplaced}
     directories = {found.get(each.subject, "") for each in results}
     return directories.pop() if len(directories) == 1 else ""
 
@@ -194,7 +209,7 @@ def _storage_title(software: str, edited: Alike) -> str:
     if count == 1 and _directory_beside_its_pvc(edited.results):
         return f"The PVC of the {server} {edited.names[0]} is not at its data directory"
     who = f"{counted(count, server)} keep their" if count > 1 else f"The {server} {edited.names[0]} keeps its"
-    on_empty_dir = all("emptyDir" in "".join((each.message, *each.evidence)) for each in edited.results)
+    on_empty_dir = all(each.facts.volume_type == "emptyDir" for each in edited.results)
     return f"{who} data {'on emptyDir' if on_empty_dir else 'without a PVC'}"
 
 
@@ -202,7 +217,7 @@ def _rank(cause: Cause) -> tuple[bool, bool, bool, int, bool, int, int]:
     """What fails the verification comes before warnings, and within each, measured harm before the rest."""
     is_warning = cause.severity is Severity.WARNING
     has_harmed = any(
-        was_measured(each) and (is_warning or each.severity is not Severity.WARNING) for each in cause.results
+        each.was_measured and (is_warning or each.severity is not Severity.WARNING) for each in cause.results
     )
     first = min(precedence(each.rule) for each in cause.results)
     has_lost = any(each.numbers.get("lost") for each in cause.results)

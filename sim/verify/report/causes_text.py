@@ -9,7 +9,7 @@ from sim.report.groups import Alike, carried_from, whose
 from sim.report.labels import LABELS
 from sim.report.printable import printable
 from sim.result import Severity
-from sim.verify.report.causes import Cause, causes_of, own_fixes, summary_of, was_measured
+from sim.verify.report.causes import Cause, causes_of, own_fixes, summary_of
 from sim.verify.report.fixes import Fix, FixState
 from sim.verify.report.model import Report
 from sim.verify.report.words import fix_details
@@ -32,8 +32,10 @@ class CausesText(FindingsText):
         worst = cause.consequences[0]
         summary = summary_of(worst, with_subject=len(cause.subjects) > 1)
         summary += f" ({carried})" if (carried := carried_from(*worst.results)) else ""
-        self.add(summary, "  " + "Measured: " * was_measured(worst.first), "    ")
-        is_referred_to = "the quoted " in cause.fix
+        self.add(summary, "  " + "Measured: " * worst.first.was_measured, "    ")
+        is_referred_to = (
+            worst.first.was_measured and bool(worst.first.facts.quotes) and cause.rule == worst.first.rule.name
+        )
         for line in worst.first.evidence[: _EVIDENCE_LINES * (with_evidence or is_referred_to)]:
             self.add(line, "    | ", "    |   ", dim=True)
 

@@ -15,7 +15,7 @@ from sim.report.sarif import sarif_result, write_sarif
 from sim.result import Result, unfinished
 from sim.verdict import Status
 from sim.verify.checks.outcome import counted_status
-from sim.verify.earlier_releases import identifying
+from sim.verify.earlier_releases import in_released_words
 from sim.verify.report.causes import known_fixes
 from sim.verify.report.model import Report
 
@@ -71,7 +71,7 @@ def render_sarif(report: Report) -> str:
 
 def _sarif_result(result: Result, report: Report, fix: str) -> dict[str, Any]:
     text = "\n".join([_sentence(result), *result.evidence, *[f"Fix: {fix}"] * bool(fix)])
-    identity = "\n".join((*result.key, "" if result.aspect else identifying(result.message)))
+    identity = "\n".join((*result.key, "" if result.aspect else in_released_words(result.message)))
     return {
         **sarif_result(result, text, otherwise_in=report.paths[0]),
         "partialFingerprints": {"simFinding/v1": hashlib.sha256(identity.encode(errors="replace")).hexdigest()},

@@ -13,8 +13,10 @@ from sim import __version__
 from sim.errors import BadInput
 from sim.result import Result, Step, StepRun
 from sim.verdict import Status
-from sim.verify.report.causes import Cause, cause_keys, causes_of, summary_of, was_measured
+from sim.verify.earlier_releases import with_facts
+from sim.verify.report.causes import Cause, cause_keys, causes_of, summary_of
 from sim.verify.report.model import Report
+from sim.verify.report.summary import step_lines, verdict_sentence
 
 SCHEMA = 1
 FORMAT = "sim-verify"
@@ -28,7 +30,7 @@ def render_json(report: Report, folder: Path) -> str:
         "schema": SCHEMA,
         "version": __version__,
         "verdict": report.status,
-        "summary": report.sentence,
+        "summary": verdict_sentence(report),
         "coverage": report.coverage and asdict(report.coverage),
         "report": str(folder),
         "paths": report.paths,
@@ -43,7 +45,7 @@ def render_json(report: Report, folder: Path) -> str:
         "servers": [asdict(each) for each in report.servers],
         "steps": [
             {"step": line.step, "outcome": line.word, "summary": line.text, "duration_s": round(line.duration_s, 2)}
-            for line in report.step_lines
+            for line in step_lines(report)
         ],
         "against": report.against
         and changes
@@ -90,7 +92,7 @@ def _cause(cause: Cause) -> dict[str, Any]:
                 "rule": each.first.rule.name,
                 "step": each.first.rule.step,
                 "severity": each.first.severity,
-                "measured": was_measured(each.first),
+                "measured": each.first.was_measured,
                 "findings": len(each.results),
                 "summary": summary_of(each),
             }
@@ -101,6 +103,7 @@ def _cause(cause: Cause) -> dict[str, Any]:
 
 def _result(result: Result) -> dict[str, Any]:
     fields = asdict(result)
+    fields["facts"] = result.facts.as_dict()
     rule, place = fields.pop("rule"), fields.pop("place")
     return {"rule": rule["name"], "step": rule["step"], "title": rule["title"], **place, **fields}
 
@@ -127,4 +130,5 @@ def stored_steps(file: Path) -> list[StepRun]:
 def _stored(written: dict[str, Any]) -> Result:
     rule = {"name": written["rule"], **{key: written[key] for key in ("step", "severity", "title")}}
     place = {"file": written["file"], "line": written["line"]}
-    return msgspec.convert({**written, "rule": rule, "place": place, "numbers": {}}, Result)
+    result = msgspec.convert({**written, "rule": rule, "place": place, "numbers": {}}, Result)
+    return result if "facts" in written else with_facts(result)

@@ -10,10 +10,11 @@ from sim.report.groups import Alike, Group, alike, grouped, short_name, whose
 from sim.report.labels import LABELS, SYMBOLS
 from sim.report.printable import one_line
 from sim.support.wording import some
-from sim.verify.report.causes import Cause, causes_of, own_fixes, summary_of, was_measured
+from sim.verify.report.causes import Cause, causes_of, own_fixes, summary_of
 from sim.verify.report.differences import split_findings, what_differs
 from sim.verify.report.fixes import Fix
 from sim.verify.report.model import Report
+from sim.verify.report.summary import step_lines, verdict_sentence
 from sim.verify.report.words import fix_details, replacement_rows, single_points
 
 MOST_CHARACTERS = 60_000
@@ -35,10 +36,10 @@ def render_markdown(report: Report) -> str:
 
 def _blocks(report: Report) -> Iterator[str]:
     yield f"## {SYMBOLS[report.status.lower()]} sim verify: {report.status}"
-    yield f"{_text(report.sentence)}  \n{', '.join(map(_code, report.paths))}: {_text(report.scope)}"
+    yield f"{_text(verdict_sentence(report))}  \n{', '.join(map(_code, report.paths))}: {_text(report.scope)}"
     yield from [_text(report.on_carried)] * bool(report.since)
     yield from _causes_and_fixes(report)
-    steps = [(f"{each.step.number} {each.step.question}", LABELS[each.word], each.text) for each in report.step_lines]
+    steps = [(f"{each.step.number} {each.step.question}", LABELS[each.word], each.text) for each in step_lines(report)]
     yield "### Steps"
     yield _table(("Step", "Outcome", "Results"), steps)
     if len(report.units) > 1:
@@ -86,7 +87,7 @@ def _cause(cause: Cause) -> str:
     about = f"{_code(cause.key)}, about {whose(*cause.results)}"
     lines = [f"**{LABELS[cause.severity]}: {_text(cause.title)}**{_at(cause)} ({about})", ""]
     for each in cause.consequences:
-        how = "Measured" if was_measured(each.first) else "Found"
+        how = "Measured" if each.first.was_measured else "Found"
         lines.append(f"- {how} ({_code(each.first.rule.name)}): {_text(summary_of(each))}")
         lines += (f"  - {_code(line)}" for line in each.first.evidence[:_EVIDENCE_LINES])
     if len(cause.subjects) > 1:

@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 import shlex
-from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
-from sim.result import Place, Replacement, Result, Severity, Step, StepRun
+from sim.result import Place, Replacement, Result, Step, StepRun
 from sim.support.wording import counted, listed
 from sim.verdict import Status
 from sim.verify.checks.against import Changes
-from sim.verify.checks.outcome import Coverage, is_measurement, overall_status, step_status
+from sim.verify.checks.outcome import Coverage, is_measurement, overall_status
 from sim.verify.checks.repeats import Repeat
 from sim.verify.events.operations import UPGRADE
 from sim.verify.report.fixes import Fix
@@ -70,16 +69,6 @@ class Since:
         names = listed(each.rpartition(" ")[2].rpartition("/")[2] for each in self.drilled) or "no workload"
         others = len(self.started) - len(self.drilled)
         return f"Tested again since run {self.run}: {names}{f'; {others} more only started' * bool(others)}."
-
-
-@dataclass(frozen=True, slots=True)
-class StepLine:
-    """A step in the summary. ``word`` is pass, warning, fail, unknown, beyond (nothing was checked) or skipped."""
-
-    step: Step
-    word: str
-    text: str
-    duration_s: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,22 +167,6 @@ class Report:
         return overall_status((run.results for run in self.steps), strict=self.strict)
 
     @property
-    def sentence(self) -> str:
-        return f"{self._findings} {self.coverage}." if self.coverage else self._findings
-
-    @property
-    def _findings(self) -> str:
-        if self.against:
-            changes = self.against.changes
-            parts = [f"{len(changes.worse)} worse" if changes.worse else "Nothing worse"]
-            parts += [f"{len(changes.better)} better"] * bool(changes.better)
-            parts += [f"{len(changes.undecided)} UNKNOWN"] * bool(changes.undecided)
-            return f"{', '.join(parts)} against {self.against.name}; {counted(changes.unchanged, 'finding')} unchanged."
-        text = _tally([*self.failures, *self.undecided] if self.status is Status.FAIL else self.results)
-        ran = f" in {len(self.steps)} of the {len(Step)} steps" * (len(self.steps) < len(Step) - (not self.topology))
-        return f"{text[0].upper()}{text[1:]}{ran}."
-
-    @property
     def scope(self) -> str:
         found = [
             counted(self.objects, "object"),
@@ -211,43 +184,6 @@ class Report:
             return ""
         other = shlex.quote(max(self.units[1:], key=lambda each: each.workloads).name)
         return f"Steps 3 to 6 are about {self.units[0].name} alone. For another: --unit {other}"
-
-    @property
-    def step_lines(self) -> list[StepLine]:
-        runs = {run.step: run for run in self.steps}
-        why = {Step.DOCUMENTED: "not run" if self.topology else self.why_no_topology}
-        return [
-            self._line(runs[step]) if step in runs else StepLine(step, "skipped", why.get(step, "not run"), 0)
-            for step in Step
-        ]
-
-    def _line(self, run: StepRun) -> StepLine:
-        status, text = step_status(run.results, strict=self.strict), _tally(run.results)
-        if self.against:
-            changes = self.against.changes
-            sides = {"worse": changes.worse, "better": changes.better, "UNKNOWN": changes.undecided}
-            counts = {word: sum(each.rule.step is run.step for each in own) for word, own in sides.items()}
-            text = ", ".join(f"{count} {word}" for word, count in counts.items() if count) or "no change"
-            status = Status.FAIL if counts["worse"] else Status.UNKNOWN if counts["UNKNOWN"] else Status.PASS
-        text += f"; {carried} carried over" if (carried := sum(bool(e.carried_from) for e in run.results)) else ""
-        warned = status is Status.PASS and any(each.rule.step is run.step for each in self.failures)
-        return StepLine(run.step, "warning" if warned else status.lower() if status else "beyond", text, run.duration_s)
-
-
-def _tally(results: Sequence[Result]) -> str:
-    failed = Counter(each.severity for each in results if each.status is Status.FAIL and not each.accepted)
-    unknown = Counter(each.beyond_fidelity for each in results if each.status is Status.UNKNOWN)
-    passed, accepted = sum(each.status is Status.PASS for each in results), sum(bool(each.accepted) for each in results)
-    parts = {
-        f"{failed[Severity.CRITICAL]} critical": failed[Severity.CRITICAL],
-        counted(failed[Severity.ERROR], "error"): failed[Severity.ERROR],
-        counted(failed[Severity.WARNING], "warning"): failed[Severity.WARNING],
-        f"{unknown[False]} UNKNOWN": unknown[False],
-        f"{unknown[True]} not checked": unknown[True],
-        f"{accepted} accepted": accepted,
-        f"{passed} passed": passed,
-    }
-    return ", ".join(text for text, count in parts.items() if count) or "no results"
 
 
 def unit_rows(units: Sequence[Unit]) -> tuple[UnitRow, ...]:

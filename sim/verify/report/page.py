@@ -17,6 +17,7 @@ from sim.verify.report.differences import split_findings, what_differs
 from sim.verify.report.figures import Figures
 from sim.verify.report.fixes import PATCH_FILE, Fix
 from sim.verify.report.model import Report
+from sim.verify.report.summary import step_lines, verdict_sentence
 from sim.verify.report.words import replacement_rows, single_points
 
 
@@ -39,6 +40,8 @@ def render_page(report: Report) -> str:
         docs_command=docs_command,
         names=lambda cause: list(dict.fromkeys(map(figures.name, cause.subjects))),
         report=report,
+        sentence=verdict_sentence(report),
+        step_lines=step_lines(report),
         causes=[each for each in causes if not _is_folded(each)],
         folded=[each for each in causes if _is_folded(each)],
         group_of=Group,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 import click
@@ -13,18 +13,20 @@ from sim.report.findings_text import styled
 from sim.report.groups import Alike, Group, alike, carried_from, grouped, short_name
 from sim.report.labels import LABELS, with_place
 from sim.report.printable import printable
-from sim.result import Severity, Step
+from sim.result import Result, Severity, Step
 from sim.support.wording import counted, some
 from sim.verdict import Status
 from sim.verify.report.causes import Cause, causes_of
 from sim.verify.report.causes_text import CausesText
 from sim.verify.report.fixes import PATCH_FILE
+from sim.verify.report.last_screen import Detail, Details, details_that_fit
 from sim.verify.report.model import Report
+from sim.verify.report.summary import NOT_RUN, by_severity, step_lines, verdict_sentence
 from sim.verify.report.words import replacement_rows, single_points
 
 _SCREEN_LINES = 23
 """Of 24, the prompt takes one."""
-_MOST_CAUSES = 6
+_MOST_CAUSES_IN_FULL = 6
 _FEW_RULES = 3
 
 
@@ -39,10 +41,7 @@ class View:
         fixes.fixes(report.fixes)
         if self._everything:
             return _joined(self._all(report, causes), fixes, self._end(report, causes, page, table=True))
-        screen: Sequence[_Part] = ()
-        for screen in self._screens(report, causes, page):
-            if sum(each.height for each in screen) <= _SCREEN_LINES:
-                break
+        screen = self._complete_screen(report, causes, page) or self._shortened_screen(report, causes, page)
         return _joined(fixes, *screen)
 
     def notes(self, report: Report) -> str:
@@ -60,7 +59,7 @@ class View:
             part.in_full(cause, repeats)
         for word, results in (
             ("unknown", report.undecided),
-            ("better", report.against.changes.better if report.against else ()),
+            ("better", _better(report)),
             ("accepted", () if report.against else report.accepted),
         ):
             for group in grouped(results):
@@ -68,57 +67,56 @@ class View:
         part.circumstances(report)
         return part
 
-    def _screens(self, report: Report, causes: Sequence[Cause], page: Path) -> Iterator[Sequence[_Part]]:
-        """From the fullest to the least that must be said: the worst cause, or why there is no verdict."""
-        short, long = (self._end(report, causes, page, table=table) for table in (False, True))
-        circumstances, rest, reason = self._part(), self._part(), self._part()
-        circumstances.circumstances(report)
+    def _complete_screen(self, report: Report, causes: Sequence[Cause], page: Path) -> Sequence[_Part] | None:
+        """The fullest screen that tells everything about each cause and each UNKNOWN; None if none fits."""
+        if len(causes) > _MOST_CAUSES_IN_FULL:
+            return None
+        in_full = dict.fromkeys(range(len(causes)), Detail.REPEAT)
+        listed = self._causes(report, causes, in_full, with_evidence=True)
+        others = self._part()
         for group in grouped(report.undecided):
-            rest.group(group, "unknown")
-        for group in grouped(report.against.changes.better if report.against else ()):
-            rest.group(group, "better")
-        if len(causes) <= _MOST_CAUSES:
-            whole = self._worst(report, causes, len(causes), len(causes), with_evidence=True)
-            yield from ((whole, rest, circumstances, long), (whole, rest, circumstances, short))
-            yield from ((whole, rest, long), (whole, rest, short))
+            others.group(group, "unknown")
+        for group in grouped(_better(report)):
+            others.group(group, "better")
+        circumstances = self._part()
+        circumstances.circumstances(report)
+        with_table = self._end(report, causes, page, table=True)
+        without_table = self._end(report, causes, page, table=False)
+        screens = (
+            (listed, others, circumstances, with_table),
+            (listed, others, circumstances, without_table),
+            (listed, others, with_table),
+            (listed, others, without_table),
+        )
+        return next(filter(_fit_on_screen, screens), None)
+
+    def _shortened_screen(self, report: Report, causes: Sequence[Cause], page: Path) -> Sequence[_Part]:
+        """As much of the causes as fits beside the verdict, and beside the reason for an UNKNOWN or a PASS."""
+        reason = self._part()
         if report.status is Status.UNKNOWN:
             reason.undecided(grouped(report.undecided))
         elif report.status is Status.PASS:
-            better = grouped(report.against.changes.better if report.against else ())
-            reason.listing("Better", [f"{each.title} ({len(each.results)})" for each in better])
+            reason.listing("Better", [f"{group.title} ({len(group.results)})" for group in grouped(_better(report))])
             reason.measurements(report)
-        failing = sum(each.severity is not Severity.WARNING for each in causes)
-        most = min(failing or len(causes), _MOST_CAUSES)
-        if failing < _MOST_CAUSES:
-            yield self._worst(report, causes, min(len(causes), _MOST_CAUSES), most), reason, short
-        for shown in range(most, 0, -1):
-            for told in range(shown, 0, -1):
-                yield self._worst(report, causes, shown, told), reason, short
-        yield self._worst(report, causes, min(failing, 1), 1), reason, short
+        end = self._end(report, causes, page, table=False)
 
-    def _worst(
-        self, report: Report, causes: Sequence[Cause], shown: int, told: int, *, with_evidence: bool = False
+        def screen(details: Details) -> Sequence[_Part]:
+            return self._causes(report, causes, details), reason, end
+
+        return screen(details_that_fit(causes, lambda details: _fit_on_screen(screen(details))))
+
+    def _causes(
+        self, report: Report, causes: Sequence[Cause], details: Details, *, with_evidence: bool = False
     ) -> _Part:
-        """The first ``shown`` with their place, and the first ``told`` with their effect and their fix, too."""
+        """Each cause in its chosen detail, and a count of those that are left out."""
         part = self._part()
-        for at, cause in enumerate(causes[:shown]):
-            if cause.is_hygiene and not (report.strict or report.against):
-                part.title(cause)
-                part.explain(cause.rule, beside_place=True, only_if_free=at > 0)
-                continue
-            part.brief(cause)
-            part.explain(cause.rule, beside_place=bool(cause.where), only_if_free=at > 0)
-            if at < told:
-                part.effect(cause, with_evidence=with_evidence)
-                part.fix(cause.fix)
-                part.repeat(cause.repeat)
-        if left := Counter(each.severity for each in causes[shown:]):
-            counts = (
-                f"{left[each]} critical" if each is Severity.CRITICAL else counted(left[each], each)
-                for each in Severity
-                if left[each]
-            )
-            part.add(f"{counted(left.total(), 'more cause' if shown else 'cause')}: {', '.join(counts)}", dim=True)
+        for rank, detail in sorted(details.items()):
+            cause = causes[rank]
+            is_minor = cause.is_hygiene and not (report.strict or report.against)
+            part.cause(cause, Detail.TITLE if is_minor else detail, is_first=rank == 0, with_evidence=with_evidence)
+        if hidden := Counter(cause.severity for rank, cause in enumerate(causes) if rank not in details):
+            count = counted(hidden.total(), "more cause" if details else "cause")
+            part.add(f"{count}: {', '.join(by_severity(hidden))}", dim=True)
         part.gap()
         return part
 
@@ -147,6 +145,18 @@ class _Part(CausesText):
 
     def gap(self) -> None:
         self._lines += [""] * bool(self._lines)
+
+    def cause(self, cause: Cause, detail: Detail, *, is_first: bool, with_evidence: bool) -> None:
+        """The first cause names its page in the manual even if that takes a line of its own."""
+        self.title(cause)
+        if detail >= Detail.PLACE and cause.where:
+            self.place(cause.where)
+        self.explain(cause.rule, beside_place=True, only_if_free=not is_first)
+        if detail >= Detail.FIX:
+            self.effect(cause, with_evidence=with_evidence)
+            self.fix(cause.fix)
+        if detail >= Detail.REPEAT:
+            self.repeat(cause.repeat)
 
     def for_copying(self, label: str, text: str) -> None:
         self._lines.append(f"{label} {printable(text)}")
@@ -193,22 +203,22 @@ class _Part(CausesText):
     def steps(self, report: Report, *, table: bool) -> None:
         if not table:
             numbers: dict[str, list[str]] = defaultdict(list)
-            for line in report.step_lines:
+            for line in step_lines(report):
                 numbers[LABELS[line.word].lower()].append(str(line.step.number))
             self.add("; ".join(f"{word}: {', '.join(own)}" for word, own in numbers.items()), "Steps  ")
             return
-        widest = max(len(LABELS[line.word]) for line in report.step_lines)
-        for line in report.step_lines:
+        widest = max(len(LABELS[line.word]) for line in step_lines(report))
+        for line in step_lines(report):
             label = f"{line.step.number} {line.step.question:<16}{styled(LABELS[line.word].ljust(widest), line.word)}  "
             took = f" ({line.duration_s:.0f} s)" * (line.duration_s >= 1)
-            self.add(line.text.removeprefix("not run") + took, label, dim=line.word == "skipped")
+            self.add(("" if line.text == NOT_RUN else line.text) + took, label, dim=line.word == "skipped")
         self.gap()
         if names := single_points(report):
             self.add(f"Single points of failure: {some(names, 6)}", following="  ")
 
     def verdict(self, report: Report, *, with_scope: bool) -> None:
         indent = " " * (len(report.status) + 2)
-        self.add(report.sentence, styled(report.status, report.status.lower()) + "  ")
+        self.add(verdict_sentence(report), styled(report.status, report.status.lower()) + "  ")
         if with_scope:
             self.add(report.scope, indent, dim=True)
         if report.on_units:
@@ -237,6 +247,14 @@ class _Part(CausesText):
 def _git_apply(patch: Path, root: str) -> str:
     """From another folder git fails, or below the root skips files without a word."""
     return shlex.join(["git", "-C", root, "apply", str(patch.absolute())] if root else ["git", "apply", str(patch)])
+
+
+def _better(report: Report) -> Sequence[Result]:
+    return report.against.changes.better if report.against else ()
+
+
+def _fit_on_screen(parts: Sequence[_Part]) -> bool:
+    return sum(part.height for part in parts) <= _SCREEN_LINES
 
 
 def _joined(*parts: _Part) -> str:

@@ -25,6 +25,7 @@ from sim.verify.checks.judge import LIVE_STEPS, Evidence, judge_step
 from sim.verify.checks.outcome import Coverage
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.checks.repeats import Repeat, repeats_in
+from sim.verify.earlier_releases import with_facts
 from sim.verify.report.causes import cause_keys
 from sim.verify.report.model import Against, Report
 from sim.verify.report.pictures.measured import measured_in
@@ -115,7 +116,7 @@ def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str, r
         )
         if topology:
             (folder / TOPOLOGY_FILE).write_text(topology, encoding="utf-8")
-    document = {"schema": _SCHEMA, "saved": msgspec.to_builtins(saved), "inventory": inventory}
+    document = {"schema": _SCHEMA, "has_facts": True, "saved": msgspec.to_builtins(saved), "inventory": inventory}
     (folder / EVIDENCE_FILE).write_text(json.dumps(document) + "\n", encoding="utf-8")
 
 
@@ -157,8 +158,22 @@ def read_folder(folder: Path) -> tuple[Saved, list[StepRun], Evidence | None]:
         if document["schema"] != _SCHEMA:
             raise BadInput(f"{file} was written by a newer sim.", next_step="run sim judge from that version")
         saved = msgspec.convert(document["saved"], Saved)
+        if not document.get("has_facts"):
+            saved = _with_facts(saved)
         evidence = _evidence(folder, document["inventory"], saved) if document["inventory"] else None
         return saved, [_judged(run, saved, evidence) for run in saved.steps], evidence
+
+
+def _with_facts(saved: Saved) -> Saved:
+    """What a release up to 0.4 has stored, with the facts that the sentences of its results state."""
+    steps = tuple(replace(run, results=tuple(map(with_facts, run.results))) for run in saved.steps)
+    saved = replace(saved, steps=steps)
+    if saved.old:
+        saved = replace(saved, old=replace(saved.old, results=tuple(map(with_facts, saved.old.results))))
+    if saved.carried:
+        results = tuple(map(with_facts, saved.carried.results))
+        saved = replace(saved, carried=replace(saved.carried, results=results))
+    return saved
 
 
 @contextmanager

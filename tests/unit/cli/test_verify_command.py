@@ -21,6 +21,7 @@ from sim.verdict import Status
 from sim.verify.checks.starts import DEAD_PORT
 from sim.verify.checks.survives.durability import WRITES_LOST
 from sim.verify.context import Verification
+from sim.verify.report.summary import step_lines
 from sim.verify.saved.folder import judge_folder
 from sim.verify.steps import accepted
 from sim.verify.steps import table as steps
@@ -321,7 +322,7 @@ def test_where_the_nodes_cannot_run_the_static_steps_do_and_kind_is_offered(
 
     ran = _verify(SHOP, only="1,3,5")
 
-    outcomes = {line.step.number: line.word for line in judge_folder(_LATEST).step_lines}
+    outcomes = {line.step.number: line.word for line in step_lines(judge_folder(_LATEST))}
     assert (ran.return_value, outcomes[3], outcomes[5]) == (3, "unknown", "unknown")
     assert outcomes[1] in {"pass", "warning"}
     assert why in ran.stdout

@@ -157,9 +157,8 @@ def test_server_has_the_last_word_on_an_object_and_its_pods(tmp_path: Path) -> N
     ],
 )
 def test_server_words_are_split_into_causes_with_their_fields(words: str, expected: list[tuple]) -> None:
-    assert (
-        list(causes(words, {"spec": {"list": [{"value": "a"}, {"value": 1}], "limits": {"a.b/c": "1GB"}}})) == expected
-    )
+    data = {"spec": {"list": [{"value": "a"}, {"value": 1}], "limits": {"a.b/c": "1GB"}}}
+    assert [(message, path) for message, path, _ in causes(words, data)] == expected
 
 
 @pytest.mark.parametrize(("needed", "severity"), [(2, "warning"), (9, "error")])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.facts import Facts, Problem
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.pods import names_single_pods
@@ -33,7 +34,8 @@ def _drain(audited: Audited) -> Iterator[Remark]:
         shared = [each for each in evicted if first.setdefault(each.id, known) != known]
         if shared:
             message = f"the pods of {shared[0].id} are also under PDB {first[shared[0].id].name}"
-            yield Remark(known, f"{message}: a pod under two PDBs cannot be evicted", _SELECTOR)
+            facts = Facts(problem=Problem.TWO_PDBS, referenced=str(first[shared[0].id]))
+            yield Remark(known, f"{message}: a pod under two PDBs cannot be evicted", _SELECTOR, facts=facts)
 
 
 def _idle(audited: Audited) -> Iterator[Remark]:

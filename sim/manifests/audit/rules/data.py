@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 
+from sim.facts import Facts, Problem
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import content_of
@@ -33,22 +35,25 @@ def _not_persistent(audited: Audited) -> Iterator[Remark]:
         workload, container, data, name = server.workload, server.container, server.data, server.store.title
         if server.durability.is_cache or not server.has_no_persistent_volume:
             continue
+        facts = Facts(problem=Problem.NO_PVC, server=name)
         if server in audited.inventory.operated:
-            yield Remark(workload.id, f"the data of {name} is on no PersistentVolumeClaim", workload.path)
+            yield Remark(workload.id, f"the data of {name} is on no PersistentVolumeClaim", workload.path, facts=facts)
         elif data is not None and data.kind in {"emptyDir", "ephemeral"}:
             volumes = members(workload.spec, workload.path, "volumes")
             path = next((path for path, each in volumes if each.get("name") == data.volume), workload.path)
-            yield Remark(workload.id, f"the data of {name} in {data.path} is on {data.kind}", (*path, data.kind))
+            message = f"the data of {name} in {data.path} is on {data.kind}"
+            facts = replace(facts, data_directory=data.path, volume_type=data.kind)
+            yield Remark(workload.id, message, (*path, data.kind), facts=facts)
         elif (beside := server.misplaced_volume) and not container.mount_over(server.data_path):
             message = f"the data of {name} in {server.data_path} is on no volume: its PVC is mounted at {beside.path}"
             path = (*container.path, "volumeMounts", container.mounts.index(beside), "mountPath")
-            yield Remark(workload.id, message, path)
+            facts = Facts(problem=Problem.PVC_MOUNTED_ELSEWHERE, server=name, data_directory=server.data_path)
+            yield Remark(workload.id, message, path, facts=facts)
         elif not (server.data_path_is_guess and any(mount.persistent for mount in container.mounts)):
             above = container.mount_over(server.data_path)
             hidden = f": the image's own volume hides the one at {above.path}" if above and above.persistent else ""
-            yield Remark(
-                workload.id, f"the data of {name} in {server.data_path} is on no volume{hidden}", container.path
-            )
+            message = f"the data of {name} in {server.data_path} is on no volume{hidden}"
+            yield Remark(workload.id, message, container.path, facts=replace(facts, data_directory=server.data_path))
 
 
 def _diverging(audited: Audited) -> Iterator[Remark]:
@@ -142,7 +147,8 @@ def _public_bucket(audited: Audited) -> Iterator[Remark]:
     scripts = ((known, path, text) for known, path, _, text in _settings(audited, "ConfigMap"))
     for known, path, text in (*_commands(audited), *scripts):
         for access, bucket in _PUBLIC_BUCKET.findall(text):
-            yield Remark(known, f"anyone may {_ANYONE_MAY[access]} bucket {bucket} without credentials", path)
+            message = f"anyone may {_ANYONE_MAY[access]} bucket {bucket} without credentials"
+            yield Remark(known, message, path, facts=Facts(bucket=bucket))
 
 
 RULES = (

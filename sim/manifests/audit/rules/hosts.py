@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, lru_cache
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.commands import logins_in
@@ -24,6 +25,7 @@ _QUALIFIED = re.compile(
 )
 _API_SERVER = re.compile(r"kubernetes(?:\.default(?:\.svc(?:\.cluster\.local)?)?)?")
 _DNS_PORT = 53
+_COMMAND = "its command"
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +44,10 @@ class _Use:
     in_cluster: bool = True
     client: Workload | None = None
     own: bool = False
+
+    @property
+    def facts(self) -> Facts:
+        return Facts(variable="" if self.what == _COMMAND else self.what, host=self.host)
 
 
 @lru_cache(maxsize=1)
@@ -102,7 +108,7 @@ def _in_commands(audited: Audited) -> Iterator[_Use]:
                 continue
             service = resolve(host, workload.namespace, audited.services)
             if service is not None or "." not in host or _QUALIFIED.fullmatch(host):
-                yield _Use(workload.id, path, "its command", host, port, service, client=workload)
+                yield _Use(workload.id, path, _COMMAND, host, port, service, client=workload)
 
 
 def _without_service(audited: Audited) -> Iterator[Remark]:
@@ -125,7 +131,7 @@ def _without_service(audited: Audited) -> Iterator[Remark]:
             why = f"Service {name} is not headless, or leads to a Service that does not exist"
         else:
             why = f"namespace {namespace} has no Service {name}" + (f", but {min(alike)} has" if alike else "")
-        yield Remark(each.subject, f"{each.what} names {each.host}: {why}", each.path)
+        yield Remark(each.subject, f"{each.what} names {each.host}: {why}", each.path, facts=each.facts)
 
 
 def _wrong_port(audited: Audited) -> Iterator[Remark]:
@@ -144,7 +150,7 @@ def _wrong_port(audited: Audited) -> Iterator[Remark]:
             message = (
                 f"{each.what} names {each.host}:{each.port}, but that Service has port {', '.join(map(str, numbers))}"
             )
-            yield Remark(each.subject, message, each.path)
+            yield Remark(each.subject, message, each.path, facts=each.facts)
 
 
 def _blocked(audited: Audited) -> Iterator[Remark]:
@@ -158,7 +164,9 @@ def _blocked(audited: Audited) -> Iterator[Remark]:
         )
         if not each.in_cluster and not isolation.may_leave(client, each.port):
             message = f"{each.what} names {address}, but no egress rule lets its pods leave the cluster"
-            yield Remark(client.id, message, path, doubtful=True)
+            yield Remark(
+                client.id, message, path, doubtful=True, facts=replace(each.facts, denied=(Direction.EGRESS.value,))
+            )
         if each.service is None:
             continue
         ports = [port for port in each.service.ports if each.port in (None, port.number)]
@@ -175,11 +183,17 @@ def _blocked(audited: Audited) -> Iterator[Remark]:
         ]
         sides = {isolation.blocked(client, target, port) for target, port in tried}
         if sides and None not in sides:
-            side = "its egress" if Direction.EGRESS in sides else f"the ingress of {tried[0][0].id}"
-            message = f"{each.what} names {address}, but no policy allows {side}" + (
-                f" on port {tried[0][1]}" if tried[0][1] else ""
-            )
-            yield Remark(client.id, message, path, doubtful=not each.own)
+            target, port_number = tried[0]
+            if Direction.EGRESS in sides:
+                side, facts = "its egress", replace(each.facts, denied=(Direction.EGRESS.value,))
+            else:
+                side = f"the ingress of {target.id}"
+                facts = replace(each.facts, denied=(Direction.INGRESS.value,), referenced=str(target.id))
+            message = f"{each.what} names {address}, but no policy allows {side}"
+            if port_number:
+                message += f" on port {port_number}"
+                facts = replace(facts, ports=(port_number,))
+            yield Remark(client.id, message, path, doubtful=not each.own, facts=facts)
 
 
 def _dns_blocked(audited: Audited) -> Iterator[Remark]:

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import chain, islice, product
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.isolation import by_name_only
 from sim.manifests.audit.model import Remark, Rule, Severity
@@ -160,7 +161,8 @@ def _closed(audited: Audited) -> Iterator[Remark]:
             and not any(any(isolation.rules(workload, Direction.INGRESS, workload, number)) for number in numbers)
         ):
             message = f"accepts nobody on port {', '.join(map(str, numbers))}: policy {isolating[0].name} isolates it"
-            yield Remark(workload.id, f"{message}, and no rule allows that port")
+            facts = Facts(policy=isolating[0].full_name, denied=(Direction.INGRESS.value,), ports=tuple(numbers))
+            yield Remark(workload.id, f"{message}, and no rule allows that port", facts=facts)
 
 
 def _voided(audited: Audited) -> Iterator[Remark]:

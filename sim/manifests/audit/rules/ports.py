@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.rules.probes import PROBES
@@ -84,14 +85,16 @@ def _undeclared(audited: Audited) -> Iterator[Remark]:
         numbers = sorted(_declared(workload))
         for path, probe, port, _ in _probed(workload):
             if isinstance(port, int) and numbers and port not in numbers and not _is_configured(workload, port):
-                yield Remark(workload.id, f"{probe}: no container declares port {port}, only {_listed(numbers)}", path)
+                message = f"{probe}: no container declares port {port}, only {_listed(numbers)}"
+                yield Remark(workload.id, message, path, facts=Facts(probe=probe, ports=(port,)))
 
 
 def _probe_port(audited: Audited) -> Iterator[Remark]:
     for workload in audited.templates:
         for path, probe, port, names in _probed(workload):
             if isinstance(port, str) and not port.isdecimal() and port not in names:
-                yield Remark(workload.id, f"{probe}: its container has no port named {port}", path)
+                message = f"{probe}: its container has no port named {port}"
+                yield Remark(workload.id, message, path, facts=Facts(probe=probe))
 
 
 def _backend_port(audited: Audited) -> Iterator[Remark]:

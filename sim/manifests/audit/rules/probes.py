@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
@@ -32,13 +33,13 @@ def _killed_early(audited: Audited) -> Iterator[Remark]:
         expected_s = _number(mapping(container.spec.get("readinessProbe")), "initialDelaySeconds", 0)
         server = servers.get((workload.id, container.name))
         kills = f"{key} kills container {container.name} after about {killed_s} s"
+        facts = Facts(container=container.name, probe=key)
         if killed_s < expected_s:
-            yield Remark(
-                workload.id, f"{kills}, but readinessProbe expects it to need {expected_s} s", (*container.path, key)
-            )
+            message = f"{kills}, but readinessProbe expects it to need {expected_s} s"
+            yield Remark(workload.id, message, (*container.path, key), facts=facts)
         elif server and server.starts_slowly and killed_s <= _SLOW_START_S:
             message = f"{kills}; {server.title} can need longer for its first start or a recovery"
-            yield Remark(workload.id, message, (*container.path, key))
+            yield Remark(workload.id, message, (*container.path, key), facts=facts)
 
 
 def _unexpanded(audited: Audited) -> Iterator[Remark]:
@@ -55,7 +56,8 @@ def _unexpanded(audited: Audited) -> Iterator[Remark]:
             for name in _REFERENCE.findall(" ".join(texts(at(container.spec, key, "exec", "command")))):
                 if name in container.variables and name not in literal:
                     message = f"{key}: $({name}) does not get its value because a probe sees only literal variables"
-                    yield Remark(workload.id, message, (*container.path, key, "exec", "command"))
+                    facts = Facts(probe=key, variable=name)
+                    yield Remark(workload.id, message, (*container.path, key, "exec", "command"), facts=facts)
 
 
 RULES = (

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
@@ -119,13 +120,14 @@ def _pod_references(audited: Audited) -> Iterator[Remark]:
                 there = there or (namespace != "kube-system" and audited.pods.named_by_operator(namespace, each.name))
             if not there and (each.kind, each.name) not in told:
                 told.add((each.kind, each.name))
-                yield Remark(workload.id, f"{audited.absence(each.kind, each.name)}: pods wait for it", each.path)
+                message = f"{audited.absence(each.kind, each.name)}: pods wait for it"
+                yield Remark(workload.id, message, each.path, facts=Facts(referenced=f"{each.kind} {each.name}"))
     for ingress, routes in audited.of("Ingress"):
         for path, tls in members(routes, (), "spec", "tls"):
             name = tls.get("secretName")
             if name and (ingress.created_in, "Secret", str(name)) not in known:
                 message = f"{audited.absence('Secret', name)}: clients get the controller's default certificate"
-                yield Remark(ingress, message, (*path, "secretName"))
+                yield Remark(ingress, message, (*path, "secretName"), facts=Facts(referenced=f"Secret {name}"))
 
 
 def _keys(audited: Audited) -> Iterator[Remark]:
@@ -136,7 +138,8 @@ def _keys(audited: Audited) -> Iterator[Remark]:
             if each.key and keys is not None and each.key not in keys:
                 similar = near(each.key, sorted(keys)) if len(keys) <= _MOST_SUGGESTED else None
                 hint = f"; did you mean {similar}?" if similar else ""
-                yield Remark(workload.id, f"{each.kind} {each.name} has no key {each.key}{hint}", each.path)
+                facts = Facts(referenced=f"{each.kind} {each.name}", key=each.key)
+                yield Remark(workload.id, f"{facts.referenced} has no key {each.key}{hint}", each.path, facts=facts)
         yield from _sub_paths(workload, known)
 
 
@@ -150,7 +153,8 @@ def _sub_paths(workload: Workload, known: Contents) -> Iterator[Remark]:
                 keys = known.get((workload.namespace, kind, str(name)))
                 if file and keys is not None and not at(source, "items") and file not in keys:
                     message = f"{kind} {name} has no key {file}: subPath mounts an empty folder in place of the file"
-                    yield Remark(workload.id, message, (*path, "subPath"), doubtful=True)
+                    facts = Facts(referenced=f"{kind} {name}", key=file)
+                    yield Remark(workload.id, message, (*path, "subPath"), doubtful=True, facts=facts)
 
 
 def _namespace_missing(audited: Audited) -> Iterator[Remark]:

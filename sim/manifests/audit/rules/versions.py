@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.model import Remark, Rule, Severity
 
@@ -53,7 +54,7 @@ def _not_served(audited: Audited) -> Iterator[Remark]:
         for kinds, removed_in, successor in _REMOVED.get(version, ()):
             if kinds is None or known.kind in kinds:
                 message = f"{version} is not served since Kubernetes {removed_in}: use {successor}"
-                yield Remark(known, message, ("apiVersion",))
+                yield Remark(known, message, ("apiVersion",), facts=Facts(api_version=version))
 
 
 NOT_SERVED = Rule(

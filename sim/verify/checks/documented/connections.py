@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from sim.facts import Facts
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.values import labels
@@ -93,7 +94,12 @@ def _open(target: Part, sources: dict[str, ConnectionResult], inventory: Invento
         found=f"open to {counted(len(sources), 'workload')}",
         aspect="connections",
         extent=dict.fromkeys(sources, 1),
+        facts=Facts(policy=rule.policy if rule else "", ports=_ports(target)),
     )
+
+
+def _ports(part: Part) -> tuple[int, ...]:
+    return () if part.port is None else (part.port,)
 
 
 def _blocked(target: Part, sources: dict[str, ConnectionResult], inventory: Inventory) -> Result:
@@ -102,15 +108,17 @@ def _blocked(target: Part, sources: dict[str, ConnectionResult], inventory: Inve
         return rules.BLOCKED.passed(subject, f"port {target.port} is open to its documented clients")
     first = next(iter(sources.values()))
     denials = {way: first.egress if way is Direction.EGRESS else first.ingress for way in first.denied}
+    policy = [*denials.values()][-1].isolated_by[0]
     return rules.BLOCKED.failed(
         subject,
         f"port {target.port} cannot be reached from {some(list(sources), 4)}",
         *(f"no {way} rule allows it in {some(each.isolated_by, 2)}" for way, each in denials.items()),
-        place=_policy_place(inventory, [*denials.values()][-1].isolated_by[0]),
+        place=_policy_place(inventory, policy),
         documented="open",
         found=f"closed to {counted(len(sources), 'workload')}",
         aspect="connections",
         extent=dict.fromkeys(sources, 1),
+        facts=Facts(policy=policy, denied=tuple(direction.value for direction in denials), ports=_ports(target)),
     )
 
 

@@ -6,6 +6,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
+from sim.facts import Facts
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
@@ -152,4 +153,6 @@ def bucket_differences(sides: Sides) -> Iterator[Result]:
                             )
                         )
                         both = "private", f"anonymous {access}"
-                        yield compared(rules.BUCKET, workload.id, f"bucket {bucket}", both, place=place)
+                        yield compared(
+                            rules.BUCKET, workload.id, f"bucket {bucket}", both, place=place, facts=Facts(bucket=bucket)
+                        )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
+from sim.facts import Facts, Problem
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Server
 from sim.manifests.read.values import amount, entries
@@ -106,7 +107,8 @@ def _probes(pair: Pair, sides: Sides) -> Iterator[Result]:
         if pair.documented.container.spec.get(f"{kind}Probe"):
             given = "present" if pair.found.container.spec.get(f"{kind}Probe") else "none"
             place = _in_container(pair.found, sides)
-            yield compared(rules.PROBES, pair.found.workload.id, f"{kind} probe", ("present", given), place=place)
+            subject, facts = pair.found.workload.id, Facts(probe=f"{kind}Probe")
+            yield compared(rules.PROBES, subject, f"{kind} probe", ("present", given), place=place, facts=facts)
 
 
 def _confinement(pair: Pair, sides: Sides) -> Iterator[Result]:
@@ -144,7 +146,8 @@ def _storage(documented: Server, found: Server, part: Part, sides: Sides) -> Res
     if not (wanted and wanted.persistent):
         return row(("emptyDir", kind), same=True)
     if not (given and given.persistent):
-        return row(("persistent volume", kind), f"its data is in {found.data_path}")
+        facts = Facts(problem=Problem.NO_PVC, data_directory=found.data_path, volume_type=given.kind if given else "")
+        return row(("persistent volume", kind), f"its data is in {found.data_path}", facts=facts)
     # The topology gives a size for these two only.
     if found.store.section in {Section.BROKER, Section.OBJECT_STORE} and wanted.size_bytes and given.size_bytes:
         sizes, lacking = (

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus
 
+from sim.facts import Facts
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import listed
 from sim.topology.model import Topology
-from sim.verify.checks.subjects import Subjects, log_lines
+from sim.verify.checks.subjects import Subjects, end_of_log, log_lines
 from sim.verify.events import operations as ops
 
 OPEN_BUCKET = Rule(
@@ -63,7 +64,9 @@ def _missing(observations: Sequence[Observation], existing: set[str], subjects: 
         if missing := set(job.detail["buckets"]) - existing:
             message = f"It has completed, but these buckets do not exist: {listed(missing)}."
             place = subjects.place(job.target, *job.detail["path"])
-            yield MISSING_BUCKET.failed(job.target, message, *log_lines(completed[job.target].detail), place=place)
+            start = completed[job.target].detail
+            facts = Facts(quotes=end_of_log(start))
+            yield MISSING_BUCKET.failed(job.target, message, *log_lines(start), place=place, facts=facts)
 
 
 def _is_closed(seen: Observation) -> bool:
@@ -75,6 +78,7 @@ def _bucket(seen: Observation, documented: str, subjects: Subjects) -> Result:
     allowed = [action for action, status in statuses.items() if status == HTTPStatus.OK]
     evidence = "without credentials: " + ", ".join(f"{action} {status}" for action, status in statuses.items())
     details: Details = {"aspect": bucket, "place": subjects.place(*seen.detail.get("opened_by") or [seen.target])}
+    details["facts"] = Facts(bucket=bucket)
     message = f"Anyone can {' and '.join(allowed)} the objects of the bucket {bucket}"
     if "write" in allowed or (allowed and documented == "private"):
         return OPEN_BUCKET.failed(

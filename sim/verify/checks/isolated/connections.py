@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from sim.backends.probing.model import Reach
+from sim.facts import Facts
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step
@@ -197,6 +198,8 @@ class _Ban:
         )
         mend = f"NetworkPolicies are additive, so no other policy can block what this one allows. {self.rule.mend}"
         details |= {"place": subjects.place(cause, "spec", "ingress"), "mend": mend}
+        if policy := subjects.ids.get(cause):
+            details["facts"] = Facts(policy=f"{policy.created_in}/{policy.name}")
         return self.rule.failed(cause, message, *evidence, **details)
 
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.backends.probing.model import Reach
+from sim.facts import Facts, Problem
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -33,6 +34,16 @@ UNREACHABLE = Rule(
     mend="Correct the Service's name, namespace or port in the variable, or allow the connection and DNS in the "
     "NetworkPolicies.",
 )
+ASPECTS = {
+    Problem.DNS_BLOCKED: "DNS does not answer",
+    Problem.NAME_NOT_FOUND: "the name does not resolve",
+    Problem.POD_NAME_NOT_FOUND: "its Service has no pod of that name",
+    Problem.CONNECTION_DROPPED: "the policies drop the connection",
+    Problem.CONNECTION_REFUSED: "the connection is refused",
+    Problem.SERVICE_LACKS_PORT: "its Service has no such port",
+    Problem.SERVICE_WITHOUT_PODS: "its Service selects none of these pods",
+}
+"""Users accept findings by these words, in aspects and cause keys. They stay when the messages are reworded."""
 _ALIKE = 0.75
 
 
@@ -47,6 +58,7 @@ class _Problem:
     mend: str = ""
     certain: bool | None = True
     beyond: bool = False
+    kind: Problem | None = None
 
 
 def judge_needs(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -95,13 +107,18 @@ def _why_not_checked(seen: Observation, foreign_policy: str) -> str:
 
 def _problem(seen: Observation, host: HostReference, subjects: Subjects) -> _Problem:
     if seen.detail["resolved"] == Reach.DROPPED.value:
-        return _Problem("DNS does not answer", "Allow egress to kube-dns in kube-system, on port 53 of UDP and TCP.")
+        return _Problem(
+            "DNS does not answer",
+            "Allow egress to kube-dns in kube-system, on port 53 of UDP and TCP.",
+            kind=Problem.DNS_BLOCKED,
+        )
     if seen.detail["resolved"] == Reach.NAME_NOT_FOUND.value:
         return _not_found(seen, host, subjects)
     if seen.detail["reach"] == Reach.DROPPED.value:
         return _Problem(
             "the policies drop the connection",
             "Allow it in NetworkPolicies: egress at this pod, and ingress at its target.",
+            kind=Problem.CONNECTION_DROPPED,
         )
     if seen.detail["reach"] != Reach.REFUSED.value:
         return _Problem(f"it could not be tried ({seen.detail['reach'] or seen.detail['resolved']})", certain=None)
@@ -111,7 +128,9 @@ def _problem(seen: Observation, host: HostReference, subjects: Subjects) -> _Pro
 def _not_found(seen: Observation, host: HostReference, subjects: Subjects) -> _Problem:
     if host.service is not None and seen.detail["target_runs"]:
         return _Problem(
-            "its Service has no pod of that name", "Use only the names of pods that exist, or add replicas."
+            "its Service has no pod of that name",
+            "Use only the names of pods that exist, or add replicas.",
+            kind=Problem.POD_NAME_NOT_FOUND,
         )
     if host.service is not None:  # a headless Service has records only while its pods are ready
         return _Problem("its Service has no ready pod", certain=None)
@@ -119,10 +138,14 @@ def _not_found(seen: Observation, host: HostReference, subjects: Subjects) -> _P
     if others := [
         each.id.created_in for each in subjects.inventory.services if each.id.name == name and each.workloads
     ]:
-        return _Problem("the name does not resolve", f"Add the namespace to the host name: {name}.{others[0]}.")
+        return _Problem(
+            "the name does not resolve",
+            f"Add the namespace to the host name: {name}.{others[0]}.",
+            kind=Problem.NAME_NOT_FOUND,
+        )
     mend = "Add a Service of that name, correct the name, or remove the variable."
     certain = namespace == host.workload.namespace and _is_meant_as_host(host, subjects)
-    return _Problem("the name does not resolve", mend, certain)
+    return _Problem("the name does not resolve", mend, certain, kind=Problem.NAME_NOT_FOUND)
 
 
 def _is_meant_as_host(host: HostReference, subjects: Subjects) -> bool:
@@ -143,13 +166,27 @@ def _refused(seen: Observation, host: HostReference) -> _Problem:
     service = host.service
     ports = [each.number for each in service.ports] if service and not service.headless else []
     if ports and host.port and host.port not in ports:
-        return _Problem("its Service has no such port", f"Use a port that the Service has: {listed(map(str, ports))}.")
+        return _Problem(
+            "its Service has no such port",
+            f"Use a port that the Service has: {listed(map(str, ports))}.",
+            kind=Problem.SERVICE_LACKS_PORT,
+        )
     if not host.targets:
-        return _Problem("its Service selects none of these pods", "Correct the Service's selector.", certain=False)
+        return _Problem(
+            "its Service selects none of these pods",
+            "Correct the Service's selector.",
+            certain=False,
+            kind=Problem.SERVICE_WITHOUT_PODS,
+        )
     if not seen.detail["target_runs"]:
         return _Problem("its target did not start", certain=None)
     mend = "Set the Service's targetPort to the port on which the container listens."
-    return _Problem("the connection is refused", mend, certain=not seen.detail["target_is_stand_in"])
+    return _Problem(
+        "the connection is refused",
+        mend,
+        certain=not seen.detail["target_is_stand_in"],
+        kind=Problem.CONNECTION_REFUSED,
+    )
 
 
 def _own_variables(host: HostReference) -> list[str]:
@@ -171,7 +208,12 @@ def _result(
     named = "" if is_secret else f" ({listed(f'{h.host}:{h.port}' if h.port else h.host for h in hosts)})"
     message = f"{variable}{named}: {problem.what}."
     evidence = f"tested from {listed(each.workload.name for each in hosts)}"
-    details: Details = {"aspect": f"{variable}: {problem.what}", "place": _place(host, subjects), "mend": problem.mend}
+    details: Details = {
+        "aspect": f"{variable}: {ASPECTS[problem.kind] if problem.kind else problem.what}",
+        "place": _place(host, subjects),
+        "mend": problem.mend,
+        "facts": Facts(problem=problem.kind, variable=variable, host="" if is_secret else min(h.host for h in hosts)),
+    }
     if problem.beyond:
         details |= {"origin": Origin.SIM, "beyond_fidelity": True}
     if problem.certain is None:

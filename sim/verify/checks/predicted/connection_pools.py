@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from sim.facts import Facts
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
@@ -116,6 +117,7 @@ def _judged(demands: Sequence[_Demand], limit: ConnectionLimit, inventory: Inven
         "aspect": f"connections to {server.workload.name}",
         "place": inventory.locate(subject, *pool.container.path, *field),
         "numbers": {"connections": total, "in_rollout": in_rollout, "limit": most},
+        "facts": Facts(referenced=str(server.workload.id), variable=pool.variable),
     }
     setting = f"{limit.setting}{', by default' * limit.is_default}{f', on {pods} pods' * (pods > 1)}"
     added = f"{' + '.join(each.product for each in demands)} = {total}"

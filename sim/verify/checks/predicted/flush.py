@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
+from sim.facts import Facts, Problem
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.result import Details, Result, Rule, Severity, Step
@@ -47,4 +49,7 @@ def at_stake(found: Sequence[Unsynced]) -> list[str]:
 
 def to_fix(server: Server, found: Sequence[Unsynced], inventory: Inventory) -> Details:
     place = inventory.locate(server.workload.id, *server.container.path)
-    return {"place": place, "mend": " ".join(each.fix for each in found)}
+    facts = Facts(server=server.store.title, problem=Problem.WRITES_BUFFERED if found[0].is_buffered else None)
+    if server.store.ledger:
+        facts = replace(facts, entries=server.store.ledger.entries)
+    return {"place": place, "mend": " ".join(each.fix for each in found), "facts": facts}

@@ -7,13 +7,14 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from sim.checks import operations as ledger_ops
 from sim.checks.recovery import lasted
+from sim.facts import Facts, Problem
 from sim.history import Observation, Outcome, only
 from sim.manifests.audit.rules import budgets
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.verdict import Fidelity, Status
 from sim.verify.checks.contention import doubt_of, shortage_behind, shortage_in
-from sim.verify.checks.subjects import Subjects, is_shared, log_lines
+from sim.verify.checks.subjects import Subjects, is_shared, log_lines, not_ready_facts
 from sim.verify.checks.survives.attempts import last_attempts
 from sim.verify.checks.survives.drill_runs import Drill, by_workload, drills_in
 from sim.verify.checks.survives.durability import WRITES_LOST, judge_ledger, not_drilled, predicted_loss
@@ -194,6 +195,7 @@ def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects
         yield NO_RETURN.passed(subject, message, place=subjects.place(subject), fidelity=fidelity)
     for drill in drills:
         details: Details = {"aspect": drill.name, "place": subjects.place(subject), "fidelity": fidelity}
+        details["facts"] = Facts(drills=(drill.name,))
         refusal = drill.injected.detail["evidence"]
         if drill.injected.detail["by_budget"]:
             message = "Its pod is never evicted, although all its pods are ready."
@@ -212,6 +214,8 @@ def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects
 def not_back(seen: Observation, what: str, details: Details, subjects: Subjects) -> Result:
     subject, cause = seen.target, seen.detail
     message, evidence = f"{what}: {cause['reason']}.", (cause["message"], *log_lines(cause))
+    drills = () if seen.scenario == ops.SURVIVES else (seen.scenario,)
+    details = details | {"facts": not_ready_facts(cause, *drills)}
     if doubt := doubt_of(cause):
         return NO_RETURN.unknown(subject, message, *evidence, doubt, **details | {"shortage": shortage_behind(cause)})
     if cause["reason"] == "Unschedulable" and "anti-affinity" in cause["message"]:
@@ -255,6 +259,7 @@ def _single_point(before: Observation, drills: Sequence[Drill], subjects: Subjec
         "place": subjects.place(subject, "spec", "replicas"),
         "fidelity": Fidelity(before.detail["fidelity"]),
         "numbers": {"outage_s": round(longest_s, 2)},
+        "facts": Facts(drills=tuple(gaps)),
     }
     if subject in subjects.servers:
         details["mend"] = "Replicate it, or accept this finding if its clients can wait that long."
@@ -268,6 +273,7 @@ def _with_several_pods(before: Observation, drill: Drill, subjects: Subjects) ->
         "aspect": drill.name,
         "place": subjects.place(subject),
         "fidelity": Fidelity(before.detail["fidelity"]),
+        "facts": Facts(drills=(drill.name,)),
     }
     if outage_s is None:
         return INTERRUPTED.unknown(subject, f"It did not answer before the drill ({drill.name}).", **details)
@@ -276,6 +282,7 @@ def _with_several_pods(before: Observation, drill: Drill, subjects: Subjects) ->
     what = f"{drill.name.capitalize()}: {_gap(outage_s)}"
     if not drill.fewest_left:
         details["mend"] = drill.facts.all_at_once_fix
+        details["facts"] = Facts(problem=Problem.ALL_PODS_DOWN, drills=(drill.name,))
         return INTERRUPTED.failed(
             subject, f"{what}; all {before.detail['wanted']} pods were down at once.", *evidence, **details
         )
@@ -286,6 +293,7 @@ def _with_several_pods(before: Observation, drill: Drill, subjects: Subjects) ->
         message = f"{drill.name.capitalize()}: a pod stayed Ready, but no request was sent."
         return INTERRUPTED.unknown(subject, message, *evidence, **details | _NOT_CHECKED)
     if outage_s >= _NOTICED_S:
+        details["facts"] = Facts(problem=Problem.DOWN_WITH_A_POD_LEFT, drills=(drill.name,))
         details["mend"] = (
             "Configure failover, so that another of its pods takes over."
             if subject in subjects.servers

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
+from sim.facts import Facts
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step, measured
@@ -168,9 +169,10 @@ def _liveness(
         message = (
             f"Its liveness probe restarted {which} while {names} was {'hanging' if turn.drill == 'hang' else 'down'}."
         )
-        return rule.failed(
-            subject, message, *evidence, **details | {"severity": Severity.ERROR, "numbers": {"restarted": pods}}
-        )
+        faulted = tuple(fault.target for its_turn, fault in certain if its_turn is turn)
+        facts = Facts(drills=(turn.drill,), faulted=faulted, container=probe.container)
+        details = details | {"severity": Severity.ERROR, "numbers": {"restarted": pods}, "facts": facts}
+        return rule.failed(subject, message, *evidence, **details)
     if fatal:
         undecided = undecided_by(fatal[0][0].ended.detail)
         message = f"Its liveness probe timed out and restarted a pod, but {undecided['shortage']}."

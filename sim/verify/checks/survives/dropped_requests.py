@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from statistics import median
 
+from sim.facts import Facts
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Rule, Severity, Step, measured
@@ -147,6 +148,10 @@ def _loses_connections(turn: Turn, subject: str) -> bool:
     return any(each.detail["failure"] for each in turn.requests_to(subject)) or not _had_a_pod_left(turn, subject)
 
 
+def _facts_of(replacements: Iterable[_Replacement]) -> Facts:
+    return Facts(drills=tuple(dict.fromkeys(replacement.turn.drill for replacement in replacements)))
+
+
 def _in_numbers(found: Sequence[tuple[_Replacement, Sequence[Observation]]]) -> str:
     return "; ".join(f"{each.turn.drill}: {len(some)} of {len(each.sent)}" for each, some in found if some)
 
@@ -159,10 +164,12 @@ def _dropped(subject: str, replacements: Sequence[_Replacement], details: Detail
         numbers = _in_numbers([(each, each.dropped) for each in replacements])
         message = f"It dropped {counted(len(dropped), 'request')} while its pods were replaced ({numbers})."
         counts: Details = {"numbers": {"dropped": len(dropped), "requests": sent}}
+        counts["facts"] = _facts_of(replacement for replacement in replacements if replacement.dropped)
         yield DROPPED.failed(subject, message, failures_in_words(dropped), **details | counts)
     elif doubtful:
         message = f"{counted(len(doubtful), 'request')} failed while its pods were replaced"
         message += f" ({_in_numbers([(each, each.doubtful) for each in replacements])})"
+        details = details | {"facts": _facts_of(replacement for replacement in replacements if replacement.doubtful)}
         ends = (replacement.turn.ended.detail for replacement in replacements if replacement.doubtful)
         if contended := next(filter(shortage_in, ends), None):
             message = f"{message}, but {shortage_in(contended)}."
@@ -186,6 +193,7 @@ def _early_traffic(subject: str, replacements: Sequence[_Replacement], details: 
     if unready:
         first = next(one for each in replacements for one in each.early).detail
         numbers = _in_numbers([(each, each.unready) for each in replacements])
+        details = details | {"facts": _facts_of(replacement for replacement in replacements if replacement.unready)}
         yield rule.failed(
             subject,
             f"Its new pods are Ready before they can answer: {counted(len(unready), 'request')} failed ({numbers}).",

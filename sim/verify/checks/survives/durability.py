@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from sim.checks.findings import Findings
+from sim.facts import Facts, Problem
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Server
@@ -98,12 +100,14 @@ def predicted_loss(server: Server, subjects: Subjects) -> Result | None:
         _storage(server),
         place=subjects.inventory.locate(server.workload.id, *path),
         mend=fix,
+        facts=replace(storage_facts(server), predicted=True, problem=Problem.NO_PVC),
     )
 
 
 def judge_drill(server: Server, drill: Drill, found: Findings, details: Details, subjects: Subjects) -> Result:
     subject, numbers, what = str(server.workload.id), found.numbers, server.store.ledger and server.store.ledger.entries
-    details = details | {"aspect": drill.name}
+    facts = replace(storage_facts(server), drills=(drill.name,))
+    details = details | {"aspect": drill.name, "facts": facts}
     details["numbers"] = {key: numbers[key] for key in ("acknowledged", "lost", "rpo_ms", "rto_ms") if key in numbers}
     when = drill.facts.when
     roles = [f"its primary afterwards: {each.detail['primary']}" for each in only(drill.seen, ops.PRIMARY)]
@@ -112,7 +116,8 @@ def judge_drill(server: Server, drill: Drill, found: Findings, details: Details,
         message = f"{lost if numbers['lost'] else f'Its {what} were not those written'} when {when}."
         if not drill.was_read:
             message, details["numbers"] = f"Its {what} could not be read after {when}.", {}
-        details["mend"], path = _fix(server, drill)
+        problem, details["mend"], path = _fix(server, drill)
+        details["facts"] = replace(facts, problem=problem)
         details["place"] = subjects.place(subject, *path)
         if server.store.often_a_cache:
             details["severity"] = Severity.WARNING
@@ -125,6 +130,16 @@ def judge_drill(server: Server, drill: Drill, found: Findings, details: Details,
     message = f"{numbers['acknowledged']:.0f} {what} acknowledged and {numbers['lost']:.0f} lost when {when}."
     evidence = [*found.notes, *roles, *[drill.injected.detail["evidence"]] * drill.facts.drops_unsynced]
     return WRITES_LOST.passed(subject, f"{message} {drill.facts.caveat}".strip(), *evidence, **details)
+
+
+def storage_facts(server: Server) -> Facts:
+    """The server's software, and where it keeps its data."""
+    return Facts(
+        server=server.store.title,
+        entries=server.store.ledger.entries if server.store.ledger else "",
+        data_directory=server.data_path,
+        volume_type=server.data.kind if server.data else "",
+    )
 
 
 def _storage(server: Server) -> str:
@@ -141,16 +156,16 @@ def _volume_fix(server: Server) -> tuple[str, FieldPath]:
     return fix, (*workload.path, "volumes", *index)
 
 
-def _fix(server: Server, drill: Drill) -> tuple[str, FieldPath]:
-    """The change, and the field to make it in."""
+def _fix(server: Server, drill: Drill) -> tuple[Problem | None, str, FieldPath]:
+    """Why the writes were lost, the change that keeps them, and the field to make it in."""
     data, settings = server.data, server.durability
     if data and settings.lost_in_crash and (not drill.facts.replaces_pod or data.persistent):
-        return settings.lost_in_crash.fix, server.container.path
+        return Problem.WRITES_BUFFERED, settings.lost_in_crash.fix, server.container.path
     if data is None or not data.persistent or data.kind == "hostPath":
-        return _volume_fix(server)
+        return Problem.NO_PVC, *_volume_fix(server)
     if settings.lost_with_pod:
-        return settings.lost_with_pod.fix, server.workload.path
+        return None, settings.lost_with_pod.fix, server.workload.path
     if any(each.scenario == drill.name for each in only(drill.seen, ops.REJOINED)):  # recorded after a failover
-        return "Make the primary acknowledge a write only once a replica has it.", server.container.path
+        return None, "Make the primary acknowledge a write only once a replica has it.", server.container.path
     fix = "Have it sync each write to its volume before it acknowledges it, and never run two pods on that volume."
-    return fix, server.container.path
+    return None, fix, server.container.path

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
+from sim.facts import Facts
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
@@ -12,7 +14,7 @@ from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted.partitions import SPLIT_BRAIN
 from sim.verify.checks.subjects import Subjects, fidelity_of
 from sim.verify.checks.survives.drill_runs import Drill, by_workload, drills_in
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.durability import WRITES_LOST, storage_facts
 from sim.verify.events import operations as ops
 
 PARTITION = "partition"
@@ -44,6 +46,8 @@ def _rejoined(
         evidence = [found["message"], *([drill.injected.detail["evidence"]] if drill else [])]
         waited = f"{found['waited_s']:.0f} s"
         when = f"{waited} after {drill.facts.when}" if drill else f"after {waited} without a fault"
+        if drill:
+            details["facts"] = Facts(drills=(drill.name,))
         if _is_certain(each):
             details["mend"] = server.store.clustering.split_fix
             because = f": {found['setting']}" * bool(found["setting"])
@@ -70,6 +74,7 @@ def _writes(server: Server, drill: Drill, details: Details) -> Iterator[Result]:
         return
     acknowledged, lost = found.numbers["acknowledged"], found.numbers["lost"]
     details, cut = details | {"aspect": drill.name}, drill.injected.detail["evidence"]
+    details["facts"] = replace(storage_facts(server), drills=(drill.name,))
     if not drill.was_read or (found.inconclusive and not lost):
         reasons = (*found.failures, *found.inconclusive)
         yield WRITES_LOST.unknown(

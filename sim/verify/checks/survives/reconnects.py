@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
+from sim.facts import Facts
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step
@@ -45,12 +46,14 @@ def judge_reconnects(observations: Sequence[Observation], inventory: Inventory) 
 def _stuck(turn: Turn, stuck: Observation, needs: Collection[str], again: Sequence[str], subjects: Subjects) -> Result:
     subject, seen = stuck.target, stuck.detail
     others = [each for each in turn.hit if each != subject]
-    named = subjects.names([each for each in others if each in needs] or others or turn.hit)
+    faulted = [each for each in others if each in needs] or others or turn.hit
+    named = subjects.names(faulted)
     how = f"GET {seen['answer']['path']}: {how_it_failed(seen['answer'])}" if seen["answer"] else "not Ready"
     message = f"It worked before {named} was disrupted ({turn.drill}), and still failed {seen['after_s']:.0f} s"
     message += f" after {named} was back."
     evidence = [f"{how}, on {seen['pods']} of {seen['wanted']} pods{', which stayed Ready' * seen['ready']}"]
     details: Details = {"place": subjects.place(subject), "origin": Origin.IMAGES}
+    details["facts"] = Facts(drills=(turn.drill,), faulted=tuple(faulted))
     if subject in turn.hit and turn.facts.stops_all_pods and turn.facts.replaces_pod and others:
         message = (
             f"It started before {named} ({turn.drill}), and still failed {seen['after_s']:.0f} s after that was up."
@@ -65,7 +68,8 @@ def _stuck(turn: Turn, stuck: Observation, needs: Collection[str], again: Sequen
         evidence.append("sim has not restarted those pods, so they may still be failing")
         details["severity"] = Severity.ERROR if seen["answer"] and seen["answer"]["status"] else Severity.WARNING
     evidence += [f"the same after: {', '.join(dict.fromkeys(again))}"] * bool(again) + log_lines(seen)
-    if how.endswith(("timed out", "not Ready")) and (shortage := shortage_in(turn.ended.detail)):
+    may_be_late = not seen["answer"] or seen["answer"]["failure"] == "timeout"
+    if may_be_late and (shortage := shortage_in(turn.ended.detail)):
         undecided = undecided_by(turn.ended.detail) | {"place": details["place"]}
         return NO_RECONNECT.unknown(subject, message, *evidence, shortage, **undecided)
     return NO_RECONNECT.failed(subject, message, *evidence, **details)
@@ -84,5 +88,8 @@ def _works_again(subject: str, needs: Collection[str], turns: Sequence[Turn], su
         )
     elif away := [each for turn in tried if turn.facts.stops_all_pods for each in turn.hit if each in needs]:
         details["mend"] = "Give a path that uses its servers with --url, or under urls in sim.toml."
-        message = f"No request to it failed and recovered with {subjects.names(away)}."
+        message = (
+            f"It is not known whether it reconnects: sim saw no request fail without {subjects.names(away)} and"
+            " succeed afterwards."
+        )
         yield NO_RECONNECT.unknown(subject, message, **details | {"origin": Origin.SIM, "beyond_fidelity": True})

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from sim.facts import Facts
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
@@ -46,5 +47,6 @@ def _of_service(seen: Observation, subjects: Subjects) -> Result:
     if seen.scenario == ops.SURVIVES:
         return _RULE.failed(subject, f"Writes through it reach {replicas}.", *evidence, **details)
     details["mend"] = _AFTER_FAILOVER
+    details["facts"] = Facts(drills=(seen.scenario,))
     message = f"After a failover ({seen.scenario}), writes through it reach {replicas}."
     return _RULE.failed(subject, message, *evidence, **details)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
+from sim.facts import Facts
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, measured
@@ -36,7 +37,8 @@ def judge_stopping(observations: Sequence[Observation], inventory: Inventory) ->
             continue
         details: Details = {"aspect": name, "place": subjects.place(subject, *container.path, "command")}
         if killed := [each for each in seen if each.detail["change"] == Change.KILLED]:
-            grace_s, drills = killed[0].detail["grace_s"], ", ".join(dict.fromkeys(each.scenario for each in killed))
+            details["facts"] = Facts(drills=tuple(dict.fromkeys(kill.scenario for kill in killed)), container=name)
+            grace_s, drills = killed[0].detail["grace_s"], ", ".join(details["facts"].drills)
             message = f"Container {name} did not stop on SIGTERM, and was killed after {grace_s} s."
             evidence = f"exit code 137 at the end of the grace period in {len(killed)} of {counted(len(seen), 'stop')}"
             shortages = [_shortage_of(each, turn_ends) for each in killed]

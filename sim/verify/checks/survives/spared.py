@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 import msgspec
 
+from sim.facts import Facts, Problem
 from sim.history import Observation, only
 from sim.result import Details, Origin, Result, Severity, Step
 from sim.verify.checks.left_out import left_out_rule
 from sim.verify.checks.subjects import Subjects, container_named
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.durability import WRITES_LOST, storage_facts
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import DrillFacts, Loss, Reason
 
@@ -62,8 +64,19 @@ def _predicted(spared: Observation, why: str, loss: Loss, evidence: Sequence[str
         "place": subjects.place(subject, *(container.path if container else ()), *loss.field),
         "mend": loss.fix + " Accept this finding if it is only a cache." * loss.is_cache,
     }
+    if server := subjects.servers.get(subject):
+        problem = _problem(loss, facts)
+        details["facts"] = replace(storage_facts(server), predicted=True, problem=problem, drills=(details["aspect"],))
+    else:
+        details["facts"] = Facts(predicted=True, drills=(details["aspect"],))
     if loss.is_cache or spared.detail["wanted"] > 1:
         details["severity"] = Severity.WARNING
     elif subject in subjects.servers and subjects.servers[subject].store.often_a_cache:
         details["severity"] = Severity.ERROR
     return WRITES_LOST.failed(subject, f"Predicted: it loses data {when}, because {why}.", *evidence, **details)
+
+
+def _problem(loss: Loss, drill: DrillFacts) -> Problem | None:
+    if loss.field == ("volumeMounts",):
+        return Problem.NO_PVC
+    return None if drill.replaces_pod else Problem.WRITES_BUFFERED

@@ -15,8 +15,9 @@ from sim.support.wording import counted
 from sim.verdict import Fidelity
 from sim.verify.checks.contention import doubt_of, shortage_behind, shortage_in
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import Subjects, log_lines
+from sim.verify.checks.subjects import Subjects, log_lines, not_ready_facts
 from sim.verify.checks.survives.drill_runs import by_workload
+from sim.verify.checks.survives.durability import storage_facts
 from sim.verify.checks.survives.turns import after_good_baseline, failures_in_words, how_it_failed
 from sim.verify.events import operations as ops
 
@@ -110,6 +111,7 @@ def _rollout(seen: Observation, subjects: Subjects) -> Result:
         return STALLS.passed(subject, how, **details)
     message = f"It starts on an empty cluster, but not over the old version: {cause['reason']}."
     evidence = (cause["message"], *log_lines(cause))
+    details["facts"] = not_ready_facts(cause)
     if doubt := doubt_of(cause):
         return STALLS.unknown(subject, message, *evidence, doubt, **details | {"shortage": shortage_behind(cause)})
     return STALLS.failed(subject, message, *evidence, **details | _ERROR)
@@ -126,6 +128,7 @@ def _data(read: Observation, seen: Sequence[Observation], began_s: float, subjec
     before = {entry for entry, at_s in written.items() if at_s < began_s}
     lost, what = written.keys() - set(detail["whole"]), server.store.ledger.entries if server.store.ledger else ""
     details |= {"fidelity": Fidelity(detail["fidelity"]), "numbers": {"acknowledged": len(written), "lost": len(lost)}}
+    details["facts"] = storage_facts(server)
     if not before:
         return LOSES_DATA.unknown(subject, "It acknowledged no write before the upgrade.", **details)
     if not lost:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from sim.facts import Problem
 from sim.manifests.discover.model import Workload
 from sim.manifests.pods import Pods
 from sim.manifests.read.values import selector
@@ -49,8 +50,9 @@ def recreate(found: Finding) -> Change:
 
 def release_volume(found: Finding) -> Change | None:
     """A driver without an attach step refuses the second node only when it mounts, as FailedMount."""
-    said = " ".join((found.result.message, *found.result.evidence))
-    return recreate(found) if "FailedAttachVolume" in said or "Multi-Attach" in said else None
+    facts = found.result.facts
+    is_held = facts.reason == "FailedAttachVolume" or any("Multi-Attach" in event for event in facts.quotes)
+    return recreate(found) if is_held else None
 
 
 def allow_eviction(found: Finding) -> Change:
@@ -60,7 +62,8 @@ def allow_eviction(found: Finding) -> Change:
         for known, _, selected in _pods(found).under_budgets()
         if found.known in (known, *(each.id for each in selected))
     ]
-    if len(budgets) != 1 or any(each.runs_to_completion for each in budgets[0][1]) or "under" in found.result.message:
+    has_two_pdbs = found.result.facts.problem is Problem.TWO_PDBS
+    if len(budgets) != 1 or has_two_pdbs or any(each.runs_to_completion for each in budgets[0][1]):
         raise NoPatchError(found.result.mend)
     ((known, selected),) = budgets
     edits = [Edit(known, Verb.SET, ("spec", "maxUnavailable"), 1)]
@@ -98,7 +101,7 @@ def aim_spreading(found: Finding) -> Change:
 
 def keep_a_pod(found: Finding) -> Change:
     """All its pods went at once, or the one that was left did not get the requests."""
-    if "at once" not in found.result.message:
+    if found.result.facts.problem is not Problem.ALL_PODS_DOWN:
         return pause_before_stop(found)
     if found.result.aspect not in {DRAINED, EVICTED}:
         return surge_first(found)

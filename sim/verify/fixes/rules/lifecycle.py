@@ -26,7 +26,7 @@ def startup_probe(found: Finding) -> Change:
     """Five minutes."""
     edits = []
     for container in found.workload.containers:
-        if f"container {container.name} " in found.result.message:
+        if container.name == found.result.facts.container:
             path, patience = (*container.path, "startupProbe"), {"periodSeconds": 5, "failureThreshold": 60}
             if container.spec.get("startupProbe"):
                 edits += [found.set((*path, key), value, suits_all=True) for key, value in patience.items()]

@@ -64,7 +64,7 @@ def reachable_quorum(found: Finding) -> Change:
 
 def smaller_pool(found: Finding) -> Change:
     pools = [
-        each for each in pools_in(found.inventory) if found.result.aspect.endswith(f" {each.server.workload.name}")
+        each for each in pools_in(found.inventory) if str(each.server.workload.id) == found.result.facts.referenced
     ]
     if len(pools) == 1:  # how several clients share the connections is a decision
         pool, numbers = pools[0], found.result.numbers

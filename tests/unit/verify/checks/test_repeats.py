@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from sim.facts import Facts
 from sim.result import Rule, Severity, Step
 from sim.verify.checks.judge import Evidence
 from sim.verify.checks.repeats import DRILLS_OF, repeats_in
@@ -15,6 +16,7 @@ from sim.verify.report.model import Command
 from tests.unit.samples.verify_live_sample import deployment, inventory_of, seen, subject
 
 WEB, OTHER, STORE = deployment("web"), deployment("other"), deployment("store", "redis:7")
+BROKER = deployment("broker", "rabbitmq:3.12")
 NAMESAKE = deployment("store", "redis:7")
 NAMESAKE["metadata"]["namespace"] = "billing"
 _TURNS = [
@@ -22,31 +24,35 @@ _TURNS = [
     ("node drained", "drain", [WEB, OTHER, STORE]),
     ("rollout", "rollout", [WEB, OTHER]),
     ("rollout", "rollout", [STORE]),
+    ("outage", "outage", [BROKER]),
     ("outage", "outage", [STORE]),
     ("hang", "hang", [STORE]),
 ]
 HISTORY = [
-    seen(ops.DEPENDS, WEB, on=[subject(STORE)]),
+    seen(ops.DEPENDS, WEB, on=[subject(STORE), subject(BROKER)]),
     *(
         replace(seen(ops.TURN, "", option=option, hit=list(map(subject, hit))), scenario=name)
         for name, option, hit in _TURNS
     ),
 ]
-SHOP = inventory_of(WEB, OTHER, STORE, NAMESAKE)
+SHOP = inventory_of(WEB, OTHER, STORE, BROKER, NAMESAKE)
 COMMAND = Command("sim verify k8s", "", "--workers 2", "--against main", keeps=True)
 
 
-def failure(rule, of, message="", aspect="", step=Step.SURVIVES):
-    return Rule(rule, step, Severity.ERROR, "").failed(subject(of), message, aspect=aspect)
+def failure(rule, of, drill="", faulted=(), step=Step.SURVIVES):
+    facts = Facts(drills=(drill,), faulted=tuple(map(subject, faulted)))
+    return Rule(rule, step, Severity.ERROR, "").failed(subject(of), "It failed.", facts=facts)
 
 
 @pytest.mark.parametrize(
     ("result", "options"),
     [
-        (failure("writes-lost", STORE, aspect="node drained"), "5 --drills drain --workload shop/store"),
-        (failure("requests-dropped", WEB, "(rollout: 3 of 90)"), "5 --drills rollout --workload web"),
-        (failure("does-not-reconnect", WEB, "store was disrupted (outage)"), "5 --drills outage --workload shop/store"),
-        (failure("liveness-cascades", WEB, "hang of store for 9 s", "main"), "5 --drills hang --workload shop/store"),
+        (failure("writes-lost", STORE, "node drained"), "5 --drills drain --workload shop/store"),
+        (failure("requests-dropped", WEB, "rollout"), "5 --drills rollout --workload web"),
+        (failure("does-not-reconnect", WEB, "outage", [STORE]), "5 --drills outage --workload shop/store"),
+        (failure("liveness-cascades", WEB, "hang", [STORE]), "5 --drills hang --workload shop/store"),
+        (failure("liveness-cascades", WEB, "outage", [STORE]), "5 --drills outage --workload shop/store"),
+        (failure("liveness-cascades", WEB, "outage", [BROKER]), "5 --drills outage --workload broker"),
         (failure("host-unreachable", WEB, step=Step.ISOLATED), "4"),
         (failure("service-too-slow", WEB, step=Step.FAST), "6 --workers 2"),
     ],

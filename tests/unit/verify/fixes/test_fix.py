@@ -13,6 +13,7 @@ import yaml
 from click.testing import CliRunner
 
 from sim.cli.verify import verify_manifests
+from sim.facts import Facts, Problem
 from sim.result import Severity, Step, measured
 from sim.verdict import Status
 from sim.verify.checks.predicted.flush import UNSAFE_FLUSH
@@ -233,7 +234,9 @@ def _drilled(monkeypatch, after):
             return after(context)
         return [
             WRITES_LOST.failed("Deployment db", "9 of 9 rows were lost.", aspect="rollout"),
-            INTERRUPTED.failed("Deployment web", "All 2 pods went at once.", aspect=DRAINED),
+            INTERRUPTED.failed(
+                "Deployment web", "All 2 pods went at once.", aspect=DRAINED, facts=Facts(problem=Problem.ALL_PODS_DOWN)
+            ),
         ]
 
     monkeypatch.setattr(steps, "STEPS", {**steps.STEPS, Step.SURVIVES: step})
@@ -321,7 +324,8 @@ def test_a_rollout_that_waits_for_its_own_volume_gets_recreate(monkeypatch, even
     def step(context):
         if any(data["spec"].get("strategy") for _, data in context.inventory.of("Deployment")):
             return [NO_RETURN.passed("Deployment web", "It had all its pods again.")]
-        return [NO_RETURN.failed("Deployment web", "It does not finish: FailedMount.", event, aspect="rollout")]
+        facts = Facts(reason="FailedMount", quotes=(event,))
+        return [NO_RETURN.failed("Deployment web", "It does not finish.", aspect="rollout", facts=facts)]
 
     monkeypatch.setattr(steps, "STEPS", {**steps.STEPS, Step.SURVIVES: step})
     _write({"k8s/web.yaml": deployment("web", None, "web:1", 1)})

@@ -22,6 +22,7 @@ from sim.verify.context import Verification
 from sim.verify.incremental import tracker as tracking
 from sim.verify.incremental.digests import KEY_VARIABLE
 from sim.verify.report.model import Report
+from sim.verify.report.summary import verdict_sentence
 from sim.verify.saved.carried import Carried
 from sim.verify.saved.folder import Saved, judge_folder
 from sim.verify.saved.inventory import Places, reduced
@@ -84,7 +85,7 @@ def test_a_chain_of_runs_says_what_a_complete_one_does_and_names_the_first() -> 
 
     third = _verify(*_SINCE, objects=(_EDITED, DATABASE))
     assert not (_LATEST / "history.jsonl").exists()
-    assert judge_folder(_LATEST).sentence == third["summary"]
+    assert verdict_sentence(judge_folder(_LATEST)) == third["summary"]
     assert {each["carried_from"] for each in third["results"]} == {"", first["run"], second["run"]}
     assert _lost(second)["line"] < _lost(third)["line"]
 

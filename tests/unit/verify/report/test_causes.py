@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 import pytest
 
+from sim.facts import Facts, Problem
 from sim.manifests.audit.audit import RULES, audit_manifests
 from sim.report.groups import Alike
 from sim.result import Place, Result, Severity, Step, StepRun, unfinished
@@ -18,7 +19,9 @@ from sim.verify.checks.against import compare_results
 from sim.verify.checks.documented import rules as documented
 from sim.verify.checks.isolated import connections as isolated
 from sim.verify.checks.isolated.host_names import UNREACHABLE
+from sim.verify.checks.repeats import Repeat
 from sim.verify.checks.starts import NOT_STARTED
+from sim.verify.checks.survives.availability import INTERRUPTED, SINGLE_POINT
 from sim.verify.checks.survives.durability import WRITES_LOST
 from sim.verify.report.causes import causes_of, summary_of
 from sim.verify.report.causes_text import News
@@ -26,7 +29,7 @@ from sim.verify.report.ci import render_sarif
 from sim.verify.report.document import render_json
 from sim.verify.report.fixes import Fix, FixState
 from sim.verify.report.markdown import render_markdown
-from sim.verify.report.model import Against, Report, ServerRow
+from sim.verify.report.model import Against, Command, Report, ServerRow
 from sim.verify.report.terminal import View
 from tests.bench.causes import large_report
 
@@ -75,7 +78,7 @@ spec: {podSelector: {}, policyTypes: [Ingress]}
 
 @pytest.fixture(scope="module")
 def audited(tmp_path_factory: pytest.TempPathFactory) -> list[Result]:
-    """From the rules themselves, since causes are read from their messages."""
+    """From the rules themselves, which state the facts."""
     folder = tmp_path_factory.mktemp("shop")
     (folder / "shop.yaml").write_text(_SHOP)
     return list(audit_manifests(folder, folder).findings)
@@ -93,11 +96,13 @@ def _screen(report: Report, *, everything: bool = False) -> str:
 
 
 def _crash(*evidence: str, subject: str = _WEB) -> Result:
-    return NOT_STARTED.failed(subject, "It crashes (CrashLoopBackOff).", *evidence)
+    facts = Facts(reason="CrashLoopBackOff", quotes=evidence)
+    return NOT_STARTED.failed(subject, "It crashes (CrashLoopBackOff).", *evidence, facts=facts)
 
 
-def _unreachable(named: str, problem: str) -> Result:
-    return UNREACHABLE.failed(_WEB, f"{named}: {problem}.", aspect=f"{named.split(maxsplit=1)[0]}: {problem}")
+def _unreachable(variable: str, host: str, problem: Problem) -> Result:
+    facts = Facts(variable=variable, host=host, problem=problem)
+    return UNREACHABLE.failed(_WEB, "It is not reached.", aspect=f"{variable}: {problem}", facts=facts)
 
 
 @pytest.mark.parametrize(
@@ -110,11 +115,11 @@ def _unreachable(named: str, problem: str) -> Result:
         (_crash("log: division by zero"), "does-not-start/crashloopbackoff"),
         (_crash('secret "tokens" not found', subject=_DB), "does-not-start/crashloopbackoff"),
         (replace(_crash('secret "tokens" not found'), units=("staging",)), "does-not-start/crashloopbackoff"),
-        (_unreachable("DB_HOST (db:3306)", "the policies drop the connection"), "ingress-blocked/shop/db"),
-        (_unreachable("CACHE_URL (cache.shop.svc:6379)", "the name does not resolve"), "host-without-service"),
-        (_unreachable("MAIL (mail:25)", "the name does not resolve"), "host-unreachable/the-name-does-not-resolve"),
-        (WRITES_LOST.failed(_DB, "Lost.", mend="Keep /data on a PersistentVolumeClaim."), "data-not-persistent/mysql"),
-        (WRITES_LOST.failed(_DB, "Lost.", mend="Turn on its log."), "writes-lost/mysql"),
+        (_unreachable("DB_HOST", "db", Problem.CONNECTION_DROPPED), "ingress-blocked/shop/db"),
+        (_unreachable("CACHE_URL", "cache.shop.svc", Problem.NAME_NOT_FOUND), "host-without-service"),
+        (_unreachable("MAIL", "mail", Problem.NAME_NOT_FOUND), "host-unreachable/the-name-does-not-resolve"),
+        (WRITES_LOST.failed(_DB, "Lost.", facts=Facts(problem=Problem.NO_PVC)), "data-not-persistent/mysql"),
+        (WRITES_LOST.failed(_DB, "Lost.", mend="Keep /data on a PersistentVolumeClaim."), "writes-lost/mysql"),
     ],
 )
 def test_a_live_failure_joins_a_cause_only_with_evidence(audited: list[Result], effect: Result, key: str) -> None:
@@ -138,7 +143,7 @@ def test_a_vague_failure_has_the_fix_and_the_line_of_step_1(audited: list[Result
 
 def test_one_policy_under_five_rules_is_one_cause() -> None:
     voided = _AUDIT["deny-all-voided"].failed(_POLICY, "voids deny", place=Place("rbac.yaml", 7))
-    opened = documented.OPEN.failed(_DB, "port 3306 is open", "allowed by shop/open ingress[0]")
+    opened = documented.OPEN.failed(_DB, "port 3306 is open", facts=Facts(policy="shop/open"))
     reached = (isolated.OWN_DATABASE, isolated.SERVICE_TO_SERVICE, isolated.GATEWAY)
     measured = [rule.failed(_POLICY, "It lets web reach db.", place=Place("rbac.yaml", 6)) for rule in reached]
     other = isolated.GATEWAY.failed("NetworkPolicy shop/other", "It lets db reach web.")
@@ -158,7 +163,7 @@ def test_servers_that_lose_different_counts_are_one_cause_and_hygiene_is_last() 
 
 
 def test_measured_harm_is_first_but_no_warning_before_an_error() -> None:
-    foreseen = documented.BUCKET.failed(_WEB, "public", aspect="bucket files")
+    foreseen = documented.BUCKET.failed(_WEB, "public", facts=Facts(bucket="files"))
     slight = WRITES_LOST.failed(_DB, "Lost.", severity=Severity.WARNING)
     assert [each.results[0] for each in causes_of(_report(foreseen, slight, _crash()))] == [_crash(), foreseen, slight]
 
@@ -173,7 +178,8 @@ def test_lost_rows_rank_before_other_measurements_of_their_severity() -> None:
 
 def test_a_proof_without_losses_is_added_up_too() -> None:
     said = "9 rows acknowledged and 0 lost."
-    kept = [WRITES_LOST.passed(each, said, aspect="kill", numbers={"lost": 0, "acknowledged": 9}) for each in "ab"]
+    details = {"aspect": "kill", "numbers": {"lost": 0, "acknowledged": 9}, "facts": Facts(entries="rows")}
+    kept = [WRITES_LOST.passed(subject, said, **details) for subject in "ab"]
     assert summary_of(Alike(kept)) == "0 of 18 acknowledged rows were lost (kill)."
     assert summary_of(Alike(kept[:1])) == f"a: {said}"
 
@@ -226,12 +232,59 @@ def test_fixes_are_in_every_format_and_text_stays_text() -> None:
     assert json.loads(render_json(report, Path("r")))["fixes"][0]["state"] == "proved"
 
 
-def test_two_causes_never_share_a_title() -> None:
-    absent, refused = _unreachable("A (a:1)", "the name does not resolve"), _unreachable("B (b:1)", "it is refused")
-    plain = f"{UNREACHABLE.title} ({_WEB})"
-    assert [each.title for each in causes_of(_report(absent))] == [plain]
-    titles = [each.title for each in causes_of(_report(absent, refused))]
-    assert titles == [f"{plain}: the name does not resolve", f"{plain}: it is refused"]
+def test_each_title_names_its_own_problem() -> None:
+    at_once = Facts(problem=Problem.ALL_PODS_DOWN)
+    report = _report(
+        _unreachable("A", "a", Problem.NAME_NOT_FOUND),
+        _unreachable("B", "b", Problem.CONNECTION_REFUSED),
+        INTERRUPTED.failed(_WEB, "Down.", aspect="node drained", facts=at_once),
+        INTERRUPTED.failed(_WEB, "Down.", aspect="rollout", facts=Facts(problem=Problem.DOWN_WITH_A_POD_LEFT)),
+        SINGLE_POINT.failed(_WEB, "One pod."),
+        SINGLE_POINT.failed(_DB, "One pod."),
+    )
+    assert {cause.title for cause in causes_of(report)} == {
+        f"A pod cannot reach a host: the name does not resolve ({_WEB})",
+        f"A pod cannot reach a host: the connection is refused ({_WEB})",
+        f"All pods are down at once: node drained ({_WEB})",
+        f"Downtime despite several pods: rollout ({_WEB})",
+        f"An application with one pod is a single point of failure ({_WEB})",
+        f"A server with one pod is a single point of failure ({_DB})",
+    }
+
+
+def _with_long_repeats(*results: Result) -> Report:
+    repeats = tuple(Repeat(result.key, result.rule.step) for result in results)
+    return replace(_report(*results), command=Command(f"sim verify {'folder/' * 40}"), repeats=repeats)
+
+
+def _failing_workloads(count: int) -> list[Result]:
+    return [
+        NOT_STARTED.failed(f"Pod p{number}", "Down.", place=Place("all.yaml", 1), facts=Facts(reason=f"R{number}"))
+        for number in range(count)
+    ]
+
+
+@pytest.mark.parametrize(("errors", "has_room_for_more"), [(2, True), (14, False)])
+def test_every_error_is_named_before_a_warning_or_a_long_command(errors: int, has_room_for_more: bool) -> None:
+    screen = _screen(_with_long_repeats(*_failing_workloads(errors), SINGLE_POINT.failed(_WEB, "One pod.")))
+    assert (screen.count("ERROR  "), len(screen.splitlines()) <= 23) == (errors, True)
+    assert ("Repeat: " in screen, "WARNING  " in screen) == (has_room_for_more, has_room_for_more)
+
+
+def test_errors_beyond_the_screen_are_counted_and_the_worst_has_its_fix() -> None:
+    screen = _screen(_with_long_repeats(*_failing_workloads(40)))
+    hidden = 40 - screen.count("ERROR  ")
+    assert f"{hidden} more causes: {hidden} errors" in screen
+    assert (screen.count("Fix: "), "Repeat: " in screen, len(screen.splitlines())) == (1, False, 23)
+
+
+def test_the_verdict_counts_causes_as_the_screen_lists_them() -> None:
+    no_pvc = Facts(problem=Problem.NO_PVC)
+    lost = [WRITES_LOST.failed(_DB, "Lost.", aspect=drill, facts=no_pvc) for drill in ("pod killed", "node drained")]
+    foreseen = _AUDIT["data-not-persistent"].failed(_DB, "On emptyDir.", facts=no_pvc)
+    screen = _screen(_report(foreseen, *lost, _crash()))
+    assert (screen.count("CRITICAL  "), screen.count("ERROR  ")) == (1, 1)
+    assert "FAIL  1 critical, 1 error in 3 of the 6 steps." in screen
 
 
 def test_a_blocked_servers_fix_names_the_policy_to_add(audited: list[Result]) -> None:
@@ -239,12 +292,13 @@ def test_a_blocked_servers_fix_names_the_policy_to_add(audited: list[Result]) ->
         return next(each.fix for each in causes_of(_report(*results)) if each.key == "ingress-blocked/shop/db")
 
     assert fix(*audited) == "Add a NetworkPolicy in namespace shop that selects db and admits its clients on port 3306."
-    both = documented.BLOCKED.failed(_DB, "port 3306 is shut", "no egress rule allows it", "no ingress rule allows it")
+    both = documented.BLOCKED.failed(_DB, "port 3306 is shut", facts=Facts(denied=("egress", "ingress"), ports=(3306,)))
     assert fix(both).endswith("on port 3306. Allow their egress to it, too.")
 
 
 def test_blocked_egress_has_the_namespace_of_the_clients_in_its_fix() -> None:
-    blocked = documented.BLOCKED.failed(_DB, "port 3306 is shut", "no egress rule allows it in front/deny")
+    facts = Facts(denied=("egress",), policy="front/deny", ports=(3306,))
+    blocked = documented.BLOCKED.failed(_DB, "port 3306 is shut", facts=facts)
     assert causes_of(_report(blocked))[0].fix.startswith(
         "Add a NetworkPolicy in namespace front that allows this egress on port 3306."
     )

@@ -1,4 +1,4 @@
-"""Links read messages, so their causes here come from the rules themselves. Each has a twin without the evidence."""
+"""The causes here come from the rules themselves. Each has a twin without the evidence."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from sim.facts import Facts, Problem
 from sim.manifests.audit.audit import audit_manifests
 from sim.result import Result, Rule, Severity, Step
 from sim.verify.causes.links import LINKS
@@ -36,11 +37,11 @@ def audited(tmp_path_factory: pytest.TempPathFactory) -> list[Result]:
 
 
 def _down(event: str) -> Result:
-    return NOT_STARTED.failed(_WEB, "It does not become Ready.", event)
+    return NOT_STARTED.failed(_WEB, "It does not become Ready.", facts=Facts(quotes=(event,)))
 
 
-def _unreachable(named: str, problem: str) -> Result:
-    return UNREACHABLE.failed(_WEB, f"{named}: {problem}.")
+def _unreachable(variable: str, host: str, problem: Problem) -> Result:
+    return UNREACHABLE.failed(_WEB, "It is not reached.", facts=Facts(variable=variable, host=host, problem=problem))
 
 
 @pytest.mark.parametrize(
@@ -53,12 +54,12 @@ def _unreachable(named: str, problem: str) -> Result:
         (_down("Startup probe failed"), ""),
         (_down("dial tcp api:81: i/o timeout"), "host-port-unknown"),
         (_down("dial tcp search:81: i/o timeout"), ""),
-        (_unreachable("API_URL (api:81)", "its Service has no such port"), "host-port-unknown"),
-        (_unreachable("SEARCH_URL (search:81)", "its Service has no such port"), ""),
-        (_unreachable("MAIL_URL (mail:80)", "its Service selects none of these pods"), "service-without-pods"),
-        (_unreachable("API_URL (api:80)", "its Service selects none of these pods"), ""),
-        (_unreachable("API_URL (api.default.svc:80)", "the connection is refused"), "service-port-unknown"),
-        (_unreachable("API_URL (api.other.svc:80)", "the connection is refused"), ""),
+        (_unreachable("API_URL", "api", Problem.SERVICE_LACKS_PORT), "host-port-unknown"),
+        (_unreachable("SEARCH_URL", "search", Problem.SERVICE_LACKS_PORT), ""),
+        (_unreachable("MAIL_URL", "mail", Problem.SERVICE_WITHOUT_PODS), "service-without-pods"),
+        (_unreachable("API_URL", "api", Problem.SERVICE_WITHOUT_PODS), ""),
+        (_unreachable("API_URL", "api.default.svc", Problem.CONNECTION_REFUSED), "service-port-unknown"),
+        (_unreachable("API_URL", "api.other.svc", Problem.CONNECTION_REFUSED), ""),
         (DEAD_PORT.failed("Service api", "It takes no connection."), "service-port-unknown"),
         (DEAD_PORT.failed("Service search", "It takes no connection."), ""),
     ],
@@ -96,5 +97,5 @@ def test_a_workload_is_down_for_a_foreseen_reason_only_if_its_event_shows_it(rul
 
 
 def test_every_link_from_a_start_has_a_case_here() -> None:
-    plain = [each for each in LINKS if "does-not-start" in each.effects.split() and not each.names]
+    plain = [each for each in LINKS if "does-not-start" in each.effects.split() and not each.quoted_name]
     assert not [each.causes for each in plain if _EVENTS.keys().isdisjoint(each.causes.split())]
