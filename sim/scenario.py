@@ -94,7 +94,7 @@ class ScenarioContext:
 
         Raises Stopped once a run on the user's cluster has to stop: what is seen after that is no evidence.
         """
-        self.safeguard.require_leave()
+        self.safeguard.raise_if_stopped()
         self.history.append(Observation(now_s - self.origin_s, self.scenario, actor, op, target, outcome, detail))
 
     def undoing(self, what: str, undo: Callable[[], object]) -> AbstractContextManager[None]:

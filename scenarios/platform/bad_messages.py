@@ -146,7 +146,7 @@ def _publish_share(context: ScenarioContext, queues: Sequence[QueueSpec], count:
     expected = dict.fromkeys((DEAD, ANSWERED, IGNORED), 0)
     try:
         for _ in range(count):
-            context.safeguard.require_leave()
+            context.safeguard.raise_if_stopped()
             message, queue = next(malformed), rng.choice(queues)
             sent = publisher.publish(
                 "",

@@ -37,7 +37,7 @@ class Safeguard:
         """Around a scenario with that effect."""
         return nullcontext()
 
-    def require_leave(self) -> None:
+    def raise_if_stopped(self) -> None:
         """Raises Stopped once the run has to stop."""
 
     @contextmanager

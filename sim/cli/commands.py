@@ -7,7 +7,7 @@ from __future__ import annotations
 
 GROUPS = {
     "Verify": {
-        "verify": ("sim.cli.verify", "verify_manifests", "Validate, deploy and failure-test your manifests."),
+        "verify": ("sim.cli.verify.command", "verify_manifests", "Validate, deploy and failure-test your manifests."),
         "run": ("sim.cli.run", "run", "Run scenarios, evaluate the results, write a report."),
         "audit": ("sim.cli.audit", "audit", "Find errors in Kubernetes manifests without deploying them."),
         "diff": ("sim.cli.diff", "diff", "Diff manifests: objects, connections, permissions."),

@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from sim.checks.judging import exit_code
-from sim.cli.verify_output import print_report
+from sim.cli.verify.output import print_report
 from sim.errors import EXIT_INTERRUPTED
 from sim.report.printable import one_line
 from sim.result import Result
@@ -21,9 +21,9 @@ from sim.verify.saved.folder import judge_folder
 
 
 def judge_verification(folder: Path, *, strict: bool, as_json: bool, everything: bool = False) -> int:
-    """Returns the exit code that the run had."""
+    """Judges the folder again, prints the report and what differs from the recorded one. Returns the exit code."""
     report = judge_folder(folder, strict=strict)
-    recorded = [each for run in stored_steps(folder / JSON_FILE) for each in run.results]
+    recorded = [result for run in stored_steps(folder / JSON_FILE) for result in run.results]
     changes = differences(recorded, report.results)
     if as_json:
         verdict = json.loads((folder / JSON_FILE).read_bytes()).get("verdict")
@@ -43,16 +43,18 @@ def judge_verification(folder: Path, *, strict: bool, as_json: bool, everything:
 
 def differences(recorded: Iterable[Result], again: Iterable[Result]) -> list[dict[str, str]]:
     """The results whose status or severity differs, or that only one side has."""
-
-    def outcomes(results: Iterable[Result]) -> dict[str, str]:
-        found = defaultdict(list)
-        for each in results:
-            found[" ".join(filter(None, each.key))].append(each.severity if each.status is Status.FAIL else each.status)
-        return {name: ", ".join(sorted(own)) for name, own in found.items()}
-
-    before, now = outcomes(recorded), outcomes(again)
+    before, now = _outcomes(recorded), _outcomes(again)
     return [
         {"name": name, "recorded": before.get(name, "nothing"), "now": now.get(name, "nothing")}
         for name in sorted(before.keys() | now.keys())
         if before.get(name) != now.get(name)
     ]
+
+
+def _outcomes(results: Iterable[Result]) -> dict[str, str]:
+    """The severity of each failure and the status of each other result, by the result's name."""
+    outcomes = defaultdict(list)
+    for result in results:
+        name = " ".join(filter(None, result.key))
+        outcomes[name].append(result.severity if result.status is Status.FAIL else result.status)
+    return {name: ", ".join(sorted(words)) for name, words in outcomes.items()}

@@ -142,7 +142,7 @@ class ScenarioRunner:
         context = self._context(scenario)
         safeguard = self.stack.safeguard if isinstance(self.stack, Guarded) else context.safeguard
         try:
-            safeguard.require_leave()
+            safeguard.raise_if_stopped()
         except Stopped as stop:
             context.record(RIG_FAULT, "", Outcome.FAILED, message=str(stop), stopped=True)
             return True

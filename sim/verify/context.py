@@ -1,10 +1,10 @@
-"""What the steps of one verification share."""
+"""What the steps of one verification share: its input, its hooks, and the state that it accumulates."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
@@ -13,98 +13,82 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.units.finding import Unit
 from sim.result import Replacement, Result, Step
-from sim.support.objectives import Objective
 from sim.topology.model import EnvironmentName, Topology
-from sim.topology.object_id import ObjectId
-from sim.verify.images import ImageOptions
+from sim.verify.options import LiveOptions
 from sim.verify.scope import Scope
 
 if TYPE_CHECKING:
-    from sim.backends.kubernetes.ephemeral.site import Site
-    from sim.backends.kubernetes.shared.cluster import Remit
     from sim.verify.checks.judge import Evidence
 
 T = TypeVar("T")
 
 
-@dataclass(frozen=True, slots=True)
-class LiveOptions:
-    """The options of the steps that run on a cluster. ``images`` maps a workload or an image to the image to run.
-
-    ``shared``: what may be done in the user's own cluster; None for one that sim starts. ``workers``: how many pods
-    send the HTTP load; with 0 this process does. ``drills``: those that ``--drills`` names; empty for all.
-    """
-
-    seed: int = 0
-    url: str = ""
-    locustfile: Path | None = None
-    keep: bool = False
-    images: Mapping[str, str] = field(default_factory=dict)
-    workers: int = 0
-    shared: Remit | None = None
-    objectives: Mapping[str, Objective] = field(default_factory=dict)
-    drills: tuple[str, ...] = ()
-    obtaining: ImageOptions = field(default_factory=ImageOptions)
-    urls: tuple[str, ...] = ()
-    """The project's, which the drills request."""
-    deploy: Site | None = None
-    """The cluster of the user's that the manifests are deployed to."""
-    workloads: frozenset[ObjectId] = frozenset()
-    """Those that ``--workload`` names; empty for all."""
-    reuse: bool = False
-    purpose: str = ""
-    """Tells a cluster that was kept for these manifests from others."""
-    complete: bool = False
-    """No workload stands for another of its shape."""
-    shortens_delays: bool = False
-    """Those of servers' readiness probes."""
-
-    def for_another_side(self) -> LiveOptions:
-        """For the old side, or a patched copy."""
-        return replace(self, keep=False, reuse=False)
+def has_live_step(steps: Iterable[Step]) -> bool:
+    """Whether one of them needs a cluster."""
+    return any(step.number > Step.DOCUMENTED.number for step in steps)
 
 
-@dataclass
-class Verification:
-    """``topology`` is None for a platform without one. ``folder`` is the report's.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Hooks:
+    """How the steps call those who run them: the command line, ``--since`` and ``--against``."""
 
-    Steps 1 and 2 are about all ``units``, and the others about the first.
-
-    Steps add to ``secrets`` what they generate or read, and to ``replacements`` what ran in place of something else.
-    """
-
-    units: Sequence[Unit]
-    topology: Topology | None
-    environment: EnvironmentName
-    steps: tuple[Step, ...]
-    folder: Path
-    say: Callable[[str], None]
-    options: LiveOptions = field(default_factory=LiveOptions)
-    secrets: set[str] = field(default_factory=set)
-    replacements: list[Replacement] = field(default_factory=list)
-    resources: ExitStack = field(default_factory=ExitStack)
-    notes: list[str] = field(default_factory=list)
-    documented: Callable[[Unit], ManifestSet | None] = lambda _: None
-    """What sim renders from the topology for that unit's environment; None if the unit is not that platform."""
-    server: bool | None = None
-    """Whether step 1 asks an API server. None: if a later step needs a cluster, or the server's image is present."""
-    topology_text: str = ""
-    """It is stored with the evidence."""
-    local_command: str = "sim verify PATH"
-    """Verifies the same manifests on a cluster of sim's own."""
-    evidence: Callable[[], Evidence] | None = None
-    """What the live steps have seen so far; None until one of them has a cluster."""
-    predictions: Callable[[Unit], Iterable[Result]] = lambda _: ()
+    on_progress: Callable[[str], None]
+    on_results: Callable[[Step, Iterable[Result]], None] = lambda _step, _results: None
+    """Gets all that a step has found so far. It may leave the results unread."""
+    on_images_supplied: Callable[[Mapping[str, str]], None] = lambda _chosen: None
+    """Is called once the images are there, with those that run in place of others."""
+    predict_upgrade: Callable[[Unit], Iterable[Result]] = lambda _unit: ()
     """What step 1 foresees of a unit's upgrade, where there is an old side."""
-    found: Callable[[Step, Iterable[Result]], None] = lambda _step, _results: None
-    """Is told all that a step has found so far. It may leave the results unread."""
+    after_last_step: Callable[[], None] = lambda: None
+    """Is called while the cluster is still there."""
+
+
+@dataclass(slots=True, kw_only=True)
+class RunState:
+    """What a verification accumulates while it runs."""
+
+    secrets: set[str] = field(default_factory=set, repr=False)
+    """The values to redact. Steps add those that they generate or read."""
+    notes: list[str] = field(default_factory=list)
+    replacements: list[Replacement] = field(default_factory=list)
+    """What ran in place of something else."""
+    evidence: Callable[[], Evidence] | None = None
+    """Returns what the live steps have seen so far; None until one of them has a cluster."""
     kept_cluster: str = ""
     """The id of the cluster that stays."""
+    resources: ExitStack = field(default_factory=ExitStack)
+    """What is removed after the last step."""
+    opened: dict[object, object] = field(default_factory=dict)
+    """For :meth:`Verification.once`: what each opener has yielded or raised."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Verification:
+    """The input of one run of the steps. Only its ``state`` changes, and a copy made by ``replace`` shares that."""
+
+    units: Sequence[Unit]
+    """Steps 1 and 2 are about all of them, and the others about the first."""
+    steps: tuple[Step, ...]
+    folder: Path
+    """The report's folder."""
+    options: LiveOptions
+    server: bool | None
+    """Whether step 1 asks an API server. None: if a later step needs a cluster, or the server's image is present."""
     scope: Scope | None = None
     """With ``--since``, what the live steps are narrowed to; None for everything."""
-    supplied: Callable[[Mapping[str, str]], None] = lambda _chosen: None
-    """Is told when the images are there, and which run in place of others."""
-    _opened: dict[object, object] = field(default_factory=dict)
+    local_command: str = "sim verify PATH"
+    """Verifies the same manifests on a cluster of sim's own."""
+
+    topology: Topology | None
+    """None for a platform without one."""
+    topology_text: str = ""
+    """It is stored with the evidence."""
+    environment: EnvironmentName
+    documented: Callable[[Unit], ManifestSet | None]
+    """What sim renders from the topology for that unit's environment; None if the unit is not that platform."""
+
+    hooks: Hooks
+    state: RunState
 
     @property
     def inventory(self) -> Inventory:
@@ -114,17 +98,26 @@ class Verification:
     def manifests(self) -> ManifestSet:
         return self.units[0].manifests
 
+    def say(self, text: str) -> None:
+        """Shows a line of progress."""
+        self.hooks.on_progress(text)
+
+    def note(self, text: str) -> None:
+        """Adds a note to the report."""
+        self.state.notes.append(text)
+
     def once(self, opener: Callable[[Verification], AbstractContextManager[T]]) -> T:
         """What ``opener`` yields. It is entered at the first call and left after the last step.
 
         Raises the opener's SimError, at every call: a cluster that did not start is not tried again.
         """
-        if opener not in self._opened:
+        opened = self.state.opened
+        if opener not in opened:
             try:
-                self._opened[opener] = self.resources.enter_context(opener(self))
+                opened[opener] = self.state.resources.enter_context(opener(self))
             except SimError as error:
-                self._opened[opener] = error
-        opened = self._opened[opener]
-        if isinstance(opened, SimError):
-            raise opened
-        return cast("T", opened)
+                opened[opener] = error
+        outcome = opened[opener]
+        if isinstance(outcome, SimError):
+            raise outcome
+        return cast("T", outcome)

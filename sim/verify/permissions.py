@@ -19,12 +19,12 @@ _ACTIVITIES: Mapping[Step, Sequence[Work]] = {
 
 
 def activities_of(steps: Sequence[Step], drills: Sequence[str] = ()) -> tuple[Work, ...]:
-    """Empty if no step uses a cluster."""
+    """What these steps and drills do in a cluster; empty if none of them uses one."""
     live = [step for step in steps if step in _ACTIVITIES]
     needs = {**_ACTIVITIES, Step.SURVIVES: (*_ACTIVITIES[Step.SURVIVES], *permissions_of(drills))}
-    return tuple(dict.fromkeys(each for step in live for each in (Activity.OBSERVE, *needs[step])))
+    return tuple(dict.fromkeys(work for step in live for work in (Activity.OBSERVE, *needs[step])))
 
 
 def namespaces_of(inventory: Inventory) -> Iterator[str]:
-    """Those with workloads, the one with the most first."""
-    return (name for name, _ in Counter(each.namespace for each in inventory.workloads).most_common())
+    """The namespaces that have workloads, the one with the most first."""
+    return (name for name, _ in Counter(workload.namespace for workload in inventory.workloads).most_common())

@@ -1,199 +1,254 @@
-"""One verification from beginning to end: the steps, the old side, accepted findings, redaction."""
+"""One verification from beginning to end: prepare it, run its steps, conclude with a report, and try the fixes."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import date, datetime
+from datetime import UTC, date, datetime
+from pathlib import Path
 from typing import TYPE_CHECKING
 
-from sim.errors import BadInput, RigError
-from sim.result import Origin, Result, Step, StepRun, unfinished
+from sim.errors import RigError
+from sim.result import Result, Step, StepRun, unfinished
 from sim.verify.checks.acceptance import Acceptance, notes_on
-from sim.verify.checks.judge import LIVE_STEPS
+from sim.verify.checks.judge import LIVE_STEPS, Evidence
 from sim.verify.checks.predicted.confirmation import settled
-from sim.verify.context import Verification
-from sim.verify.events import operations as ops
+from sim.verify.context import Verification, has_live_step
 from sim.verify.redaction import Redactor
 from sim.verify.report.causes import cause_keys
-from sim.verify.report.model import Report, server_rows, unit_rows
+from sim.verify.report.model import Command, Report, server_rows, unit_rows
 from sim.verify.report.pictures.workloads import workload_rows
 from sim.verify.saved.folder import OldSide, Saved, save
 from sim.verify.sources import Sources
+from sim.verify.steps.results import not_run
 from sim.verify.steps.table import run_steps
-from sim.verify.upgrade.sides import Upgrade
+from sim.verify.upgrade.baseline import Baseline, Comparison
 
 if TYPE_CHECKING:
-    from sim.verify.incremental.tracker import Tracking
+    from sim.verify.incremental.tracker import Tracker
 
-_OLD_FOLDER = "old"
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Request:
+    """What the user has asked for beyond the steps, which see none of it."""
+
+    sources: Sources
+    command: Command
+    strict: bool
+    why_no_topology: str
+    acceptances: tuple[Acceptance, ...]
+    baseline: Baseline | None
+    """What ``--against`` names."""
+    since: Path | None
+    """The folder of the report that ``--since`` names."""
+    tracks_inputs: bool
+    """False on a machine where sim's nodes cannot run: no later run could build on this one."""
+    fix: bool
 
 
 @dataclass(frozen=True, slots=True)
-class Baseline:
-    """The old side: manifests that are verified too, or the steps of an earlier report."""
+class _Prepared:
+    """A verification that is ready to run. ``saved`` is what is known of its report before the first step."""
 
-    name: str
-    given: Sources | Sequence[StepRun]
+    context: Verification
+    saved: Saved
+    tracker: Tracker | None
+    comparison: Comparison | None
 
 
-def verify(
-    context: Verification,
-    heading: Report,
-    acceptances: Sequence[Acceptance],
-    baseline: Baseline | None,
-    tell: Callable[[Report], None] | None = None,
-    *,
-    tracking: Tracking | None = None,
-) -> Report:
-    """``heading`` with what the steps found, free of secrets. After Ctrl-C it has what was found until then.
+@dataclass(frozen=True, slots=True)
+class _Outcome:
+    """What the steps have found. ``runs`` are redacted already, and ``old_runs`` are those of the old side."""
+
+    runs: Sequence[StepRun]
+    old_runs: Sequence[StepRun]
+    interrupted: bool
+    redactor: Redactor
+
+
+def verify(context: Verification, request: Request, tell: Callable[[Report], None]) -> Report:
+    """Runs the steps and returns their report, free of secrets. After Ctrl-C it has what was found until then.
 
     ``tell`` gets the report so far whenever there may be more in it. Not against an old side: that is verified last.
     """
-    heading = replace(heading, units=unit_rows(context.units), servers=server_rows(context.inventory))
-    narrowed = tracking.narrow() if tracking else None
-    heading = replace(heading, since=narrowed.since if narrowed else None)
-    saved = Saved(heading, (), tuple(acceptances), _today(), None, carried=narrowed.carried if narrowed else None)
-    context.replacements += narrowed.replacements if narrowed else ()
-    if tell and not baseline:
-        context.found = _telling(context, saved, tell)
-    sources = baseline.given if baseline and isinstance(baseline.given, Sources) else None
-    old = _old_context(context, sources) if sources else None
-    upgrade = Upgrade(context, old, sources) if baseline else None
-    if upgrade:
-        context.predictions = upgrade.predictions
+    prepared = _prepare(context, request, tell)
+    outcome = _run(prepared)
+    report = _conclude(prepared, outcome)
+    if request.fix and not report.interrupted:
+        from sim.verify.fixes.fix import with_fixes  # noqa: PLC0415 - only --fix needs its libraries
+
+        return with_fixes(report, prepared.context, request.sources)
+    return report
+
+
+def _prepare(context: Verification, request: Request, tell: Callable[[Report], None]) -> _Prepared:
+    """Narrows the run for ``--since``, reads the old side for ``--against``, and sets the hooks. Raises BadInput."""
+    saved = Saved(_heading(context, request), steps=(), acceptances=request.acceptances, today=_today(), old=None)
+    tracker = _tracker(context, request)
+    if tracker:
+        context = replace(context, hooks=replace(context.hooks, on_images_supplied=tracker.note_images))
+        if narrowed := tracker.narrow():
+            context = narrowed.applied_to(context)
+            context.state.replacements += narrowed.replacements
+            saved = replace(saved, heading=replace(saved.heading, since=narrowed.since), carried=narrowed.carried)
+    if request.baseline:
+        comparison = Comparison.of(context, request.baseline)
+        upgrade = comparison.upgrade
+        hooks = replace(context.hooks, predict_upgrade=upgrade.predictions, after_last_step=upgrade.on_new_side)
+    else:
+        comparison = None
+        hooks = replace(context.hooks, on_results=_telling(context, saved, tell))
+    return _Prepared(replace(context, hooks=hooks), saved, tracker, comparison)
+
+
+def _run(prepared: _Prepared) -> _Outcome:
+    """Runs the steps, then those of the old side. However that ends, no secret stays in the report's folder."""
+    context, comparison = prepared.context, prepared.comparison
     runs: list[StepRun] = []
-    before: Sequence[StepRun] = ()
+    old_runs: Sequence[StepRun] = ()
     interrupted = False
     try:
-        # After Ctrl-C, the list has those before it.
-        runs.extend(run_steps(context, upgrade.on_new_side) if upgrade else run_steps(context))
-        before = _old_runs(context, runs, baseline, upgrade) if baseline and upgrade else ()
+        runs.extend(run_steps(context))  # after Ctrl-C, the list has those before it
+        if comparison:
+            old_runs = comparison.old_runs(runs)
     except KeyboardInterrupt:
         interrupted = True
-        runs += [_not_run(step, "Interrupted.") for step in context.steps[len(runs) :]]
+        runs += [not_run(step, "Interrupted.") for step in context.steps[len(runs) :]]
     finally:
-        runs = [upgrade.added_to(run) for run in runs] if upgrade else runs
-        sides = [context, old] if old else [context]
-        redactor = Redactor.of(
-            [unit.inventory for each in sides for unit in each.units],
-            {secret for each in sides for secret in each.secrets},
-        )
+        if comparison:
+            runs = [comparison.upgrade.added_to(run) for run in runs]
+        redactor = _redactor_of(comparison.sides if comparison else [context])
         redactor.clean_folder(context.folder)
-    runs = [replace(run, results=tuple(redactor.results(run.results))) for run in runs]
-    today, old_side = _today(), None
-    notes = [*(note for each in context.units for note in each.manifests.notes), *context.notes]
-    all_steps = len(context.steps) == len(Step) and not interrupted and not context.options.drills
-    evidence = context.evidence() if context.evidence else None
-    joined = saved.joined(runs, evidence)
-    cause_of = cause_keys(replace(heading, steps=tuple(settled(joined))))
-    notes += notes_on(acceptances, _results(joined), today, all_steps=all_steps, cause_of=cause_of)
-    if baseline and not interrupted:
-        old_side = OldSide(
-            baseline.name,
-            tuple(redactor.results(_results(settled(before)))),
-            all(each.manifests.is_whole for each in context.units),
-        )
-        notes += (
-            f"{baseline.name} could not be read completely: {each.message}"
-            for unit in (old.units if old else ())
-            if not unit.manifests.is_whole
-            for each in unit.manifests.failures
-        )
-    heading = replace(
-        heading,
-        objects=len(context.inventory.objects),
-        workloads=len(context.inventory.workloads),
-        workload_rows=workload_rows(context.inventory),
-        replacements=tuple(replace(each, reason=redactor.text(each.reason)) for each in context.replacements),
-        notes=tuple(map(redactor.text, dict.fromkeys(notes))),
-        interrupted=interrupted,
-        since=heading.since and replace(heading.since, why_all=redactor.text(heading.since.why_all)),
-        command=replace(
-            heading.command, text=redactor.text(heading.command.text), url=redactor.text(heading.command.url)
-        ),
+    redacted = [replace(run, results=tuple(redactor.results(run.results))) for run in runs]
+    return _Outcome(redacted, old_runs, interrupted, redactor)
+
+
+def _conclude(prepared: _Prepared, outcome: _Outcome) -> Report:
+    """Saves what ``sim judge`` and ``--since`` need, and returns the report. Raises RigError."""
+    context, redact = prepared.context, outcome.redactor.text
+    today = _today()
+    evidence = context.state.evidence() if context.state.evidence else None
+    notes = list(_notes(prepared, outcome, evidence, today))
+    inputs, why_no_inputs = None, "that run had no live step"
+    if prepared.tracker and not outcome.interrupted:
+        inputs, why_no_inputs = prepared.tracker.inputs()
+    saved = replace(
+        prepared.saved,
+        heading=_final_heading(prepared, outcome, notes),
+        steps=tuple(map(_not_from_history, outcome.runs) if evidence else outcome.runs),
+        today=today,
+        old=_old_side(prepared, outcome),
+        inputs=inputs,
+        why_no_inputs=redact(why_no_inputs),
     )
-    stored = tuple(map(_not_from_history, runs) if evidence else runs)
-    inputs, why_not = tracking.inputs() if tracking and not interrupted else (None, "that run had no live step")
-    saved = replace(saved, heading=heading, steps=stored, today=today, old=old_side)
-    saved = replace(saved, inputs=inputs, why_no_inputs=redactor.text(why_not))
     try:
-        save(context.folder, saved, evidence, context.topology_text, redactor.text)
+        save(context.folder, saved, evidence, context.topology_text, redact)
     except OSError as error:
         raise RigError(
             f"the report could not be written to {context.folder} ({error.strerror}).", next_step="free some disk space"
         ) from error
-    return saved.report(runs, evidence)
+    return saved.report(outcome.runs, evidence)
+
+
+def _heading(context: Verification, request: Request) -> Report:
+    """What a report says before any step has run."""
+    return Report(
+        paths=tuple(map(str, request.sources.paths)),
+        started_at=datetime.now(UTC).isoformat(timespec="seconds"),
+        topology=context.topology.name if context.topology else "",
+        environment=context.environment,
+        seed=context.options.seed,
+        strict=request.strict,
+        why_no_topology=request.why_no_topology,
+        command=request.command,
+        units=unit_rows(context.units),
+        servers=server_rows(context.inventory),
+    )
+
+
+def _tracker(context: Verification, request: Request) -> Tracker | None:
+    """What records the inputs of the live steps; None if none of them runs."""
+    if not request.tracks_inputs:
+        return None
+    if not has_live_step(context.steps):
+        if request.since:
+            context.note("--since changes nothing for steps 1 and 2: they always run in full")
+        return None
+    from sim.verify.incremental.tracker import Tracker  # noqa: PLC0415 - slow to load
+
+    return Tracker(context, request.sources, request.since)
 
 
 def _telling(
     context: Verification, saved: Saved, tell: Callable[[Report], None]
 ) -> Callable[[Step, Iterable[Result]], None]:
+    """The hook that gives ``tell`` a redacted report of all results so far."""
     runs: dict[Step, StepRun] = {}
 
-    def found(step: Step, results: Iterable[Result]) -> None:
-        listed = list(results)
-        redactor = Redactor.of([each.inventory for each in context.units], context.secrets)
-        runs[step] = StepRun(step, tuple(redactor.results(listed)))
+    def on_results(step: Step, results: Iterable[Result]) -> None:
+        so_far = list(results)
+        runs[step] = StepRun(step, tuple(_redactor_of([context]).results(so_far)))
         tell(saved.report(list(runs.values()), None))
 
-    return found
+    return on_results
+
+
+def _redactor_of(sides: Sequence[Verification]) -> Redactor:
+    inventories = [unit.inventory for side in sides for unit in side.units]
+    return Redactor.of(inventories, {secret for side in sides for secret in side.state.secrets})
+
+
+def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, today: date) -> Iterator[str]:
+    """The notes on the manifests, the run, the accepted findings and the old side."""
+    context, saved = prepared.context, prepared.saved
+    for unit in context.units:
+        yield from unit.manifests.notes
+    yield from context.state.notes
+    ran_everything = len(context.steps) == len(Step) and not outcome.interrupted and not context.options.drills
+    runs = saved.joined(outcome.runs, evidence)
+    cause_of = cause_keys(replace(saved.heading, steps=tuple(settled(runs))))
+    yield from notes_on(saved.acceptances, _results(runs), today, all_steps=ran_everything, cause_of=cause_of)
+    if prepared.comparison and not outcome.interrupted:
+        yield from prepared.comparison.notes()
+
+
+def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str]) -> Report:
+    """The heading with what the run has added to it, redacted."""
+    heading, inventory, redact = prepared.saved.heading, prepared.context.inventory, outcome.redactor.text
+    replacements = prepared.context.state.replacements
+    return replace(
+        heading,
+        objects=len(inventory.objects),
+        workloads=len(inventory.workloads),
+        workload_rows=workload_rows(inventory),
+        replacements=tuple(replace(replacement, reason=redact(replacement.reason)) for replacement in replacements),
+        notes=tuple(map(redact, dict.fromkeys(notes))),
+        interrupted=outcome.interrupted,
+        since=replace(heading.since, why_all=redact(heading.since.why_all)) if heading.since else None,
+        command=replace(heading.command, text=redact(heading.command.text), url=redact(heading.command.url)),
+    )
+
+
+def _old_side(prepared: _Prepared, outcome: _Outcome) -> OldSide | None:
+    if prepared.comparison is None or outcome.interrupted:
+        return None
+    return OldSide(
+        name=prepared.comparison.baseline.name,
+        results=tuple(outcome.redactor.results(_results(settled(outcome.old_runs)))),
+        new_is_whole=all(unit.manifests.is_whole for unit in prepared.context.units),
+    )
+
+
+def _not_from_history(run: StepRun) -> StepRun:
+    """The run without the results that ``sim judge`` derives from the history again."""
+    if run.step not in LIVE_STEPS:
+        return run
+    return replace(run, results=tuple(result for result in run.results if result.rule == unfinished(run.step)))
+
+
+def _results(runs: Sequence[StepRun]) -> list[Result]:
+    return [result for run in runs for result in run.results]
 
 
 def _today() -> date:
     return datetime.now().astimezone().date()
-
-
-def _not_from_history(run: StepRun) -> StepRun:
-    if run.step not in LIVE_STEPS:
-        return run
-    return replace(run, results=tuple(each for each in run.results if each.rule == unfinished(run.step)))
-
-
-def _not_run(step: Step, why: str) -> StepRun:
-    return StepRun(step, (unfinished(step).unknown("", why, origin=Origin.SIM),))
-
-
-def _results(runs: Sequence[StepRun]) -> list[Result]:
-    return [each for run in runs for each in run.results]
-
-
-def _old_context(context: Verification, sources: Sources) -> Verification:
-    try:
-        units = sources.read_like(context.units)
-    except BadInput as error:
-        raise BadInput(f"--against: {error.what}", next_step=error.next_step) from error
-    return Verification(
-        units,
-        context.topology,
-        context.environment,
-        context.steps,
-        context.folder / _OLD_FOLDER,
-        lambda text: context.say(f"old version: {text}"),
-        replace(
-            context.options.for_another_side(),
-            obtaining=context.options.obtaining.moved(context.units[0].base, sources.base),
-        ),
-        secrets=sources.secrets(units),
-        documented=lambda unit: context.documented(context.units[0] if unit is units[0] else unit),
-        server=context.server,
-    )
-
-
-def _old_runs(
-    context: Verification, runs: Sequence[StepRun], baseline: Baseline, upgrade: Upgrade
-) -> Sequence[StepRun]:
-    old = upgrade.old
-    if old is None:
-        stored = {run.step: run for run in baseline.given} if not isinstance(baseline.given, Sources) else {}
-        return [stored.get(step) or _not_run(step, "Not run.") for step in context.steps]
-    if not old.inventory.objects and not old.manifests.unread:
-        return ()
-    was, now = ([(unit.inventory.objects, unit.manifests.is_whole) for unit in each.units] for each in (old, context))
-    is_read = all(is_whole for _, is_whole in now) and not (old.manifests.conflicts or context.manifests.conflicts)
-    if was == now and is_read and not context.options.obtaining.builds:
-        return runs  # the same objects: a second cluster could differ only by chance
-    old.folder.mkdir()
-    if context.options.drills == (ops.UPGRADE,):
-        old.steps = tuple(step for step in old.steps if step is not Step.SURVIVES)
-    return list(run_steps(old, upgrade.on_old_side))

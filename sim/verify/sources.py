@@ -31,15 +31,19 @@ from sim.topology.policy.files import ManifestErrors, read_text
 
 _GIT_TIMEOUT_S = 120
 _SCRATCH = "sim-verify-"
+_USUAL_RELEASE = "release-name"
 
 
 @dataclass(frozen=True, slots=True)
 class Sources:
-    """Reports name files relative to ``base``. ``units``: the chosen ones. ``settings`` are those of ``--set``."""
+    """The paths of the manifests, and how they are read.
+
+    Reports name files relative to ``base``. ``units``: the chosen ones. ``settings`` are those of ``--set``.
+    """
 
     paths: tuple[Path, ...]
     values: tuple[Path, ...] = ()
-    release: str = "release-name"
+    release: str = _USUAL_RELEASE
     namespace: str = ""
     base: Path = field(default_factory=Path.cwd)
     units: tuple[str, ...] = ()
@@ -48,47 +52,66 @@ class Sources:
 
     def command(self) -> str:
         """The command line that verifies them."""
-        words = [*map(str, self.paths), *(word for each in self.values for word in ("--values", str(each)))]
-        words += ["--release", self.release] * (self.release != "release-name")
-        words += ["--namespace", self.namespace] * bool(self.namespace)
-        words += (word for each in self.units for word in ("--unit", each))
+        words = list(map(str, self.paths))
+        for file in self.values:
+            words += ["--values", str(file)]
+        if self.release != _USUAL_RELEASE:
+            words += ["--release", self.release]
+        if self.namespace:
+            words += ["--namespace", self.namespace]
+        for unit in self.units:
+            words += ["--unit", unit]
         return f"sim verify {shlex.join(words)}"
 
     def read(self) -> list[Unit]:
-        """The one for the live steps first. Raises BadInput for a wrong argument, not for what does not build."""
+        """The chosen units, that for the live steps first.
+
+        Raises BadInput for a wrong argument, not for what does not build.
+        """
         return chosen(self.all_units(), self.units)
 
     def read_like(self, others: Sequence[Unit]) -> list[Unit]:
-        """For a comparison: the same units, where these sources have them."""
+        """The units for a comparison with ``others``: those of the same names first, in the same order."""
         units = self.all_units()
-        names = [each.name for each in others if any(each.name == own.name for own in units)]
-        return chosen(units, names if self.units or not names else [*names, *(each.name for each in units)])
+        own_names = [unit.name for unit in units]
+        names = [unit.name for unit in others if unit.name in own_names]
+        if names and not self.units:
+            names += own_names
+        return chosen(units, names)
 
     def all_units(self) -> list[Unit]:
         charts = ChartOptions(self.values, self.release, lambda: program_path("helm"), self.settings, pull=self.pull)
         return find_units(self.paths, charts, self.namespace, self.base)
 
     def secrets(self, units: Sequence[Unit]) -> set[str]:
-        """Those that no inventory has."""
-        given = (each.partition("=") for each in self.settings)
-        found = {value for name, _, value in given if value and names_a_secret(name)}
-        return found | {secret for unit in units for secret in self._unread_secrets(unit)}
+        """The secrets that no inventory has: those of ``--set``, and those in files that could not be read."""
+        settings = (setting.partition("=") for setting in self.settings)
+        in_settings = {value for name, _, value in settings if value and names_a_secret(name)}
+        return in_settings | {secret for unit in units for secret in _unread_secrets(unit)}
 
-    def _unread_secrets(self, unit: Unit) -> Iterator[str]:
-        """Discovery has not seen these, and the messages of YAML's parser, kustomize and helm may quote them."""
-        found = unit.manifests
-        files = {each.location.file for each in found.failures}
-        charts = {folder for file in files for folder in file.parents if (folder / CHART_FILE).is_file()}
-        files |= {chart / "values.yaml" for chart in charts} | set(unit.values if charts else ())
-        texts = (read_text(file, ManifestErrors(file)) or "" for file in files)
-        for text in (*texts, *(each.message for each in found.failures if "literal sources" in each.message)):
-            yield from filter(None, secrets_in_text(text))
+
+def _unread_secrets(unit: Unit) -> Iterator[str]:
+    """The secrets that discovery has not seen. The messages of YAML's parser, kustomize and helm may quote them."""
+    failures = unit.manifests.failures
+    texts = [read_text(file, ManifestErrors(file)) or "" for file in _unread_files(unit)]
+    texts += [failure.message for failure in failures if "literal sources" in failure.message]
+    for text in texts:
+        yield from filter(None, secrets_in_text(text))
+
+
+def _unread_files(unit: Unit) -> set[Path]:
+    """The files that failed, and the values of a chart that one of them is in."""
+    files = {failure.location.file for failure in unit.manifests.failures}
+    charts = {folder for file in files for folder in file.parents if (folder / CHART_FILE).is_file()}
+    if charts:
+        files |= {chart / "values.yaml" for chart in charts} | set(unit.values)
+    return files
 
 
 def likely_environment(topology: Topology, unit: Unit) -> EnvironmentName:
     """The environment whose namespace has the most workloads, else the one that a path names, else the usual one."""
-    by_namespace = {each.namespace: name for name, each in topology.environments.items()}
-    for namespace, _ in Counter(each.namespace for each in unit.inventory.workloads).most_common():
+    by_namespace = {environment.namespace: name for name, environment in topology.environments.items()}
+    for namespace, _ in Counter(workload.namespace for workload in unit.inventory.workloads).most_common():
         if namespace in by_namespace:
             return by_namespace[namespace]
     for path in (*unit.values, *unit.paths):
@@ -126,20 +149,30 @@ def at_revision(sources: Sources, revision: str) -> Iterator[Sources]:
             next_step="--against origin/main; in a shallow clone, 'git fetch origin main' first",
         ) from error
     with scratch_folder() as folder:
-        tree, index = folder / "tree", {"GIT_INDEX_FILE": str(folder / "index")}
-        _git(root, "read-tree", commit, variables=index)
-        _git(root, "checkout-index", "--all", f"--prefix={tree}/", variables=index)
+        tree = folder / "tree"
+        own_index = {"GIT_INDEX_FILE": str(folder / "index")}
+        _git(root, "read-tree", commit, variables=own_index)
+        _git(root, "checkout-index", "--all", f"--prefix={tree}/", variables=own_index)
 
         def moved(path: Path) -> Path:
             return tree / path.resolve().relative_to(root) if path.resolve().is_relative_to(root) else path
 
-        paths, values = (tuple(filter(Path.exists, map(moved, own))) for own in (sources.paths, sources.values))
-        if (configuration := Repository.around(root).git) is not None:  # GitOps objects name it by its remotes
-            (tree / ".git").mkdir(parents=True, exist_ok=True)
-            for name in filter(lambda each: (configuration / each).is_file(), ("config", "HEAD")):
-                (tree / ".git" / name).symlink_to(configuration / name)
+        paths = tuple(filter(Path.exists, map(moved, sources.paths)))
+        values = tuple(filter(Path.exists, map(moved, sources.values)))
+        _link_git_configuration(root, tree)
         base = moved(sources.base) if sources.base.resolve().is_relative_to(root) else tree
         yield replace(sources, paths=paths, values=values, base=base)
+
+
+def _link_git_configuration(root: Path, tree: Path) -> None:
+    """Gives the copy the repository's remotes, by which GitOps objects name it."""
+    git_folder = Repository.around(root).git
+    if git_folder is None:
+        return
+    (tree / ".git").mkdir(parents=True, exist_ok=True)
+    for name in ("config", "HEAD"):
+        if (git_folder / name).is_file():
+            (tree / ".git" / name).symlink_to(git_folder / name)
 
 
 def _git(folder: Path, *arguments: str, variables: Mapping[str, str] | None = None) -> str:
@@ -162,11 +195,11 @@ def _git(folder: Path, *arguments: str, variables: Mapping[str, str] | None = No
 
 @contextmanager
 def scratch_folder() -> Iterator[Path]:
-    """Named after this process, so that the next one can remove what a killed one has left."""
+    """A temporary folder. It is named after this process, so that the next can remove what a killed one has left."""
     prefix = f"{_SCRATCH}{os.getuid()}-"
-    for left in Path(tempfile.gettempdir()).glob(f"{prefix}*"):
-        owner = left.name.removeprefix(prefix).partition("-")[0]
+    for leftover in Path(tempfile.gettempdir()).glob(f"{prefix}*"):
+        owner = leftover.name.removeprefix(prefix).partition("-")[0]
         if owner.isdecimal() and not psutil.pid_exists(int(owner)):
-            shutil.rmtree(left, ignore_errors=True)
+            shutil.rmtree(leftover, ignore_errors=True)
     with tempfile.TemporaryDirectory(prefix=f"{prefix}{os.getpid()}-") as folder:
         yield Path(folder).resolve()

@@ -119,13 +119,13 @@ class _StopsInAChange(Safeguard):
     def __init__(self, changes: int) -> None:
         self.left = changes
 
-    def require_leave(self) -> None:
+    def raise_if_stopped(self) -> None:
         if self.left <= 0:
             raise Stopped("Stopped: the time limit is over.")
 
     @contextmanager
     def undoing(self, what: str, undo: Callable[[], object]) -> Iterator[None]:
-        self.require_leave()
+        self.raise_if_stopped()
         with super().undoing(what, undo):
             self.left -= 1
             yield

@@ -6,7 +6,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from typing import Protocol
+from pathlib import Path
+from typing import TYPE_CHECKING, Protocol
 
 from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
@@ -17,6 +18,10 @@ from sim.backends.kubernetes.resources import NODES, Object, Resource, name_of, 
 from sim.errors import Refused
 from sim.servers.endpoint import Endpoint
 from sim.verdict import Fidelity
+
+if TYPE_CHECKING:
+    from sim.backends.kubernetes.nodes.volatile_disks import PodDisks
+    from sim.support.contention import Meter
 
 CORDONED = "sim.local/cordoned"
 ON_ANY_NODES = "sim.local/on-any-nodes"
@@ -64,17 +69,60 @@ class Undo:
     patch: Sequence[Object]
 
 
-class DrilledCluster(Protocol):
-    """``shared``: the workloads are the user's. Then sim deploys nothing, and drills them a few at a time.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Capabilities:
+    """What sim can and may do in a cluster. Each guards the user's cluster, or keeps a result from misleading."""
 
-    ``own_nodes``: sim has started the nodes, and may change them and enter their pods.
+    deploys_workloads: bool
+    """sim applies the manifests. Otherwise it finds workloads that somebody else has deployed."""
+    may_change_workloads: bool
+    """sim may write to them, run commands in their pods and restart those. Otherwise only as the consent allows."""
+    controls_nodes: bool
+    """sim has started the control plane and the nodes. It supplies their images, changes them and enters their pods."""
+    has_operators: bool
+    """The operators and the service mesh that the manifests rely on are there."""
+    knows_all_secrets: bool
+    """sim can redact whatever a pod prints."""
+
+    @property
+    def deploys_on_foreign_nodes(self) -> bool:
+        """Whether the workloads have to be confined, and may fail for reasons that lie in the cluster."""
+        return self.deploys_workloads and not self.controls_nodes
+
+
+ON_OWN_CLUSTER = Capabilities(
+    deploys_workloads=True, may_change_workloads=True, controls_nodes=True, has_operators=False, knows_all_secrets=True
+)
+IN_NEW_NAMESPACES = replace(ON_OWN_CLUSTER, controls_nodes=False)
+"""With ``--context`` and ``--deploy``."""
+ON_EXISTING_WORKLOADS = Capabilities(
+    deploys_workloads=False,
+    may_change_workloads=False,
+    controls_nodes=False,
+    has_operators=True,
+    knows_all_secrets=False,
+)
+"""With ``--context`` alone."""
+
+
+@dataclass(frozen=True, slots=True)
+class KeptCluster:
+    """A cluster that stays after the verification. ``folder`` has its state, for the next run."""
+
+    id: str
+    folder: Path
+
+
+class DrilledCluster(Protocol):
+    """A cluster that the live steps run on.
+
     ``namespaces`` are those that sim may see, where ``""`` is all; ``home`` has sim's own pods. ``left_out``: what may
     not be done here, each with the reason.
     """
 
     api: KubernetesApi
-    shared: bool
-    own_nodes: bool
+    capabilities: Capabilities
+    kept: KeptCluster | None
     namespaces: Sequence[str]
     home: str
     probe_image: str
@@ -82,6 +130,10 @@ class DrilledCluster(Protocol):
 
     def create(self, resource: Resource, new: Object) -> Object:
         """An object of sim's own, which does not outlast the verification."""
+        ...
+
+    def user_in(self, namespace: str) -> int | None:
+        """The UID that sim's pods need in that namespace; None if the usual one is admitted."""
         ...
 
     def image_for(self, reference: str) -> Provided | None:
@@ -102,7 +154,7 @@ class DrilledCluster(Protocol):
 
     def forget(self, undo: Undo) -> None: ...
 
-    def require_leave(self) -> None:
+    def raise_if_stopped(self) -> None:
         """Raises Stopped once the drills have to stop."""
         ...
 
@@ -122,6 +174,14 @@ class DrilledCluster(Protocol):
 
     def host(self) -> HostLoad | None:
         """The CPU time of the machine under the nodes; None if it cannot be read."""
+        ...
+
+    def metering(self) -> AbstractContextManager[Meter]:
+        """Measures what the run loses to other work on that machine. Without own nodes it measures nothing."""
+        ...
+
+    def disks_of(self, pods: Sequence[Object], container: str) -> PodDisks:
+        """The disks for a power loss of that container's PVCs. Raises RigError, always without own nodes."""
         ...
 
 

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
+import os
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from sim.backends.containers import cluster_state, host, state
+from sim.backends.containers.contention.meter import metering
 from sim.backends.containers.engine import connect
 from sim.backends.containers.sweeping import sweep
 from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import CONFLICT
 from sim.backends.kubernetes.control_plane.prerequisites import require_supported_machine
-from sim.backends.kubernetes.drilled import Provided, Undo, Work, is_stand_in
+from sim.backends.kubernetes.drilled import ON_OWN_CLUSTER, KeptCluster, Provided, Undo, Work, is_stand_in
 from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, open_cluster, resume_cluster, start_cluster
 from sim.backends.kubernetes.nodes.images import NodeImages
 from sim.backends.kubernetes.nodes.pods import NodePods
@@ -24,6 +26,7 @@ from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
 from sim.errors import Refused
 from sim.servers.endpoint import Endpoint
+from sim.support.contention import Meter
 
 if TYPE_CHECKING:
     import docker
@@ -53,7 +56,7 @@ def own_cluster(
         folder, cluster = running.cluster.folder, OwnCluster(client, running, progress, stays=keep or running.keep)
         (folder / _IN_USE).touch()
         yield cluster
-        if cluster.stays:
+        if cluster.kept:
             for pod in running.api.items(PODS, _HOME):
                 if not pod["metadata"].get("ownerReferences"):  # the relay stays, for the next run
                     running.api.delete(PODS, _HOME, name_of(pod), {"gracePeriodSeconds": 0})
@@ -86,8 +89,9 @@ class OwnCluster:
     def __init__(
         self, client: docker.DockerClient, running: RunningCluster, progress: Progress, *, stays: bool = False
     ) -> None:
-        self.api, self.id, self.folder, self.stays = running.api, running.cluster.id, running.cluster.folder, stays
-        self.shared, self.own_nodes = False, True
+        self.api = running.api
+        self.capabilities = ON_OWN_CLUSTER
+        self.kept = KeptCluster(running.cluster.id, running.cluster.folder) if stays else None
         self.namespaces: Sequence[str] = ("",)
         self.home = _HOME
         self.probe_image = PYTHON_IMAGE
@@ -102,9 +106,12 @@ class OwnCluster:
         try:
             return self.api.create(resource, new)
         except Refused as error:
-            if error.code != CONFLICT or not self.stays:
+            if error.code != CONFLICT or not self.kept:
                 raise
             return self.api.apply(resource, new)
+
+    def user_in(self, namespace: str) -> int | None:  # noqa: ARG002 - any is admitted
+        return None
 
     def image_for(self, reference: str) -> Provided | None:
         found = None if is_stand_in(reference) else self._images.find(reference)
@@ -124,7 +131,7 @@ class OwnCluster:
     def forget(self, undo: Undo) -> None:
         pass
 
-    def require_leave(self) -> None:
+    def raise_if_stopped(self) -> None:
         pass
 
     def allows(self, effect: Effect, namespace: str) -> bool:  # noqa: ARG002 - any
@@ -142,6 +149,8 @@ class OwnCluster:
     def host(self) -> HostLoad | None:
         return host.load(self._client)
 
+    def metering(self) -> AbstractContextManager[Meter]:
+        return metering(self._running.cluster.id, os.getpid(), origin_s=0.0)
+
     def disks_of(self, pods: Sequence[Object], container: str) -> PodDisks:
-        """For a power loss of that container's PVCs."""
         return PodDisks(self._client, self._running, pods, container)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import re
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
@@ -23,6 +23,7 @@ from sim.support.contention import Contention, Meter, NoMeter
 from sim.support.waiting_text import waiting_text
 from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity, furthest
+from sim.verify.checks.repeats import shortest_name
 from sim.verify.checks.starts import NETWORK_ERROR
 from sim.verify.cluster.existing_workloads import has_unread_secrets
 from sim.verify.cluster.mesh import mesh_of
@@ -44,15 +45,17 @@ _LONGEST_S = 1800.0
 _ADDING_A_NODE = "the cluster was still adding a node for it"
 _NOT_PULLED = frozenset({"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"})
 _LEFT_THE_ENGINE = "sim's nodes pull from the local engine, where that image may have been removed during the run"
-_LOG_LINES, _SEARCHED_LINES = 8, 200
+_LOG_LINES = 8
+_SEARCHED_LINES = 200
 WITHHELD = "(not quoted: sim has not read this pod's Secrets, and could not redact them)"
 
 
 @dataclass(slots=True)
 class Deployed:
-    """``inventory`` has the Secrets of the cluster too. ``provided``: see :class:`.adaptations.Adapted`.
+    """The workloads on their cluster, and the means to look at them, wait for them and record what they do.
 
-    ``note`` adds to the report. ``read_secrets``: namespace and name of those whose values are redacted.
+    ``inventory`` has the Secrets of the cluster too. ``provided``: see :class:`.adaptations.Adapted`. ``note`` adds to
+    the report. ``read_secrets``: namespace and name of those whose values are redacted.
     """
 
     cluster: DrilledCluster
@@ -67,9 +70,9 @@ class Deployed:
     applied: Mapping[ObjectId, Object] = field(default_factory=dict)
     """What sim has applied to a cluster of its own."""
     delays: dict[ObjectId, Delay] = field(default_factory=dict)
-    """Those that its pods have in a shortened form."""
+    """The readiness delays that sim has shortened."""
     meter: Meter = field(default_factory=NoMeter)
-    """Its times are those of the clock."""
+    """Measures contention. Its times are those of the clock."""
     replication: Replication = field(init=False)
     _waiting_since_s: float = 0.0
 
@@ -78,66 +81,90 @@ class Deployed:
 
     @property
     def workloads(self) -> list[Workload]:
-        """Those that were applied and want a pod."""
-        return [each for each in self.inventory.workloads if each.id in self.provided and each.replicas]
+        """The workloads that were applied and want a pod."""
+        return [workload for workload in self.inventory.workloads if workload.id in self.provided and workload.replicas]
 
     def running(self) -> list[Workload]:
-        return [each for each in self.workloads if not each.runs_to_completion and self.view.is_complete(each)]
+        """The workloads, other than Jobs, that have all their pods ready."""
+        return [
+            workload
+            for workload in self.workloads
+            if not workload.runs_to_completion and self.view.is_complete(workload)
+        ]
 
     def real_servers(self) -> list[Server]:
         """The recognised servers whose program runs, not the stand-in."""
-        runs = (each for each in self.inventory.servers if each.workload.replicas)
-        return [each for each in runs if self.provided.get(each.workload.id, {}).get(each.container.name)]
+        return [
+            server
+            for server in self.inventory.servers
+            if server.workload.replicas and self.provided.get(server.workload.id, {}).get(server.container.name)
+        ]
+
+    def servers_in(self, workload: Workload) -> list[Server]:
+        """The real servers among its containers."""
+        return [server for server in self.real_servers() if server.workload.id == workload.id]
 
     def programs(self) -> list[Workload]:
-        """Those that run a program of the user's which is no recognised server."""
-        return [each for each in self.workloads if is_program(each, self.inventory) and self._runs_first(each)]
+        """The workloads that run a program of the user's which is no recognised server."""
+        return [
+            workload
+            for workload in self.workloads
+            if is_program(workload, self.inventory) and self._first_container_is_real(workload)
+        ]
 
-    def _runs_first(self, workload: Workload) -> bool:
-        return any(self.provided[workload.id][each.name] for each in workload.containers[:1])
+    def _first_container_is_real(self, workload: Workload) -> bool:
+        if not workload.containers:
+            return False
+        return self.provided[workload.id][workload.containers[0].name] is not None
 
     def has_stand_in(self, workload: Workload) -> bool:
-        return any(self.provided[workload.id][each.name] is None for each in workload.containers if not each.init)
+        images = self.provided[workload.id]
+        return any(images[container.name] is None for container in workload.containers if not container.init)
 
     def fidelity(self, workload: Workload) -> Fidelity:
-        return furthest(each.fidelity if each else Fidelity.STAND_IN for each in self.provided[workload.id].values())
+        return furthest(image.fidelity if image else Fidelity.STAND_IN for image in self.provided[workload.id].values())
 
     def runs_own_program(self, workload: Workload) -> bool:
-        """A stand-in for a sidecar does not count against it."""
-        is_server = any(each.workload.id == workload.id for each in self.real_servers())
-        return is_server or self._runs_first(workload)
+        """Whether its server or its first container is real. A stand-in for a sidecar does not count against it."""
+        return bool(self.servers_in(workload)) or self._first_container_is_real(workload)
 
     def end_of_delay_s(self, workload: Workload) -> float | None:
         """When its readiness probe would have begun in its server's present run, had sim not shortened the delay."""
-        delay, pods = self.delays.get(workload.id), self.view.ready_pods(workload)
-        states = [each["state"] for pod in pods for each in pod["status"].get("containerStatuses", ())]
+        delay = self.delays.get(workload.id)
+        pods = self.view.ready_pods(workload)
+        states = [status["state"] for pod in pods for status in pod["status"].get("containerStatuses", ())]
         if delay is None or not states or "running" not in states[0]:
             return None
         age_s = time.time() - datetime.fromisoformat(states[0]["running"]["startedAt"]).timestamp()
         return self.recorder.clock.now_s() - age_s + delay.real_s
 
     def mesh(self, workload: Workload) -> str:
-        """The service mesh that its pods are in. sim's own cluster has none."""
-        return next(filter(None, map(mesh_of, self.view.pods(workload))), "") if self.cluster.shared else ""
+        """The service mesh that its pods are in; empty if there is none."""
+        if not self.cluster.capabilities.has_operators:
+            return ""
+        return next(filter(None, map(mesh_of, self.view.pods(workload))), "")
 
     def cause(self, workload: Workload) -> Cause:
-        """In the user's cluster a pod that fits on no node is what makes an autoscaler add one."""
-        view, pods = self.view, self.view.pods(workload)
+        """Why it is not ready, with a doubt where that may be the cluster's fault."""
+        view, capabilities = self.view, self.cluster.capabilities
+        pods = view.pods(workload)
         cause = cause_of(view.controller(workload), pods, view.warnings(workload.namespace))
-        if not self.cluster.own_nodes and not self.cluster.shared and (doubt := _may_be_the_cluster(cause)):
+        if capabilities.controls_nodes:
+            return replace(cause, doubt=_LEFT_THE_ENGINE) if cause.reason in _NOT_PULLED else cause
+        if capabilities.deploys_on_foreign_nodes and (doubt := _may_be_the_cluster(cause)):
             cause = replace(cause, doubt=doubt)
-        if self.cluster.own_nodes and cause.reason in _NOT_PULLED:
-            return replace(cause, doubt=_LEFT_THE_ENGINE)
-        if cause.reason != UNSCHEDULABLE or self.cluster.own_nodes:
+        if cause.reason != UNSCHEDULABLE:
             return cause
+        # In the user's cluster a pod that fits on no node is what makes an autoscaler add one.
         is_coming = any(view.is_getting_a_node(pod) for pod in pods if name_of(pod) == cause.pod)
         return replace(cause, seen_at_s=0.0, doubt=_ADDING_A_NODE if is_coming else cause.doubt)
 
     def message_of(self, workload: Workload, cause: Cause) -> str:
-        """Without what its programs wrote, unless that can be redacted."""
+        """The cause's message, without what the workload's programs wrote unless that can be redacted."""
         message = cause.message
-        for text in () if self._may_quote(workload) else filter(None, cause.quoted):
-            message = message.replace(text, WITHHELD)
+        if not self._may_quote(workload):
+            for text in filter(None, cause.quoted):
+                message = message.replace(text, WITHHELD)
         return message
 
     def described(self, workload: Workload, cause: Cause) -> dict[str, Any]:
@@ -166,20 +193,24 @@ class Deployed:
         return "\n".join(self._log_lines(workload, pod, container, previous=previous)[-_LOG_LINES:])
 
     def _log_lines(self, workload: Workload, pod: str, container: str, *, previous: bool) -> list[str]:
-        if container and not self._may_quote(workload):
+        if not container:
+            return []
+        if not self._may_quote(workload):
             return [WITHHELD]
-        for which in (previous, not previous) if container else ():
-            asked = {"container": container, "tailLines": str(_SEARCHED_LINES), "previous": str(which).lower()}
+        for which in (previous, not previous):
+            query = {"container": container, "tailLines": str(_SEARCHED_LINES), "previous": str(which).lower()}
             try:
-                answer = self.cluster.api.request("GET", PODS.path(workload.namespace, pod, "log"), parameters=asked)
+                answer = self.cluster.api.request("GET", PODS.path(workload.namespace, pod, "log"), parameters=query)
             except Refused:
                 continue
             return answer.text.strip().splitlines()
         return []
 
     def _may_quote(self, workload: Workload) -> bool:
-        pods = self.view.pods(workload)
-        return not self.cluster.shared or not any(has_unread_secrets(pod, self.read_secrets) for pod in pods)
+        """Whether sim could redact every secret that its pods may print."""
+        if self.cluster.capabilities.knows_all_secrets:
+            return True
+        return not any(has_unread_secrets(pod, self.read_secrets) for pod in self.view.pods(workload))
 
     def wait_for(
         self,
@@ -187,56 +218,98 @@ class Deployed:
         has_arrived: Callable[[Workload], bool],
         doing: str,
         check: Callable[[], None] = lambda: None,
+        *,
+        goal: str = "to be ready",
     ) -> dict[ObjectId, Cause]:
         """Waits until each has arrived, or waiting is of no use. Returns the causes of the others.
 
-        A workload may fail only because it needs another, so a cause counts if it was seen after the last arrival.
+        The progress line is "``doing``: waiting for NAMES ``goal``". ``check`` is called in every round.
         """
-        clock, waiting = self.recorder.clock, list(workloads)
-        self._waiting_since_s = clock.now_s()
-        waited_s = arrived_s = hopeful_s = 0.0
-        arrived_at_s, has_waited = time.time(), False
+        clock = self.recorder.clock
+        self._waiting_since_s = began_s = clock.now_s()
+        waiting = list(workloads)
+        timer = _WaitTimer()
         while True:
-            self.cluster.require_leave()
+            self.cluster.raise_if_stopped()
             check()
-            before, waiting = len(waiting), [each for each in waiting if not has_arrived(each)]
-            if not waiting:
-                if has_waited:
+            still_waiting = [workload for workload in waiting if not has_arrived(workload)]
+            if not still_waiting:
+                if timer.waited_s:
                     self.say(f"{doing}: ready")
                 return {}
-            if len(waiting) < before:
-                arrived_s, hopeful_s, arrived_at_s = waited_s, waited_s, time.time()
-            causes = {each.id: self.cause(each) for each in waiting}
-            if any(cause.seen_at_s < arrived_at_s for cause in causes.values()):
-                hopeful_s = waited_s
-            elif all(has_condition(self.view.controller(each), "Failed") for each in waiting):
-                hopeful_s = -math.inf  # Jobs that have given up
-            allowed_s = {each.id: self._allowed_s(each, causes[each.id]) for each in waiting}
-            if waited_s - hopeful_s > _CONFIRMED_S or waited_s - arrived_s > max(allowed_s.values()):
-                return causes
-            if waited_s - arrived_s > _LONGEST_S:
-                return {known: _cut_short(cause, allowed_s[known]) for known, cause in causes.items()}
+            if len(still_waiting) < len(waiting):
+                timer.note_arrival()
+            waiting = still_waiting
+            causes = {workload.id: self.cause(workload) for workload in waiting}
+            timer.note_causes(causes.values(), have_given_up=self._have_given_up(waiting))
+            allowed_s = {workload.id: self._allowed_s(workload, causes[workload.id]) for workload in waiting}
+            if final_causes := timer.final_causes(causes, allowed_s):
+                return final_causes
             patience = self.patience()
-            left_s = min(max(allowed_s.values()), _LONGEST_S) - (waited_s - arrived_s)
-            self.say(waiting_text(doing, [each.name for each in waiting], left_s * patience))
-            has_waited = True
+            left_s = (min(max(allowed_s.values()), _LONGEST_S) - timer.since_arrival_s) * patience
+            self.say(waiting_text(doing, self._names(waiting), goal, waited_s=clock.now_s() - began_s, left_s=left_s))
             clock.sleep_s(_POLL_S)
-            waited_s += _POLL_S / patience
+            timer.waited_s += _POLL_S / patience
+
+    def _have_given_up(self, workloads: Iterable[Workload]) -> bool:
+        """Whether all of them are Jobs that have failed for good."""
+        return all(has_condition(self.view.controller(workload), "Failed") for workload in workloads)
+
+    def _names(self, workloads: Iterable[Workload]) -> list[str]:
+        """Their names, with the namespace where another workload has the same."""
+        among = [workload.id for workload in self.inventory.workloads]
+        return [shortest_name(workload.id, among) for workload in workloads]
 
     def _allowed_s(self, workload: Workload, cause: Cause) -> float:
+        """How long it is waited for after the last arrival."""
         between_pods_s = self.view.controller(workload).get("spec", {}).get("minReadySeconds", 0) * workload.replicas
-        return float(
-            _QUIET_S + _spec_allows_s(workload) + between_pods_s + _NEW_NODE_S * (cause.doubt == _ADDING_A_NODE)
-        )
+        new_node_s = _NEW_NODE_S if cause.doubt == _ADDING_A_NODE else 0.0
+        return float(_QUIET_S + _spec_allows_s(workload) + between_pods_s + new_node_s)
 
     def patience(self) -> float:
-        """Time counts for less while more than two processes want each core."""
+        """The factor by which waits are longer: time counts for less while more than two processes want each core."""
         host = self.cluster.host()
         return min(max(1.0, host.running / host.cpus / 2), _MOST_PATIENCE) if host else 1.0
 
 
+@dataclass(slots=True)
+class _WaitTimer:
+    """The times of one wait, in seconds that count for less on a busy machine.
+
+    A workload may fail only because it needs another, so a cause counts if it was seen after the last arrival.
+    """
+
+    waited_s: float = 0.0
+    _arrival_s: float = 0.0
+    _last_hope_s: float = 0.0
+    _arrival_epoch_s: float = field(default_factory=time.time)
+
+    @property
+    def since_arrival_s(self) -> float:
+        return self.waited_s - self._arrival_s
+
+    def note_arrival(self) -> None:
+        self._arrival_s = self._last_hope_s = self.waited_s
+        self._arrival_epoch_s = time.time()
+
+    def note_causes(self, causes: Iterable[Cause], *, have_given_up: bool) -> None:
+        if any(cause.seen_at_s < self._arrival_epoch_s for cause in causes):
+            self._last_hope_s = self.waited_s
+        elif have_given_up:
+            self._last_hope_s = -math.inf
+
+    def final_causes(self, causes: dict[ObjectId, Cause], allowed_s: Mapping[ObjectId, float]) -> dict[ObjectId, Cause]:
+        """The causes that end the wait; none while it is worth going on."""
+        are_confirmed = self.waited_s - self._last_hope_s > _CONFIRMED_S
+        if are_confirmed or self.since_arrival_s > max(allowed_s.values()):
+            return causes
+        if self.since_arrival_s > _LONGEST_S:
+            return {workload_id: _cut_short(cause, allowed_s[workload_id]) for workload_id, cause in causes.items()}
+        return {}
+
+
 def _may_be_the_cluster(cause: Cause) -> str:
-    """With ``--deploy``, on a cluster that is not the one for which the manifests are meant."""
+    """Why the cause may lie in a cluster that the manifests are not meant for, as with ``--deploy``; else empty."""
     if cause.container == egress.CHECK:
         return "sim's init container had not yet seen its egress blocked"
     if cause.reason in _NOT_PULLED:
@@ -246,6 +319,7 @@ def _may_be_the_cluster(cause: Cause) -> str:
 
 
 def _cut_short(cause: Cause, allowed_s: float) -> Cause:
+    """The cause, with a doubt if it is not definite and the workload was allowed more time than sim has waited."""
     if cause.seen_at_s or allowed_s <= _LONGEST_S:
         return cause
     return replace(cause, doubt=f"sim waited {_LONGEST_S:.0f} s, and its probes and grace period allow longer")
@@ -254,14 +328,15 @@ def _cut_short(cause: Cause, allowed_s: float) -> Cause:
 def _spec_allows_s(workload: Workload) -> float:
     """The time that its pods may take on purpose to end and to start, one after the other."""
 
-    def whole(spec: object, key: str, default: int = 0) -> int:
+    def integer(spec: object, key: str, default: int = 0) -> int:
         value = spec.get(key) if isinstance(spec, Mapping) else None
         return value if isinstance(value, int) else default
 
-    each_s = whole(workload.spec, "terminationGracePeriodSeconds")
+    per_pod_s = integer(workload.spec, "terminationGracePeriodSeconds")
     for container in workload.containers:
         startup, readiness = (container.spec.get(kind) for kind in ("startupProbe", "readinessProbe"))
-        each_s += whole(startup, "initialDelaySeconds") + whole(readiness, "initialDelaySeconds")
-        each_s += whole(startup, "failureThreshold", 3) * whole(startup, "periodSeconds", 10) if startup else 0
-        each_s += whole(readiness, "successThreshold", 1) * whole(readiness, "periodSeconds")
-    return each_s * workload.replicas
+        per_pod_s += integer(startup, "initialDelaySeconds") + integer(readiness, "initialDelaySeconds")
+        if startup:
+            per_pod_s += integer(startup, "failureThreshold", 3) * integer(startup, "periodSeconds", 10)
+        per_pod_s += integer(readiness, "successThreshold", 1) * integer(readiness, "periodSeconds")
+    return per_pod_s * workload.replicas

@@ -18,13 +18,18 @@ from sim.verify.deployment.image_supply import images_under_way
 
 
 def drilled_cluster(context: Verification) -> AbstractContextManager[DrilledCluster]:
-    """For ``context.once``. A new cluster reads from its topology only which images sim builds, so the usual serves."""
-    if remit := context.options.shared:
+    """Opens the cluster that the options choose: the user's as it is, new namespaces in it, or one of sim's own.
+
+    For ``context.once``.
+    """
+    options = context.options
+    if remit := options.shared:
         return shared_cluster(KubernetesApi(Context(remit.consent.context)), remit, context.say)
-    if site := context.options.deploy:
+    if site := options.deploy:
         existing = map(name_of, KubernetesApi(Context(site.context)).items(NAMESPACES))
         return ephemeral_cluster(site, namespaces_for(context.inventory, set(existing)), context.say)
     require_supported_machine()
     context.once(images_under_way)
-    topology, options = read_topology_file(None, context.say).text, context.options
+    # A new cluster reads from its topology only which images sim builds, so the usual one serves.
+    topology = read_topology_file(None, context.say).text
     return own_cluster(topology, context.say, keep=options.keep, purpose=options.purpose, reuse=options.reuse)

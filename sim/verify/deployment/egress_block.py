@@ -8,7 +8,7 @@ from functools import partial
 
 from sim.backends.kubernetes.drilled import DrilledCluster
 from sim.backends.kubernetes.ephemeral import egress
-from sim.backends.kubernetes.ephemeral.cluster import POD_SECURITY, EphemeralCluster
+from sim.backends.kubernetes.ephemeral.cluster import POD_SECURITY
 from sim.backends.kubernetes.probing import own_pods
 from sim.backends.kubernetes.probing.containers import NOBODY
 from sim.backends.kubernetes.probing.relay import ready_pod
@@ -38,7 +38,7 @@ _QUOTA = re.compile(r"(?:exceeded|failed) quota: ([\w.-]+)")
 _LIMIT_RANGE = re.compile(r"(?:maximum|minimum) \S+ usage per|limit to request ratio")
 
 
-def start_listener(cluster: EphemeralCluster) -> Confinement:
+def start_listener(cluster: DrilledCluster) -> Confinement:
     """The pod outside of the fence that all checks try. Raises RigError."""
     metadata, ports = own_pods.named(egress.LISTENER, cluster.home), (egress.OPEN_PORT, egress.BLOCKED_PORT)
     spec = egress.listener_spec(cluster.probe_image)
@@ -101,7 +101,7 @@ def _canary(cluster: DrilledCluster, namespace: str, number: int, labels: Mappin
 
 def _require_blocked(cluster: DrilledCluster, canary: Object) -> None:
     def now() -> Object:
-        cluster.require_leave()
+        cluster.raise_if_stopped()
         return cluster.api.get(PODS, namespace_of(canary), name_of(canary)) or canary
 
     status = poll(now, SystemClock(), deadline_s=_ENDS_S, satisfied=has_ended, poll_s=0.5)["status"]

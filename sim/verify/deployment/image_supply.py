@@ -93,10 +93,10 @@ def supply_for(
     """Records each image that could not be had."""
     options, users = context.options, images_of(inventory, context.options.images)
     labels = frozenset(label for node in cluster.api.items(NODES) for label in node["metadata"]["labels"].items())
-    if options.deploy:  # those nodes pull for themselves
+    if not cluster.capabilities.controls_nodes:  # those nodes pull for themselves
         named = {image: cluster.image_for(image) for image in users}
         why_not = dict.fromkeys(users, "the stand-in was asked for")
-        return Supply(named, options.images, labels, why_not, options.deploy.storage_class)
+        return Supply(named, options.images, labels, why_not, options.storage_class)
     context.say(f"getting the images: {', '.join(users)}" if len(users) <= _NAMED else f"getting {len(users)} images")
     early = context.once(images_under_way).result() if recorder else {}
     late = _obtain(context, [each for each in users if each not in early])

@@ -36,7 +36,7 @@ def try_services(platform: Deployed) -> None:
     wait = partial(poll, still_refusing, platform.recorder.clock, poll_s=0.5)
     wait(deadline_s=_STAND_IN_LISTENS_S, satisfied=lambda left: not left)
     wait(deadline_s=_PROGRAM_LISTENS_S, satisfied=lambda left: all(stand_ins[n] for n in left))
-    platform.cluster.require_leave()
+    platform.cluster.raise_if_stopped()
     for (service, port), refusal, stand_in in zip(asked, refusals.values(), stand_ins, strict=True):
         outcome = outcome_of(not refusal)
         platform.recorder.record(

@@ -48,7 +48,7 @@ def _start_cold(attempt: Attempt) -> Hits:
     needed = {one for each in needs.values() for one in each}
     servers = {each.workload.id: each.workload for each in platform.real_servers()}
     kept = [each for known, each in servers.items() if known in needed - wanted.keys() and view.is_complete(each)]
-    kept = kept if platform.cluster.own_nodes else []  # elsewhere sim cannot make them refuse
+    kept = kept if platform.cluster.capabilities.controls_nodes else []  # elsewhere sim cannot make them refuse
     began_s, refusal = recorder.clock.now_s(), ""
 
     def scale_all(workloads: Sequence[Workload], *, up: bool) -> None:
@@ -59,7 +59,9 @@ def _start_cold(attempt: Attempt) -> Hits:
         with ExitStack() as later:
             later.callback(scale_all, attempt.workloads, up=True)
             scale_all(attempt.workloads, up=False)
-            if left := platform.wait_for(attempt.workloads, partial(has_stopped, platform), "stopping everything"):
+            if left := platform.wait_for(
+                attempt.workloads, partial(has_stopped, platform), "cold start", goal="to stop"
+            ):
                 refusal = f"{', '.join(each.name for each in left)} did not stop"
             else:
                 for each in kept:

@@ -68,12 +68,13 @@ def _drain(attempt: Attempt, *, cordons: bool = True) -> Hits:
         return bool(own.waits_for)
 
     def are_placed() -> bool:
-        platform.cluster.require_leave()
+        platform.cluster.raise_if_stopped()
         attempt.check()
         return all([each.is_placed() for each in evictions.values()])  # noqa: C419 - each notes since when it waits
 
     with _cordoned(platform.cluster, node) if cordons else nullcontext():
-        platform.wait_for(attempt.workloads, is_decided, f"draining {node}" if cordons else "evicting", attempt.check)
+        doing = f"draining {node}" if cordons else "evicting"
+        platform.wait_for(attempt.workloads, is_decided, doing, attempt.check, goal="to be evicted")
         if cordons:
             poll(are_placed, platform.recorder.clock, deadline_s=_SCHEDULED_S)
         return {known: each.hit() for known, each in evictions.items()}

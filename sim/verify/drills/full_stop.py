@@ -58,7 +58,9 @@ def _stop(attempt: Attempt) -> Hits:
 
     poll(are_scheduled, clock, deadline_s=_SCHEDULED_S)
     starts = {each.id: _Start(platform, each) for each in stopped}
-    causes = platform.wait_for(stopped, lambda each: starts[each.id].is_decided(), FULL_STOP, attempt.check)
+    causes = platform.wait_for(
+        stopped, lambda each: starts[each.id].is_decided(), FULL_STOP, attempt.check, goal="to start again"
+    )
 
     def hit(workload: Workload) -> Hit:
         if (start := starts.get(workload.id)) is None:

@@ -66,7 +66,7 @@ class Ledgers:
                     with suppress(SimError):  # the control has shown whether a ledger can be emptied
                         self.remove(server)
             else:
-                self.platform.cluster.require_leave()
+                self.platform.cluster.raise_if_stopped()
                 self.refusing.add(server.workload.id)
 
         list(self.pool.map(try_one, servers))

@@ -53,7 +53,7 @@ def _scaled_to_zero(platform: Deployed, workload: Workload) -> Iterator[str]:
     wanted = platform.view.wanted(workload)
     try:
         scale(platform, workload, 0)
-        if platform.wait_for([workload], partial(has_stopped, platform), "stopping"):
+        if platform.wait_for([workload], partial(has_stopped, platform), "outage", goal="to stop"):
             raise RigError("Its pods did not stop.")
         yield "it was scaled to 0"
     finally:

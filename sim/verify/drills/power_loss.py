@@ -11,7 +11,6 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 
 from sim.backends.kubernetes.nodes.volatile_disks import PodDisks
-from sim.backends.kubernetes.own_cluster import OwnCluster
 from sim.backends.kubernetes.resources import name_of
 from sim.backends.power_loss import NoDiskError
 from sim.checks.operations import FAULT
@@ -69,7 +68,6 @@ def _moved(attempt: Attempt) -> list[_Moved]:
 
 def _prepare(attempt: Attempt) -> None:
     platform, cluster = attempt.platform, attempt.platform.cluster
-    assert isinstance(cluster, OwnCluster)  # noqa: S101 - the drill has no permissions for any other
     servers = {each.workload.id: each for each in reversed(platform.real_servers())}
 
     def move(workload: Workload) -> None:

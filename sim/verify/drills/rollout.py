@@ -46,7 +46,7 @@ def _aim(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[Ob
 
 def _restart(attempt: Attempt) -> Hits:
     platform = attempt.platform
-    if platform.cluster.own_nodes:
+    if platform.cluster.capabilities.controls_nodes:
         keep_new_pods_from(platform.cluster, _nodes_that_hold_a_volume(platform, attempt.workloads))
 
     def hit(workload: Workload, pod: Object) -> Hit:
@@ -83,16 +83,17 @@ def _restarted_at(pod_or_template: Object) -> str | None:
 def _roll_back(attempt: Attempt, recovered: Collection[ObjectId]) -> None:
     """On sim's own cluster a finished rollout stays. An undo that fails remains in the Lease, and is tried again."""
     platform, cluster, undone = attempt.platform, attempt.platform.cluster, dict[ObjectId, Undo]()
-    if cluster.own_nodes:
+    if cluster.capabilities.controls_nodes:
         keep_new_pods_from(cluster, ())
+    undoes_all = not cluster.capabilities.may_change_workloads
     for known, undo in attempt.undos.items():
         try:
-            if (cluster.shared or known not in recovered) and apply_undo(cluster.api, undo):
+            if (undoes_all or known not in recovered) and apply_undo(cluster.api, undo):
                 undone[known] = undo
         except SimError:
             continue
         cluster.forget(undo)
-    if cluster.shared and undone:
+    if undoes_all and undone:
         restarts = {known: undo.patch[1]["value"] for known, undo in undone.items()}
         _watch_rollback(platform, [each for each in attempt.workloads if each.id in undone], restarts)
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import traceback
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from sim.errors import RigError, SimError
@@ -27,42 +27,54 @@ from sim.verify.sources import Sources, scratch_folder
 _TRACEBACK_FILE = "fix-traceback.txt"
 
 
+@dataclass(slots=True)
+class _Output:
+    """What ``--fix`` has produced. It is filled step by step, so it has what there was before an error or Ctrl-C."""
+
+    fixes: list[Fix] = field(default_factory=list)
+    files: dict[str, str] = field(default_factory=dict)
+    """The text of each file for the report's folder, by its name."""
+
+
 def with_fixes(report: Report, context: Verification, sources: Sources) -> Report:
-    """Writes the patch, after the folder's redaction: it has no secret, and must stay as it is. Raises RigError."""
-    redactor = Redactor.of([each.inventory for each in context.units], context.secrets)
-    fixes, files, note = list[Fix](), dict[str, str](), ""
+    """Finds and proves fixes, writes their patch, and returns the report with them. Raises RigError.
+
+    This comes after the folder's redaction: the patch has no secret, and must stay as it is.
+    """
+    redactor = Redactor.of([unit.inventory for unit in context.units], context.state.secrets)
+    output = _Output()
     try:
-        _find(report, context, sources, redactor, fixes, files)
+        _suggest_policies(report, context, output)
+        _prove_edits(report, context, sources, redactor, output)
     except KeyboardInterrupt:
-        report, note = replace(report, interrupted=True), "--fix was interrupted"
-    except (SimError, OSError) as error:
-        note = f"--fix did not finish: {error.what if isinstance(error, SimError) else error}"
-    except Exception as error:  # noqa: BLE001 - a defect here must not cost the report
-        files[_TRACEBACK_FILE] = redactor.text(traceback.format_exc())
-        note = f"--fix did not finish: internal error in sim: {type(error).__name__}. Report it with {_TRACEBACK_FILE}"
-    if not note and not files.get(PATCH_FILE):
-        note = "--fix has nothing to patch"
-    notes = (*report.notes, *filter(None, [redactor.text(note)]))
-    root = Repository.around(sources.paths[0].resolve()).root
-    report = replace(report, fixes=tuple(fixes), notes=notes, patch_root=str(root) * (root != Path.cwd().resolve()))
-    try:
-        for name, text in (each for each in files.items() if each[1]):
-            (context.folder / name).write_bytes(text.encode("utf-8", "surrogateescape"))
-        save_fixes(context.folder, report)
+        report = replace(report, interrupted=True)
+        note = "--fix was interrupted"
+    except SimError as error:
+        note = f"--fix did not finish: {error.what}"
     except OSError as error:
-        raise RigError(
-            f"the fixes could not be written to {context.folder} ({error.strerror}).", next_step="free some disk space"
-        ) from error
+        note = f"--fix did not finish: {error}"
+    except Exception as error:  # noqa: BLE001 - a defect here must not cost the report
+        output.files[_TRACEBACK_FILE] = redactor.text(traceback.format_exc())
+        note = f"--fix did not finish: internal error in sim: {type(error).__name__}. Report it with {_TRACEBACK_FILE}"
+    else:
+        note = "" if output.files.get(PATCH_FILE) else "--fix has nothing to patch"
+    if note:
+        report = replace(report, notes=(*report.notes, redactor.text(note)))
+    report = replace(report, fixes=tuple(output.fixes), patch_root=_patch_root(sources))
+    _write(context.folder, report, output.files)
     return report
 
 
-def _find(  # noqa: PLR0917 - the last two are filled as far as it gets
-    report: Report, context: Verification, sources: Sources, redactor: Redactor, fixes: list[Fix], files: dict[str, str]
-) -> None:
+def _suggest_policies(report: Report, context: Verification, output: _Output) -> None:
     if suggested := suggested_policies(context.inventory, report.failures):
-        fixes.append(suggested[0])
-        files[POLICIES_FILE] = suggested[1]
-    if not any(each.rule.name in FIXES for each in report.failures):
+        fix, text = suggested
+        output.fixes.append(fix)
+        output.files[POLICIES_FILE] = text
+
+
+def _prove_edits(report: Report, context: Verification, sources: Sources, redactor: Redactor, output: _Output) -> None:
+    """Tries the edits for the report's findings on a copy of the manifests. Their fixes go first in the output."""
+    if not any(failure.rule.name in FIXES for failure in report.failures):
         return
     with scratch_folder() as scratch:
         context.say("proving the fixes: copying the manifests")
@@ -70,43 +82,78 @@ def _find(  # noqa: PLR0917 - the last two are filled as far as it gets
         prover = Prover(context, tree, scratch, redactor)
         try:
             prover.statically(report.failures)
-            if context.options.shared is None:  # sim deploys nothing in the user's cluster
+            if context.options.capabilities.deploys_workloads:
                 prover.live(report.results)
         finally:
-            files[PATCH_FILE] = prover.patch()
-            fixes[:0] = _as_fixes(prover.candidates, tree, lambda text: redactor.text(tree.as_given(text)))
+            output.files[PATCH_FILE] = prover.patch()
+            fixes = _as_fixes(prover.candidates, tree, lambda text: redactor.text(tree.as_given(text)))
+            output.fixes = fixes + output.fixes
+
+
+def _patch_root(sources: Sources) -> str:
+    """The folder that the patch's names begin in; empty if that is the current one."""
+    root = Repository.around(sources.paths[0].resolve()).root
+    return "" if root == Path.cwd().resolve() else str(root)
+
+
+def _write(folder: Path, report: Report, files: Mapping[str, str]) -> None:
+    try:
+        for name, text in files.items():
+            if text:
+                (folder / name).write_bytes(text.encode("utf-8", "surrogateescape"))
+        save_fixes(folder, report)
+    except OSError as error:
+        raise RigError(
+            f"the fixes could not be written to {folder} ({error.strerror}).", next_step="free some disk space"
+        ) from error
 
 
 def _as_fixes(candidates: Sequence[Candidate], tree: Tree, clean: Callable[[str], str]) -> list[Fix]:
-    """Those with one title and one outcome are one fix. The patch comes first."""
-    alike: dict[tuple[FixState, str, str], list[Candidate]] = {}
-    for each in candidates:
-        alike.setdefault((each.state, each.title, each.why), []).append(each)
-    fixes = []
-    for (state, title, why), own in alike.items():
-        findings = [finding for each in own for finding in each.findings]
-        after = [result for each in own for result in each.after]
-        edited = [edit.file for each in own for edit in each.edits] if state is not FixState.ADVICE else []
-        before = [each for each in findings if any(each.key[:2] == one.key[:2] for one in after)] or findings
-        is_static = state is FixState.NOT_DRILLED
-        fixes.append(
-            Fix(
-                title,
-                tuple(dict.fromkeys(each.key for each in findings)),
-                tuple(sorted(set(map(tree.name_of, edited)))),
-                state,
-                " ".join(dict.fromkeys(_sentences(change.cost for each in own for _, change in each.changes))),
-                clean(_in_short(before)),
-                clean(_in_short(after)) or "The static steps do not report it." * is_static,
-                clean(why),
-            )
-        )
-    return sorted(fixes, key=lambda each: list(FixState).index(each.state))
+    """One fix for all candidates with the same title and outcome. Those in the patch come first."""
+    groups: dict[tuple[FixState, str, str], list[Candidate]] = {}
+    for candidate in candidates:
+        groups.setdefault((candidate.state, candidate.title, candidate.why), []).append(candidate)
+    fixes = [_as_fix(group, tree, clean) for group in groups.values()]
+    return sorted(fixes, key=lambda fix: list(FixState).index(fix.state))
 
 
-def _sentences(texts: Iterable[str]) -> Iterable[str]:
-    return (f"{each.removesuffix('.')}." for text in texts for each in text.split(". ") if each)
+def _as_fix(group: Sequence[Candidate], tree: Tree, clean: Callable[[str], str]) -> Fix:
+    first = group[0]
+    findings = [finding for candidate in group for finding in candidate.findings]
+    after = [result for candidate in group for result in candidate.after]
+    after_text = clean(_in_short(after))
+    if not after_text and first.state is FixState.NOT_DRILLED:
+        after_text = "The static steps do not report it."
+    return Fix(
+        title=first.title,
+        keys=tuple(dict.fromkeys(finding.key for finding in findings)),
+        files=() if first.state is FixState.ADVICE else _edited_files(group, tree),
+        state=first.state,
+        cost=_costs(group),
+        before=clean(_in_short(_measured_again(findings, after) or findings)),
+        after=after_text,
+        why=clean(first.why),
+    )
+
+
+def _edited_files(group: Sequence[Candidate], tree: Tree) -> tuple[str, ...]:
+    return tuple(sorted({tree.name_of(edit.file) for candidate in group for edit in candidate.edits}))
+
+
+def _costs(group: Sequence[Candidate]) -> str:
+    """What the changes cost, each sentence once."""
+    costs = (change.cost for candidate in group for _, change in candidate.changes)
+    sentences = (f"{sentence.removesuffix('.')}." for cost in costs for sentence in cost.split(". ") if sentence)
+    return " ".join(dict.fromkeys(sentences))
+
+
+def _measured_again(findings: Sequence[Result], after: Sequence[Result]) -> list[Result]:
+    """The findings whose rule has a result on the same subject after the fix."""
+    judged = {result.key[:2] for result in after}
+    return [finding for finding in findings if finding.key[:2] in judged]
 
 
 def _in_short(results: Sequence[Result]) -> str:
-    return summary_of(Alike(results), with_subject=len({each.subject for each in results}) > 1) if results else ""
+    if not results:
+        return ""
+    return summary_of(Alike(results), with_subject=len({result.subject for result in results}) > 1)

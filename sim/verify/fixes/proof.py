@@ -9,14 +9,15 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
+from sim.manifests.read.objects import Objects
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Severity, Step, unfinished
 from sim.verdict import Status
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.checks.repeats import DRILLS_OF
-from sim.verify.context import Verification
+from sim.verify.context import Hooks, RunState, Verification
 from sim.verify.fixes.candidates import Candidate, candidates_for
-from sim.verify.fixes.change import NoPatchError, Verb, value_at
+from sim.verify.fixes.change import Edit, NoPatchError, Verb, value_at
 from sim.verify.fixes.patch import file_patch
 from sim.verify.fixes.rules.table import FIXES
 from sim.verify.fixes.source_edits import uses_own
@@ -33,22 +34,30 @@ _Key = tuple[str, str, str]
 
 @dataclass(frozen=True, slots=True)
 class _Trial:
+    """The copy of the manifests with some candidates in it, and what the steps have found there."""
+
     units: Sequence[Unit]
     results: Sequence[Result]
 
     @property
     def failures(self) -> dict[_Key, Result]:
-        return {each.key: each for each in self.results if each.status is Status.FAIL}
+        return {result.key: result for result in self.results if result.status is Status.FAIL}
 
-    def errors_beside(self, known: Collection[_Key]) -> list[Result]:
-        return [each for each in self.results if _is_error(each) and each.key not in known]
+    def errors_beside(self, expected: Collection[_Key]) -> list[Result]:
+        return [result for result in self.results if _is_error(result) and result.key not in expected]
+
+
+_RunTrial = Callable[[Sequence[Candidate]], _Trial]
 
 
 class Prover:
-    """``candidates`` has what is known so far, also after Ctrl-C."""
+    """Finds the edits for findings, and proves them. ``candidates`` has what is known so far, also after Ctrl-C."""
 
     def __init__(self, context: Verification, tree: Tree, folder: Path, redactor: Redactor) -> None:
-        self._context, self._tree, self._folder, self._redactor = context, tree, folder, redactor
+        self._context = context
+        self._tree = tree
+        self._folder = folder
+        self._redactor = redactor
         self.candidates: list[Candidate] = []
 
     @property
@@ -60,209 +69,307 @@ class Prover:
         return "".join(self._file_patch(file, texts[file]) for file in sorted(texts))
 
     def statically(self, findings: Sequence[Result]) -> None:
-        """Steps 1 and 2, before and after. A candidate counts only once it has passed them."""
-        steps = tuple(each for each in _STATIC if each is Step.ACCEPTED or each in self._context.steps)
-        run, done = partial(self._run, steps=steps), list[Candidate]()
+        """Makes the candidates, and runs steps 1 and 2 without and with them. Only those that pass count."""
+        steps = _STATIC if Step.DOCUMENTED in self._context.steps else (Step.ACCEPTED,)
+        run = partial(self._run, steps=steps)
         trial = untouched = run([])
-        errors, seen = {each.key for each in trial.results if _is_error(each)}, set(trial.failures)
+        old_errors = _error_keys(untouched.results)
+        reported = set(untouched.failures)
+        candidates: list[Candidate] = []
         for _ in range(_ROUNDS):
-            self._tree.write(self._texts(_kept(done)))
-            candidates = [*done, *candidates_for(findings, trial.units, self._tree)]
-            for each in (new := _kept(candidates[len(done) :])):
-                each.follows = [one for one in _kept(done) if one.subjects & each.subjects]
-            if new:
-                trial = self._sift(candidates, run, errors, _static_fault, excused=FIXES) or untouched
-            done = candidates
-            findings = [each for each in trial.results if each.status is Status.FAIL and each.key not in seen]
-            seen.update(trial.failures)
+            new = self._further_candidates(findings, trial, candidates)
+            candidates += new
+            if _kept(new):
+                trial = self._sift(candidates, run, old_errors, _static_fault, excused=FIXES) or untouched
+            findings = [
+                result for result in trial.results if result.status is Status.FAIL and result.key not in reported
+            ]
+            reported.update(trial.failures)
             if not findings:
                 break
-        if trial.errors_beside(errors):  # no further fix has removed them
-            self._sift(done, run, errors, _static_fault)
-        self.candidates = done
+        if trial.errors_beside(old_errors):  # no further fix has removed them
+            self._sift(candidates, run, old_errors, _static_fault)
+        self.candidates = candidates
 
     def live(self, before: Sequence[Result]) -> None:
-        """Only the steps and drills that measured the findings, and step 3 to see that everything still starts."""
-        measured = [each for candidate in self.kept for each in _measured(candidate)]
+        """Runs the steps and drills that measured the findings, and step 3 to see that everything still starts."""
+        measured = [finding for candidate in self.kept for finding in _measured(candidate)]
         if not measured:
             return
-        wanted = {Step.STARTS, *(each.rule.step for each in measured)}
-        steps, drills = tuple(each for each in self._context.steps if each in wanted), self._drills(measured)
-        errors = {each.key for each in before if _is_error(each)}
-        trial = self._sift(self.kept, lambda some: self._run(some, steps, drills), errors, _live_fault, repeat=False)
-        for candidate in self.kept if trial else ():
-            _conclude(candidate, trial.results if trial else ())
+        needed = {Step.STARTS, *(finding.rule.step for finding in measured)}
+        steps = tuple(step for step in self._context.steps if step in needed)
+        run = partial(self._run, steps=steps, drills=self._drills(measured))
+        if trial := self._sift(self.kept, run, _error_keys(before), _live_fault, repeat=False):
+            for candidate in self.kept:
+                _conclude(candidate, trial.results)
+
+    def _further_candidates(
+        self, findings: Sequence[Result], trial: _Trial, earlier: Sequence[Candidate]
+    ) -> list[Candidate]:
+        """The candidates for findings that appear once the ``earlier`` ones are in the copy."""
+        applied = _kept(earlier)
+        self._tree.write(self._texts(applied))
+        candidates = list(candidates_for(findings, trial.units, self._tree))
+        for candidate in _kept(candidates):
+            candidate.follows = [previous for previous in applied if previous.subjects & candidate.subjects]
+        return candidates
 
     def _drills(self, measured: Sequence[Result]) -> tuple[str, ...]:
-        from sim.verify.drills.table import DRILLS  # noqa: PLC0415 - slow to load
-
-        options, chosen = (
-            {one.name: each.option for each in DRILLS for one in (each, each.without_own_nodes) if one},
-            self._context.options.drills,
-        )
-        wanted = {
-            option
-            for each in measured
-            if each.rule.step is Step.SURVIVES
-            for option in ([options[each.aspect]] if each.aspect in options else DRILLS_OF.get(each.rule.name, ()))
-        }
-        return (
-            tuple(each for each in dict.fromkeys(options.values()) if each in wanted and (not chosen or each in chosen))
-            or chosen
-        )
+        """The drills that measure these findings again, among those that the user has chosen."""
+        options = _drill_options()
+        needed: set[str] = set()
+        for finding in measured:
+            if finding.rule.step is not Step.SURVIVES:
+                continue
+            if finding.aspect in options:
+                needed.add(options[finding.aspect])
+            else:
+                needed.update(DRILLS_OF.get(finding.rule.name, ()))
+        chosen = self._context.options.drills
+        if chosen:
+            needed &= set(chosen)
+        return tuple(option for option in dict.fromkeys(options.values()) if option in needed) or chosen
 
     def _sift(
         self,
         candidates: Sequence[Candidate],
-        run: Callable[[Sequence[Candidate]], _Trial],
-        errors: Collection[_Key],
+        run: _RunTrial,
+        old_errors: Collection[_Key],
         fault_of: Callable[[Candidate, _Trial], str],
         *,
         repeat: bool = True,
         excused: Collection[str] = (),
     ) -> _Trial | None:
-        """The last trial. Without ``repeat``, a candidate that only had no effect costs no further one.
+        """Withdraws candidates until a trial finds no fault with the rest. Returns that; None if none is left.
 
-        New errors of the ``excused`` rules withdraw nothing.
+        Without ``repeat``, a candidate that only had no effect costs no further trial. New errors of the ``excused``
+        rules withdraw nothing.
         """
-        known = set(errors)
+        expected = set(old_errors)
         while True:
             self._drop_unwritable(candidates)
             if not (kept := _kept(candidates)):
                 return None
             trial = run(kept)
-            new = [each for each in trial.errors_beside(known) if each.rule.name not in excused]
-            if blamed := _culprits(new, kept, run, known):
+            new_errors = [error for error in trial.errors_beside(expected) if error.rule.name not in excused]
+            if blamed := _culprits(new_errors, kept, run, expected):
                 for error, culprit in blamed:
                     culprit.withdraw(f"It causes a new error, {error.rule.name}: {error.subject} {error.message}")
                 continue
-            faults = [(each, why) for each in kept if (why := fault_of(each, trial))]
-            for each, why in faults:
-                each.withdraw(why)
+            faults = [(candidate, why) for candidate in kept if (why := fault_of(candidate, trial))]
+            for candidate, why in faults:
+                candidate.withdraw(why)
             if not faults or not repeat:
                 return trial
 
     def _texts(self, candidates: Sequence[Candidate]) -> dict[Path, str]:
+        """The text of each file that they edit."""
         texts: dict[Path, str] = {}
-        for each in candidates:
+        for candidate in candidates:
             with suppress(NoPatchError):  # it builds on one that is left out
-                texts = self._tree.texts_with(each.edits, texts)
+                texts = self._tree.texts_with(candidate.edits, texts)
         return texts
 
     def _drop_unwritable(self, candidates: Sequence[Candidate]) -> None:
-        """One that cannot be written, or only with a secret, becomes advice."""
-        for each in _kept(candidates):
-            if len(_kept(each.follows)) < len(each.follows):
-                each.withdraw("Its finding appears only with a fix that is not in the patch.")
-        with suppress(NoPatchError):  # a diff for each of them takes much longer
-            for file, text in self._tree.texts_with((e for each in _kept(candidates) for e in each.edits), {}).items():
-                self._file_patch(file, text)
+        """Turns each that cannot be written, or only with a secret, into advice. Withdraws those that follow one."""
+        for candidate in _kept(candidates):
+            if len(_kept(candidate.follows)) < len(candidate.follows):
+                candidate.withdraw("Its finding appears only with a fix that is not in the patch.")
+        if self._can_write_all(_kept(candidates)):  # a diff for each of them takes much longer
             return
         texts: dict[Path, str] = {}
-        for each in _kept(candidates):
+        for candidate in _kept(candidates):
             try:
-                more = self._tree.texts_with(each.edits, texts)
-                for file in (file for file in more if more[file] != texts.get(file)):
-                    self._file_patch(file, more[file])
-                texts = more
+                edited = self._tree.texts_with(candidate.edits, texts)
+                for file, text in edited.items():
+                    if text != texts.get(file):
+                        self._file_patch(file, text)
+                texts = edited
             except NoPatchError as obstacle:
-                each.leave_to_user(str(obstacle))
+                candidate.leave_to_user(str(obstacle))
+
+    def _can_write_all(self, candidates: Sequence[Candidate]) -> bool:
+        edits = (edit for candidate in candidates for edit in candidate.edits)
+        try:
+            for file, text in self._tree.texts_with(edits, {}).items():
+                self._file_patch(file, text)
+        except NoPatchError:
+            return False
+        return True
 
     def _file_patch(self, file: Path, text: str) -> str:
         return file_patch(self._tree.name_of(file), self._tree.original(file), text, self._redactor.text)
 
     def _run(self, candidates: Sequence[Candidate], steps: tuple[Step, ...], drills: tuple[str, ...] = ()) -> _Trial:
+        """Verifies the copy with these candidates in it."""
         self._tree.write(self._texts(candidates))
-        given, units = self._context, self._tree.units()
-        originals = {each.name: each for each in given.units}
-        context = Verification(
-            units,
-            given.topology,
-            given.environment,
-            steps,
-            self._folder,
-            lambda text: given.say(f"proving the fixes: {text}"),
-            replace(given.options.for_another_side(), drills=drills, shared=None),
-            secrets=set(given.secrets),
-            documented=lambda unit: given.documented(originals.get(self._tree.as_given(unit.name), given.units[0])),
-            server=False if given.options.shared else given.server,
+        copy = self._verification_of_copy(steps, drills)
+        results = [result for run in settled(list(run_steps(copy))) for result in run.results]
+        if copy.state.secrets != self._context.state.secrets:  # a cluster has generated some
+            results = Redactor.of([unit.inventory for unit in copy.units], copy.state.secrets).results(results)
+        return _Trial(copy.units, self._redactor.results(results))
+
+    def _verification_of_copy(self, steps: tuple[Step, ...], drills: tuple[str, ...]) -> Verification:
+        original = self._context
+        by_name = {unit.name: unit for unit in original.units}
+        return Verification(
+            units=self._tree.units(),
+            steps=steps,
+            folder=self._folder,
+            options=replace(original.options.for_another_side(), drills=drills),
+            server=original.server if original.options.capabilities.deploys_workloads else False,
+            topology=original.topology,
+            environment=original.environment,
+            documented=lambda unit: original.documented(by_name.get(self._tree.as_given(unit.name), original.units[0])),
+            hooks=Hooks(on_progress=lambda text: original.say(f"proving the fixes: {text}")),
+            state=RunState(secrets=set(original.state.secrets)),
         )
-        results = [each for run in settled(list(run_steps(context))) for each in run.results]
-        if context.secrets != given.secrets:  # a cluster has generated some
-            results = Redactor.of([each.inventory for each in units], context.secrets).results(results)
-        return _Trial(units, self._redactor.results(results))
+
+
+def _drill_options() -> dict[str, str]:
+    """The name for ``--drills`` of each drill, by the aspect of its results. A drill's substitute has the same."""
+    from sim.verify.drills.table import DRILLS  # noqa: PLC0415 - slow to load
+
+    return {variant.name: drill.option for drill in DRILLS for variant in (drill, drill.without_own_nodes) if variant}
 
 
 def _kept(candidates: Sequence[Candidate]) -> list[Candidate]:
-    return [each for each in candidates if each.state in (FixState.NOT_DRILLED, FixState.PROVED)]
+    """Those that are in the patch."""
+    return [candidate for candidate in candidates if candidate.state in (FixState.NOT_DRILLED, FixState.PROVED)]
 
 
 def _is_error(result: Result) -> bool:
     return result.status is Status.FAIL and result.severity is not Severity.WARNING
 
 
+def _error_keys(results: Sequence[Result]) -> set[_Key]:
+    return {result.key for result in results if _is_error(result)}
+
+
 def _measured(candidate: Candidate) -> list[Result]:
-    return [each for each in candidate.findings if each.rule.step not in _STATIC]
+    """Its findings that come from a live step."""
+    return [finding for finding in candidate.findings if finding.rule.step not in _STATIC]
 
 
 def _culprits(
-    errors: Sequence[Result], kept: Sequence[Candidate], run: Callable[[Sequence[Candidate]], _Trial], known: set[_Key]
+    errors: Sequence[Result], kept: Sequence[Candidate], run: _RunTrial, expected: set[_Key]
 ) -> list[tuple[Result, Candidate]]:
-    """The only one that edits an error's object; else the first with which the first error appears, by bisection.
+    """New errors, each with the candidate to blame.
 
-    Errors that appear without any fix, too, are nobody's fault: they are added to ``known``.
+    That is the only one that edits the error's object; else the first with which the first error appears. Errors that
+    appear without any fix, too, are nobody's fault: they are added to ``expected``.
     """
-    suspects = [(error, [each for each in kept if error.subject in each.subjects]) for error in errors]
-    if plain := [(error, own[0]) for error, own in suspects if len(own) == 1]:
-        return plain
-    if errors:
-        known.update(each.key for each in run([]).errors_beside(known))
-    if not (error := next((each for each in errors if each.key not in known), None)):
+    if not errors:
         return []
+    if obvious := _only_editors(errors, kept):
+        return obvious
+    expected.update(error.key for error in run([]).errors_beside(expected))
+    for error in errors:
+        if error.key not in expected:
+            return [(error, _first_to_cause(error, kept, run, expected))]
+    return []
+
+
+def _only_editors(errors: Sequence[Result], kept: Sequence[Candidate]) -> list[tuple[Result, Candidate]]:
+    """The errors whose object exactly one candidate edits, each with that candidate."""
+    pairs = []
+    for error in errors:
+        editors = [candidate for candidate in kept if error.subject in candidate.subjects]
+        if len(editors) == 1:
+            pairs.append((error, editors[0]))
+    return pairs
+
+
+def _first_to_cause(error: Result, kept: Sequence[Candidate], run: _RunTrial, expected: Collection[_Key]) -> Candidate:
+    """Bisects for the first candidate with which, together with those before it, the error appears."""
 
     def appears(last: int) -> bool:
-        return any(each.key == error.key for each in run(kept[: last + 1]).errors_beside(known))
+        return any(result.key == error.key for result in run(kept[: last + 1]).errors_beside(expected))
 
-    return [(error, kept[bisect_left(range(len(kept) - 1), True, key=appears)])]  # noqa: FBT003 - what is sought
+    return kept[bisect_left(range(len(kept) - 1), True, key=appears)]  # noqa: FBT003 - what is sought
 
 
 def _static_fault(candidate: Candidate, trial: _Trial) -> str:
-    if broken := next((each for each in trial.results if each.rule == unfinished(each.rule.step)), None):
-        return f"It could not be checked: {broken.message}"
+    """Why steps 1 and 2 do not confirm the candidate; empty if they do."""
+    for result in trial.results:
+        if result.rule == unfinished(result.rule.step):
+            return f"It could not be checked: {result.message}"
     failures = trial.failures
-    if left := next((failures[each.key] for each in candidate.findings if each.key in failures), None):
-        return f"The finding remains: {left.message}"
-    units = {each.name: each for each in trial.units}
+    for finding in candidate.findings:
+        if finding.key in failures:
+            return f"The finding remains: {failures[finding.key].message}"
+    objects = {unit.name: unit.inventory.objects for unit in trial.units}
     for unit, change in candidate.changes:
-        objects = units[unit.name].inventory.objects if unit.name in units else {}
-        for edit in (each for each in change.edits if each.known in objects and not uses_own(each)):
-            is_a_word = edit.path and isinstance(edit.path[-1], int)
-            value = value_at(objects[edit.known], edit.path)
-            is_lost = edit.verb is Verb.SET and isinstance(edit.value, int) and value != edit.value
-            if is_lost or (edit.verb is not Verb.REMOVE and not is_a_word and value is None):
-                return "Another patch or a template overrides it."
+        if any(_is_overridden(edit, objects.get(unit.name, {})) for edit in change.edits):
+            return "Another patch or a template overrides it."
     return ""
 
 
+def _is_overridden(edit: Edit, objects: Objects) -> bool:
+    """Whether the rendered object lacks what the edit has written to its source."""
+    if edit.known not in objects or uses_own(edit):
+        return False
+    value = value_at(objects[edit.known], edit.path)
+    if edit.verb is Verb.SET and isinstance(edit.value, int) and value != edit.value:
+        return True
+    is_list_item = bool(edit.path) and isinstance(edit.path[-1], int)
+    return edit.verb is not Verb.REMOVE and not is_list_item and value is None
+
+
 def _live_fault(candidate: Candidate, trial: _Trial) -> str:
+    """Says which of its measured findings remains, and notes all such in the candidate; empty if none does."""
     failures = trial.failures
-    candidate.after = [failures[each.key] for each in _measured(candidate) if each.key in failures]
+    candidate.after = [failures[finding.key] for finding in _measured(candidate) if finding.key in failures]
     return f"The finding remains: {candidate.after[0].message}" if candidate.after else ""
 
 
 def _conclude(candidate: Candidate, results: Sequence[Result]) -> None:
-    """That a finding is missing proves nothing: its step must have judged the same object."""
-    after = []
+    """Marks the candidate as proved if each of its measured findings has turned into a PASS.
+
+    That a finding is missing proves nothing: its step must have judged the same object.
+    """
+    proofs = []
     for finding in _measured(candidate):
-        own = [each for each in results if each.subject == finding.subject and each.rule.step is finding.rule.step]
-        same = [each for each in own if each.rule.name == finding.rule.name and each.aspect in {"", finding.aspect}]
-        drilled = [each for each in own if each.aspect and each.aspect == finding.aspect]
-        doubts = [each for each in (*same, *drilled) if each.status is Status.UNKNOWN]
-        doubts += [each for each in results if each.rule == unfinished(finding.rule.step)]
-        passed = [each for each in same or own if each.status is Status.PASS]
-        if doubts or not passed or (finding.rule.promise and not same):
-            candidate.why = f"The proof is UNKNOWN: {doubts[0].message if doubts else 'nothing measured it.'}"
+        if doubts := _doubts(finding, results):
+            candidate.why = f"The proof is UNKNOWN: {doubts[0].message}"
             return
-        after.append(next((each for each in passed if each.key == finding.key), passed[0]))
-    if after:
-        candidate.state, candidate.after = FixState.PROVED, after
+        proof = _passed_instead(finding, results)
+        if proof is None:
+            candidate.why = "The proof is UNKNOWN: nothing measured it."
+            return
+        proofs.append(proof)
+    if proofs:
+        candidate.state = FixState.PROVED
+        candidate.after = proofs
+
+
+def _doubts(finding: Result, results: Sequence[Result]) -> list[Result]:
+    """What is UNKNOWN of the finding's rule or drill on its subject, and why its step did not finish."""
+    on_subject = _on_same_subject(finding, results)
+    same_drill = [result for result in on_subject if result.aspect and result.aspect == finding.aspect]
+    related = (*_of_same_rule(finding, on_subject), *same_drill)
+    unknown = [result for result in related if result.status is Status.UNKNOWN]
+    return unknown + [result for result in results if result.rule == unfinished(finding.rule.step)]
+
+
+def _passed_instead(finding: Result, results: Sequence[Result]) -> Result | None:
+    """The PASS that stands in the finding's place. For a rule that reports no PASS, any of its step will do."""
+    on_subject = _on_same_subject(finding, results)
+    same_rule = _of_same_rule(finding, on_subject)
+    if finding.rule.promise and not same_rule:
+        return None
+    passed = [result for result in same_rule or on_subject if result.status is Status.PASS]
+    if not passed:
+        return None
+    return next((result for result in passed if result.key == finding.key), passed[0])
+
+
+def _on_same_subject(finding: Result, results: Sequence[Result]) -> list[Result]:
+    """The results of the finding's step on its subject."""
+    return [result for result in results if result.subject == finding.subject and result.rule.step is finding.rule.step]
+
+
+def _of_same_rule(finding: Result, results: Sequence[Result]) -> list[Result]:
+    return [
+        result for result in results if result.rule.name == finding.rule.name and result.aspect in {"", finding.aspect}
+    ]

@@ -77,7 +77,7 @@ class _Probe:
             for bucket in buckets:
                 self._try(bucket)
         except SimError as error:
-            self.platform.cluster.require_leave()
+            self.platform.cluster.raise_if_stopped()
             message = f"{error.what} {error.evidence}"
             self.recorder.record(ops.BUCKET, self.subject, Outcome.INDETERMINATE, message=message)
         finally:
@@ -91,7 +91,7 @@ class _Probe:
             "list": self.store.anonymous_list(bucket).status,
             "write": self.store.anonymous_put(bucket, self.name, _BODY).status,
         }
-        self.platform.cluster.require_leave()
+        self.platform.cluster.raise_if_stopped()
         detail: Object = {"bucket": bucket, "control": bucket == self.name, "statuses": answers}
         opened_by = _opened_by(bucket, self.platform.inventory)
         self.recorder.record(ops.BUCKET, self.subject, outcome_of(stored.accepted), opened_by=opened_by, **detail)

@@ -12,7 +12,6 @@ from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.context import LiveOptions
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.observers.http_requests import (
@@ -26,6 +25,7 @@ from sim.verify.observers.http_requests import (
 from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
 from sim.verify.observers.request_paths import Route
+from sim.verify.options import LiveOptions
 
 Needs = Mapping[ObjectId, Collection[ObjectId]]
 """Of each program: the workloads that it connects to."""

@@ -31,12 +31,13 @@ def try_host_names(
     """``pods``: workload → its pod. Names outside the cluster are not looked up, nor its addresses connected to."""
     api, resolver = platform.cluster.api, _Resolver(prober)
     seen = platform.cluster.namespaces
+    capabilities = platform.cluster.capabilities
     inside = {each["spec"].get("clusterIP") for name in seen for each in api.items(SERVICES, name)}
     inside |= {each["status"].get("podIP") for name in seen for each in api.items(PODS, name)}
     running = {each.id for each in platform.running()}
     asked = []
     for number, host in enumerate(hosts):
-        is_hidden = platform.cluster.shared and host.service and host.service.id.created_in not in seen
+        is_hidden = not capabilities.deploys_workloads and host.service and host.service.id.created_in not in seen
         if host.in_cluster and not is_hidden and (pod := pods.get(str(host.workload.id))):
             name = resolver.resolve(pod, host.host)
             addresses = inside.intersection(name.evidence.split()) if name.reach is Reach.CONNECTED else set()
@@ -58,7 +59,7 @@ def try_host_names(
             resolved=resolved.value,
             reach=best.value if best else "",
             udp=is_udp(host),
-            by_operator=not platform.cluster.shared and is_operators_host(made, host),
+            by_operator=not capabilities.has_operators and is_operators_host(made, host),
             mesh=next(filter(None, map(platform.mesh, host.targets)), ""),
             target_runs=any(each.id in running for each in host.targets),
             target_is_stand_in=any(platform.has_stand_in(each) for each in host.targets if each.id in running),

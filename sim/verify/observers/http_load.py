@@ -27,10 +27,10 @@ from sim.support.objectives import Objective
 from sim.support.pipes import child_environment
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.context import LiveOptions
 from sim.verify.events import operations as ops
 from sim.verify.observers.attempts import load_until_decided
 from sim.verify.observers.locust_pods import USERS, load_from_pods, locust_figures
+from sim.verify.options import LiveOptions
 
 _RATE_PER_S, _WARM_UP_S, _MEASURED_S = 40.0, 2.0, 10.0
 _SAMPLES = 300

@@ -19,9 +19,9 @@ from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
-from sim.verify.context import LiveOptions
 from sim.verify.events import operations as ops
 from sim.verify.observers.request_paths import Route, routes_of, unusable_urls
+from sim.verify.options import LiveOptions
 
 _EVERY_S = 0.5
 MOST_PER_S = 60.0
@@ -128,7 +128,7 @@ def _queues(platform: Deployed, routes: Sequence[Route], alone: dict[Route, Http
 
 
 def _ask(platform: Deployed, clients: Sequence[HttpClient]) -> list[HttpAnswer]:
-    platform.cluster.require_leave()
+    platform.cluster.raise_if_stopped()
     return all_answers(platform.relay, clients, platform.recorder.clock)
 
 

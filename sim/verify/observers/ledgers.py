@@ -90,7 +90,8 @@ def _replicas_of(platform: Deployed, server: Server, store: LedgerStore, name: s
     """The other workloads on which a write to its ledger ``name`` arrives. Asking takes a login."""
     replication, mark = platform.replication, f"mark-{secrets.token_hex(8)}"
     others = (each for each in platform.real_servers() if each.software == server.software and each is not server)
-    allowed = (each for each in others if not (platform.cluster.shared and why_spared(platform.view, each.workload)))
+    may_change = platform.cluster.capabilities.may_change_workloads
+    allowed = (each for each in others if may_change or not why_spared(platform.view, each.workload))
     candidates = [each for each in allowed if not each.obstacle and replication.has_only_replicas(each)]
 
     def has_mark(replica: Server) -> bool:

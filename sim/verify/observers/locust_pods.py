@@ -13,7 +13,7 @@ from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.support.waiting import wait_until
-from sim.verify.context import LiveOptions
+from sim.verify.options import LiveOptions
 
 USERS = 20
 """For each worker."""
@@ -41,12 +41,19 @@ _RUN = 'cd /tmp; printenv SIM_LOCUSTFILE > load.py; locust -f load.py --loglevel
 _REPORT = f'for file in load_stats.csv load_failures.csv; do cat $file; printf -- "{_PART}"; done; tail -c 400 said'
 
 
+def _usual_workers(cluster: DrilledCluster) -> int:
+    """One for each node, where the nodes are separate machines and the load reaches only what sim has deployed."""
+    if cluster.capabilities.deploys_on_foreign_nodes:
+        return min(len(cluster.api.items(NODES)), _MOST_BY_DEFAULT)
+    return 1
+
+
 def load_from_pods(
     cluster: DrilledCluster, origin: str, asked: tuple[str, str], options: LiveOptions
 ) -> dict[str, Any]:
     """``asked``: the Host header and the path. The pods end by themselves. Raises RigError."""
     (host, path), file = asked, options.locustfile
-    workers = options.workers or (min(len(cluster.api.items(NODES)), _MOST_BY_DEFAULT) if options.deploy else 1)
+    workers = options.workers or _usual_workers(cluster)
     image = options.images.get(LOCUST_IMAGE, LOCUST_IMAGE)
     cluster.image_for(image)
     text = file.read_text(encoding="utf-8", errors="replace") if file else _GETTING
@@ -77,7 +84,7 @@ def load_from_pods(
         create("load", f"sim-load-{number}", _RUN, "--worker", "--master-host", address)
 
     def running() -> str | None:
-        cluster.require_leave()
+        cluster.raise_if_stopped()
         phase = (cluster.api.get(PODS, cluster.home, name_of(leader)) or leader)["status"].get("phase")
         return None if phase in {"Succeeded", "Failed"} else f"its pod is {phase}"
 

@@ -99,7 +99,7 @@ class PodChanges:
                 detail: Object = {"container": about.get("fieldPath", "").partition("{")[2].removesuffix("}")}
                 if not is_kill:  # what an exec probe prints may hold secrets that sim has not read
                     detail["timed_out"] = bool(_TIMED_OUT.search(message))
-                    detail["message"] = "" if self.platform.cluster.shared else message.strip()
+                    detail["message"] = message.strip() if self.platform.cluster.capabilities.knows_all_secrets else ""
                 found = Change.LIVENESS_KILL if is_kill else Change.LIVENESS_FAILED
                 self._record(known.workload, about["name"], found, detail)
 

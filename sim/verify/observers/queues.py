@@ -44,7 +44,7 @@ def read_queues(platform: Deployed, recorder: Recorder, server: Server) -> Seque
 def _read(platform: Deployed, server: Server, queues: Queues) -> Sequence[Queue]:
     """In the user's cluster, sim's Role lets it run no command in a pod."""
     pod = _ready_pod(platform, server)
-    if not platform.cluster.shared:
+    if platform.cluster.capabilities.may_change_workloads:
         return queues.by_command(command_in(platform, server, pod))
     if platform.relay.refusal(address := pod["status"]["podIP"], queues.api_port):
         raise Unreachable("It has no management API, and sim runs no command in a pod of your cluster.")
@@ -78,7 +78,9 @@ def weakest(found: Sequence[Queue]) -> Queue | None:
 def imitate_queues(platform: Deployed, recorder: Recorder, server: Server) -> None:
     """A policy is set only on sim's own cluster. Without it, a mirrored queue is most like a quorum queue."""
     model, queues = weakest(read_queues(platform, recorder, server)), server.store.clustering.queues
-    if model is None or queues is None or (model.replication and platform.cluster.shared):
+    if model is None or queues is None:
+        return
+    if model.replication and not platform.cluster.capabilities.may_change_workloads:
         return
     if model.replication:
         try:

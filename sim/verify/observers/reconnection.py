@@ -133,9 +133,8 @@ class Reconnecting:
         """Not in the user's cluster, where sim touches only the pods that its plan names."""
         platform, view = self.platform, self.platform.view
         details = {each[0].workload.id: self._described(each) for each in stuck}
-        restarted = [
-            each[0].workload for each in stuck if not platform.cluster.shared and view.controller(each[0].workload)
-        ]
+        may_restart = platform.cluster.capabilities.may_change_workloads
+        restarted = [each[0].workload for each in stuck if may_restart and view.controller(each[0].workload)]
         old = {uid_of(one.pod): one for each in stuck for one in each if one.workload in restarted}
         for uid, each in old.items():
             with suppress(Refused):  # it has just been replaced

@@ -37,7 +37,7 @@ class Clustered:
             read_queues(self.platform, recorder, self.server)
         if not self._primaries or self._primaries_now() in (self._primaries, set()):
             return
-        if not self.platform.cluster.shared and not self._is_known(recorder):
+        if self.platform.cluster.capabilities.may_change_workloads and not self._is_known(recorder):
             Rejoining(self.platform, self.server, until_set(self.stopping)).record(recorder)
         self._primaries = self._primaries_now() or self._primaries
         self._services = follow_failover(self.platform, recorder, self.server, self._services)

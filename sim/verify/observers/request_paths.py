@@ -12,8 +12,8 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.values import entries
-from sim.verify.context import LiveOptions
 from sim.verify.observers.http_load import target_of
+from sim.verify.options import LiveOptions
 
 _MOST_PATHS = 8
 """Of one port. The user's own come first."""
@@ -47,9 +47,14 @@ class Route:
         return any(each.id == workload.id for each in self.service.workloads)
 
 
+def _project_urls(options: LiveOptions) -> tuple[str, ...]:
+    """Those that may be requested: a GET may have an effect."""
+    return options.urls if options.capabilities.may_change_workloads else ()
+
+
 def unusable_urls(inventory: Inventory, options: LiveOptions) -> Iterator[str]:
     """A project's URLs may be meant for other manifests than these."""
-    for url in () if options.shared else options.urls:
+    for url in _project_urls(options):
         try:
             target_of(url, inventory)
         except BadInput as error:
@@ -59,7 +64,7 @@ def unusable_urls(inventory: Inventory, options: LiveOptions) -> Iterator[str]:
 def routes_of(inventory: Inventory, programs: Collection[Workload], options: LiveOptions) -> list[Route]:
     """In the user's cluster only what the kubelet requests anyway, and ``--url``: any other GET may have an effect."""
     given, own, routes = [], {each.id for each in programs}, list[Route]()
-    for url in filter(None, (options.url, *(() if options.shared else options.urls))):
+    for url in filter(None, (options.url, *_project_urls(options))):
         try:
             given.append(target_of(url, inventory))
         except BadInput:
@@ -72,7 +77,9 @@ def routes_of(inventory: Inventory, programs: Collection[Workload], options: Liv
                 (each.host, each.path or "/") for each in given if (each.service.id, each.port) == (service.id, port)
             ]
             probed = list(_of_probes(service, port))
-            public = [] if options.shared else [*_of_ingresses(inventory, service, port), ("", "/")]
+            public = []
+            if options.capabilities.may_change_workloads:
+                public = [*_of_ingresses(inventory, service, port), ("", "/")]
             routes += _distinct(service, port, [*named, *probed, *public], {path for _, path in probed})
     return routes
 

@@ -51,7 +51,9 @@ def unhealthy(view: View, workloads: Sequence[Workload]) -> list[Workload]:
 
 def require_health(platform: Deployed) -> None:
     view = platform.view
-    causes = platform.wait_for(platform.workloads, lambda each: not unhealthy(view, [each]), "health check")
+    causes = platform.wait_for(
+        platform.workloads, lambda each: not unhealthy(view, [each]), "health check", goal="to be healthy"
+    )
     if causes:
         named = [each for each in platform.workloads if each.id in causes][:3]
         raise RigError(

@@ -78,7 +78,7 @@ def _record(platform: Deployed, recorder: Recorder, server: Server, written: Wri
         clients=written.clients,
         primaries=pods.primaries,
         replicas=pods.replicas,
-        **({} if platform.cluster.shared else _write(platform, server, written)),
+        **(_write(platform, server, written) if platform.cluster.capabilities.may_change_workloads else {}),
     )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from sim.errors import SimError
 from sim.manifests.audit.answers import ServerAnswers
@@ -19,7 +19,7 @@ from sim.verify.checks.accepted.jobs import job_results
 from sim.verify.checks.accepted.stray_logins import stray_login_results
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.predicted.table import PREDICTIONS
-from sim.verify.context import Verification
+from sim.verify.context import Verification, has_live_step
 from sim.verify.steps.documented import as_documented
 
 _REASONS = 3
@@ -39,57 +39,78 @@ class _Checked:
         return cls(unit, auditor_of(unit.manifests, unit.base), others)
 
 
+@dataclass(slots=True)
+class _Asked:
+    """What API servers have answered, by unit. ``why_not``: why one has no answers. ``is_needed``: it should have."""
+
+    answers: dict[str, ServerAnswers] = field(default_factory=dict)
+    why_not: str = "no API server was asked (--no-server)"
+    is_needed: bool = False
+
+
 def accepted(context: Verification) -> Iterator[Result]:
-    answers, why_not, needed = dict[str, ServerAnswers](), "no API server was asked (--no-server)", False
-    options = context.options  # a dry run needs a cluster that is new and sim's own
-    live = context.steps[-1].number > Step.DOCUMENTED.number and not (options.shared or options.deploy or options.reuse)
-    checked = [_Checked.of(context, each) for each in context.units]
+    """Audits each unit, with the answers of an API server if there is one."""
+    checked_units = [_Checked.of(context, unit) for unit in context.units]
+    asked = _Asked()
     if context.server is not False:
-        context.found(Step.ACCEPTED, _without_server(checked))  # a server takes up to minutes to start
+        # A server takes up to minutes to start.
+        context.hooks.on_results(Step.ACCEPTED, _without_server(checked_units))
+        on_cluster = _gets_a_new_cluster(context)
         try:
-            _ask(context, answers, live=live)
+            _ask(context, asked.answers, on_cluster=on_cluster)
         except SimError as error:
-            needed = live or context.server is True
-            why_not = f"no API server was asked: {error.what}"
-    yield from across(
-        [(each.unit, _results(context, each, answers.get(each.unit.name), why_not, needed=needed)) for each in checked]
-    )
+            asked.is_needed = on_cluster or context.server is True
+            asked.why_not = f"no API server was asked: {error.what}"
+    yield from across([(checked.unit, _results(context, checked, asked)) for checked in checked_units])
     if not any(map(_has_workloads, context.units)):
-        unread = [each.message for unit in context.units for each in unit.manifests.failures]
+        unread = [failure.message for unit in context.units for failure in unit.manifests.failures]
         yield no_evidence(Step.ACCEPTED).unknown(
             "", "No workload was found.", *unread[:_REASONS], mend="name the folder or repository that has them"
         )
 
 
-def _without_server(checked: Sequence[_Checked]) -> Iterator[Result]:
-    yield from across([(each.unit, (*each.audit(None, "").findings, *each.others)) for each in checked])
+def _gets_a_new_cluster(context: Verification) -> bool:
+    """Whether a later step starts a cluster that is new and sim's own, as a dry run needs it."""
+    options = context.options
+    return has_live_step(context.steps) and options.capabilities.controls_nodes and not options.reuse
+
+
+def _without_server(checked_units: Sequence[_Checked]) -> Iterator[Result]:
+    yield from across(
+        [(checked.unit, (*checked.audit(None, "").findings, *checked.others)) for checked in checked_units]
+    )
 
 
 def _is_empty(context: Verification, unit: Unit) -> bool:
-    """Nothing of it could be read, unlike other units."""
-    return not unit.manifests.read and any(each.manifests.read for each in context.units)
+    """Whether nothing of it could be read, unlike other units."""
+    return not unit.manifests.read and any(sibling.manifests.read for sibling in context.units)
 
 
 def _has_workloads(unit: Unit) -> bool:
     return bool(unit.inventory.operated or Pods(unit.inventory.objects, unit.inventory.workloads).workloads)
 
 
-def _results(
-    context: Verification, checked: _Checked, answers: ServerAnswers | None, why_not: str, *, needed: bool
-) -> Iterator[Result]:
-    found = checked.audit(answers, why_not)
-    yield from (*found.findings, *found.unavailable)
-    context.notes += found.notes
+def _results(context: Verification, checked: _Checked, asked: _Asked) -> Iterator[Result]:
+    answers = asked.answers.get(checked.unit.name)
+    audit = checked.audit(answers, asked.why_not)
+    yield from (*audit.findings, *audit.unavailable)
+    context.state.notes += audit.notes
     if _is_empty(context, checked.unit):
         return
-    failed = {each.rule for each in found.findings}
-    for rule in found.judged:
+    failed = {finding.rule for finding in audit.findings}
+    for rule in audit.judged:
         if rule not in failed:
             yield rule.passed("", f"Not found: {rule.title[0].lower()}{rule.title[1:]}")
-    for rule, why in found.not_checked.items():
-        mend = "sim doctor" if needed else "--server" if answers is None else ""
-        yield rule.unknown("", why, origin=Origin.SIM, beyond_fidelity=not needed, mend=mend)
+    fix = _how_to_get_answers(asked, answers)
+    for rule, why in audit.not_checked.items():
+        yield rule.unknown("", why, origin=Origin.SIM, beyond_fidelity=not asked.is_needed, mend=fix)
     yield from checked.others
+
+
+def _how_to_get_answers(asked: _Asked, answers: ServerAnswers | None) -> str:
+    if asked.is_needed:
+        return "sim doctor"
+    return "--server" if answers is None else ""
 
 
 def _beside_audit(context: Verification, unit: Unit) -> Iterator[Result]:
@@ -97,14 +118,15 @@ def _beside_audit(context: Verification, unit: Unit) -> Iterator[Result]:
     yield from stray_login_results(unit.inventory)
     yield from job_results(unit.inventory)
     yield from (result for predict in PREDICTIONS for result in predict(unit.inventory))
-    yield from context.predictions(unit)
+    yield from context.hooks.predict_upgrade(unit)
     yield from chart_value_results(unit.manifests, unit.values, unit.base)
 
 
-def _ask(context: Verification, answers: dict[str, ServerAnswers], *, live: bool) -> None:
-    """A dry run creates namespaces, so only the unit that is deployed later is tried on that cluster.
+def _ask(context: Verification, answers: dict[str, ServerAnswers], *, on_cluster: bool) -> None:
+    """Fills ``answers`` by a dry run of each unit. Raises SimError, and leaves those that it has.
 
-    The others get an API server alone. Raises SimError.
+    A dry run creates namespaces, so only the unit that is deployed later is tried on that cluster. The others get an
+    API server alone.
     """
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - the engine's libraries are slow to load
     from sim.backends.kubernetes.control_plane.prerequisites import WITHOUT_METRICS, has_images  # noqa: PLC0415
@@ -112,14 +134,14 @@ def _ask(context: Verification, answers: dict[str, ServerAnswers], *, live: bool
     from sim.backends.kubernetes.dry_run.server import bare_api_server  # noqa: PLC0415
     from sim.verify.deployment.cluster_source import drilled_cluster  # noqa: PLC0415
 
-    if live and context.manifests.read:
+    if on_cluster and context.manifests.read:
         if Step.DOCUMENTED in context.steps and context.topology and not has_images(WITHOUT_METRICS):
             with suppress(SimError):  # step 2 reports it in its turn
-                context.found(Step.DOCUMENTED, as_documented(context))  # the cluster's images take minutes
+                context.hooks.on_results(Step.DOCUMENTED, as_documented(context))  # the cluster's images take minutes
         api = context.once(drilled_cluster).api
         context.say("asking the API server about every object")
         answers[context.units[0].name] = dry_run(api, context.manifests)
-    if others := [each for each in context.units if each.manifests.read and each.name not in answers]:
+    if others := [unit for unit in context.units if unit.manifests.read and unit.name not in answers]:
         with bare_api_server(connect(), context.say if context.server else None) as api:
             for unit in others:
                 answers[unit.name] = dry_run(api, unit.manifests)

@@ -22,23 +22,25 @@ from sim.verify.context import Verification
 
 
 def as_documented(context: Verification) -> Iterator[Result]:
+    """Compares each unit that is the documented platform with what sim renders from the topology."""
     if context.topology is None:
         return
-    compared = [(each, documented) for each in context.units if (documented := context.documented(each))]
-    yield from across([(unit, _compared(context, context.topology, unit, documented)) for unit, documented in compared])
+    pairs = [(unit, documented) for unit in context.units if (documented := context.documented(unit))]
+    yield from across([(unit, _compared(context, context.topology, unit, documented)) for unit, documented in pairs])
 
 
 def _compared(context: Verification, topology: Topology, unit: Unit, documented: ManifestSet) -> Iterator[Result]:
-    for unread in documented.unread:
+    if documented.unread:
+        unread = documented.unread[0]
         raise RigError(
             "The topology's own manifests were not built.", evidence=unread.message, next_step=unread.next_step
         )
     sides = Sides(discover(documented.objects), unit.inventory, topology)
     policies = _policies(documented), _policies(unit.manifests)
     results = list(differences(sides, policies, whole=unit.manifests.is_whole))
-    deployed = Counter(each.status for each in results if each.rule is MISSING)
+    deployed = Counter(result.status for result in results if result.rule is MISSING)
     if deployed[Status.FAIL] > 2 * deployed[Status.PASS]:
-        context.notes.append(
+        context.note(
             f"most of the topology {topology.name} is not in these paths. For another platform, give"
             " --no-topology, or a --topology of its own; for a part of this one, name the other paths too"
         )
@@ -46,5 +48,8 @@ def _compared(context: Verification, topology: Topology, unit: Unit, documented:
 
 
 def _policies(manifests: ManifestSet) -> list[NetworkPolicy]:
-    own = (each for known, each in manifests.manifests.items() if known.kind == POLICY and known.group in POLICY_GROUPS)
-    return [read_policy(each.top) for each in own]
+    return [
+        read_policy(manifest.top)
+        for object_id, manifest in manifests.manifests.items()
+        if object_id.kind == POLICY and object_id.group in POLICY_GROUPS
+    ]

@@ -26,6 +26,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
+from sim.verify.deployment.start_record import restarts_of
 from sim.verify.drills.shapes import program_of
 from sim.verify.events import operations as ops
 from sim.verify.observers.attempts import load_until_decided
@@ -33,48 +34,63 @@ from sim.verify.observers.http_load import load_service, steady_figures, target_
 from sim.verify.observers.ledgers import first_write, open_ledger, why_not_written
 
 _WRITERS = 4
-_WARM_UP_S, _MEASURED_S = 1.0, 3.0
+_WARM_UP_S = 1.0
+_MEASURED_S = 3.0
 _UNBOUNDED_PER_S = 100_000.0
 _STEADY_PER_S = 25.0
 """For an objective that names no rate."""
 _STEADY_WRITERS = 16
 _LEDGER = "rate"
 _STEADY_AT_ONCE = 6
+Objectives = Mapping[str, Objective]
 
 
 def fast_enough(context: Verification) -> None:
+    """Measures the servers' write rates, and with ``--url`` a Service under load."""
     platform = context.once(deployed)
-    scope = context.scope
-    recorder, objectives = platform.recorder.of(ops.FAST), _objectives(context)
-    if not platform.cluster.own_nodes:
+    recorder = platform.recorder.of(ops.FAST)
+    objectives = _objectives(context)
+    _rate_servers(context, platform, recorder, objectives)
+    if context.options.url:
+        _load_url(context, platform, recorder, objectives)
+
+
+def _rate_servers(context: Verification, platform: Deployed, recorder: Recorder, objectives: Objectives) -> None:
+    if not platform.cluster.capabilities.controls_nodes:
         recorder.leave_out("the servers' rates", "they would be those of the API server's port-forward")
-    else:
-        servers = [each for each in platform.real_servers() if not scope or each.workload.id in scope.rated]
-        written = _measure_servers(platform, recorder, servers, objectives)
-        if context.kept_cluster:  # an object store takes longer over that than over the measurement
-            _empty_ledgers(platform, written)
-    if context.options.url and (why := platform.cluster.left_out.get(Activity.LOAD)):
+        return
+    scope = context.scope
+    servers = [server for server in platform.real_servers() if not scope or server.workload.id in scope.rated]
+    written = _measure_servers(platform, recorder, servers, objectives)
+    if platform.cluster.kept:  # only then: an object store takes longer over that than over the measurement
+        _empty_ledgers(platform, written)
+
+
+def _load_url(context: Verification, platform: Deployed, recorder: Recorder, objectives: Objectives) -> None:
+    if why := platform.cluster.left_out.get(Activity.LOAD):
         recorder.leave_out("the HTTP load", why, on_purpose=False)
-    elif context.options.url and (not scope or scope.loads_url):
+    elif not context.scope or context.scope.loads_url:
         service = target_of(context.options.url, platform.inventory).service.id
         load_service(platform, recorder, context.options, objective_of(objectives, service.name, service.created_in))
 
 
-def _objectives(context: Verification) -> Mapping[str, Objective]:
-    """The project's; for all others, the topology's. A misspelt name must not go unnoticed."""
-    own, inventory = context.options.objectives, context.inventory
-    subjects = (*(each.workload.id for each in inventory.servers), *(each.id for each in inventory.services))
-    known = {ANY, *(key for each in subjects for key in keys_for(each.name, each.created_in))}
-    context.notes += (f"the objective {name} names no server and no Service" for name in own if name not in known)
+def _objectives(context: Verification) -> Objectives:
+    """The project's objectives, and the topology's for all others. A misspelt name gets a note."""
+    of_project, inventory = context.options.objectives, context.inventory
+    subjects = [server.workload.id for server in inventory.servers] + [service.id for service in inventory.services]
+    valid_names = {ANY, *(key for subject in subjects for key in keys_for(subject.name, subject.created_in))}
+    for name in of_project:
+        if name not in valid_names:
+            context.note(f"the objective {name} names no server and no Service")
     if context.topology is None:
-        return own
+        return of_project
     documented = context.topology.gateway.objectives
-    return {ANY: Objective(documented.p99_s * 1000, error_share=documented.error_share), **own}
+    return {ANY: Objective(documented.p99_s * 1000, error_share=documented.error_share), **of_project}
 
 
 @dataclass(frozen=True, slots=True)
 class _Measured:
-    """``burst``: its figures, which are recorded once the steady rate is known, too."""
+    """A server after its burst. The figures are recorded once the steady rate is known, too."""
 
     server: Server
     objective: Objective | None
@@ -83,51 +99,63 @@ class _Measured:
 
 
 def _measure_servers(
-    platform: Deployed, recorder: Recorder, servers: Sequence[Server], objectives: Mapping[str, Objective]
+    platform: Deployed, recorder: Recorder, servers: Sequence[Server], objectives: Objectives
 ) -> list[Server]:
-    """Returns those that were written to: several at once at sim's own low rate, and alone at a rate of the user's."""
-    running, first, light = {each.id for each in platform.running()}, dict[object, str](), list[_Measured]()
+    """Measures one server of each configuration, and returns those that were written to.
+
+    The steady rate is measured on several at once if it is sim's own low one, and alone if it is the user's.
+    """
+    running = {workload.id for workload in platform.running()}
+    first_with: dict[object, str] = {}
+    at_low_rate: list[_Measured] = []
     for server in servers:
         objective = objective_of(objectives, server.workload.name, server.workload.namespace)
-        subject, settings = str(server.workload.id), (rate_settings(server), objective)
+        subject = str(server.workload.id)
+        settings = (rate_settings(server), objective)
         if server.workload.id not in running:
             recorder.record(ops.RATE, subject, Outcome.FAILED, message="it does not run")
         elif obstacle := why_not_written(platform, server):
             recorder.record(ops.RATE, subject, Outcome.INDETERMINATE, message=obstacle)
-        elif settings in first:
-            recorder.record(ops.RATE, subject, Outcome.OK, same_as=first[settings])
+        elif settings in first_with:
+            recorder.record(ops.RATE, subject, Outcome.OK, same_as=first_with[settings])
         elif measured := _burst(platform, recorder, server, objective):
-            first[settings] = subject
+            first_with[settings] = subject
             if objective and not objective.rate_per_s:
-                light.append(measured)
+                at_low_rate.append(measured)
             else:
                 _finish(platform, recorder, [measured])
-    for start in range(0, len(light), _STEADY_AT_ONCE):
-        _finish(platform, recorder, light[start : start + _STEADY_AT_ONCE])
-    return [each for each in servers if str(each.workload.id) in first.values()]
+    _finish_in_groups(platform, recorder, at_low_rate)
+    return [server for server in servers if str(server.workload.id) in first_with.values()]
+
+
+def _finish_in_groups(platform: Deployed, recorder: Recorder, measured: Sequence[_Measured]) -> None:
+    for start in range(0, len(measured), _STEADY_AT_ONCE):
+        _finish(platform, recorder, measured[start : start + _STEADY_AT_ONCE])
 
 
 def rate_settings(server: Server) -> str:
     """What decides a server's speed. Eleven databases from one template are measured once."""
-    container, volume = server.container, server.data.kind if server.data else ""
+    container = server.container
+    volume = server.data.kind if server.data else ""
     parts = (program_of(container, is_server=True), container.spec.get("resources"), server.workload.replicas, volume)
     return json.dumps(parts, sort_keys=True, default=str)
 
 
 def _burst(platform: Deployed, recorder: Recorder, server: Server, objective: Objective | None) -> _Measured | None:
+    """Writes to the server as fast as it answers. None if it refuses the first write."""
     subject = str(server.workload.id)
     platform.say(f"writing to {server.workload.name}")
     with closing(open_ledger(platform, server, _LEDGER, direct=True)) as store:
         if refusal := first_write(platform, store):
             recorder.record(ops.RATE, subject, Outcome.FAILED, message=refusal)
             return None
-    restarts = _restarts(platform, server)
+    restarts = restarts_of(platform.view.pods(server.workload))
     burst = _until_decided(platform, server, partial(_burst_figures, platform, recorder, server))
     return _Measured(server, objective, restarts, burst)
 
 
 def _until_decided(platform: Deployed, server: Server, load: Callable[[], dict[str, Any]]) -> dict[str, Any]:
-    """Each further attempt finds an empty ledger, since it writes the same entries."""
+    """Repeats the load while contention leaves it undecided, on an empty ledger: it writes the same entries."""
     return load_until_decided(platform, load, before_again=partial(_empty_ledgers, platform, [server]))
 
 
@@ -138,24 +166,25 @@ def _burst_figures(platform: Deployed, recorder: Recorder, server: Server) -> di
         recorder.clock.sleep_s(_WARM_UP_S + _MEASURED_S)
     from_s = progress.began_s - recorder.origin_s + _WARM_UP_S
     # With those that were under way at the end: the slowest would otherwise be left out.
-    writes = [each for each in only(aside.history, ledger_ops.WRITE) if each.t_s >= from_s]
-    good = [each for each in writes if each.outcome is Outcome.OK]
+    writes = [write for write in only(aside.history, ledger_ops.WRITE) if write.t_s >= from_s]
+    good = [write for write in writes if write.outcome is Outcome.OK]
     return {
         "connections": _WRITERS,
-        "duration_s": round(max([from_s + _MEASURED_S, *(each.t_s for each in writes)]) - from_s, 3),
+        "duration_s": round(max([from_s + _MEASURED_S, *(write.t_s for write in writes)]) - from_s, 3),
         "acknowledged": len(good),
         "failed": len(writes) - len(good),
-        "p99_s": Latencies(each.detail["latency_s"] for each in good).quantile_s(0.99),
-        "message": next((each.detail["message"] for each in writes if "message" in each.detail), progress.failure),
+        "p99_s": Latencies(write.detail["latency_s"] for write in good).quantile_s(0.99),
+        "message": next((write.detail["message"] for write in writes if "message" in write.detail), progress.failure),
     }
 
 
 def _finish(platform: Deployed, recorder: Recorder, together: Sequence[_Measured]) -> None:
-    """The steady rate of those with an objective."""
-    workloads = [each.server.workload for each in together]
+    """Measures the steady rate of those with an objective, all at once, and records each server's figures."""
+    workloads = [measured.server.workload for measured in together]
 
     def finish(measured: _Measured) -> None:
-        server, steady = measured.server, None
+        server = measured.server
+        steady = None
         if measured.objective:
             steady = _until_decided(platform, server, partial(_steady, platform, server, measured.objective, workloads))
         recorder.record(
@@ -163,14 +192,14 @@ def _finish(platform: Deployed, recorder: Recorder, together: Sequence[_Measured
             str(server.workload.id),
             Outcome.OK,
             kind=server.kind,
-            restarts=_restarts(platform, server) - measured.restarts,
+            restarts=restarts_of(platform.view.pods(server.workload)) - measured.restarts,
             fidelity=platform.fidelity(server.workload).value,
             steady=steady,
             **measured.burst,
         )
 
-    if any(each.objective for each in together):
-        platform.say(f"writing at a steady rate to {listed(each.name for each in workloads)}")
+    if any(measured.objective for measured in together):
+        platform.say(f"writing at a steady rate to {listed(workload.name for workload in workloads)}")
     # The first in this thread, where Ctrl-C ends it at once: at a low rate of the user's it takes minutes.
     pool = ThreadPoolExecutor(len(together), thread_name_prefix="steady")
     try:
@@ -188,7 +217,10 @@ def _empty_ledgers(platform: Deployed, servers: Sequence[Server]) -> None:
 
 
 def _steady(platform: Deployed, server: Server, objective: Objective, loaded: Sequence[Workload]) -> dict[str, Any]:
-    """Open loop: a write's time counts from when it was due, so a server that falls behind shows it."""
+    """The figures of writes at a steady rate.
+
+    The loop is open: a write's time counts from when it was due, so a server that falls behind shows it.
+    """
     rate_per_s = objective.rate_per_s or _STEADY_PER_S
     with ExitStack() as closed:
         stores = [
@@ -197,10 +229,12 @@ def _steady(platform: Deployed, server: Server, objective: Objective, loaded: Se
         ]
         for number, store in enumerate(stores):  # it connects at its first write
             store.write(f"connect-{number}")
-        load = DirectLoad([partial(_write, each) for each in stores], platform.recorder.clock, random.Random(0))  # noqa: S311
+        writers = [partial(_write, store) for store in stores]
+        load = DirectLoad(writers, platform.recorder.clock, random.Random(0))  # noqa: S311
         figures = steady_figures(load, rate_per_s)
     how = f"{rate_per_s:g} a second for {figures['duration_s']:.0f} s, on {_STEADY_WRITERS} connections"
-    how += f", beside {counted(len(loaded) - 1, 'other server')} under the same load" * (len(loaded) > 1)
+    if len(loaded) > 1:
+        how += f", beside {counted(len(loaded) - 1, 'other server')} under the same load"
     return figures | {"how": how, "objective": asdict(objective)}
 
 
@@ -209,8 +243,3 @@ def _write(store: LedgerStore, number: int) -> str:
     if written.outcome is not Outcome.OK:
         raise Refused(written.message or "no answer", "")
     return "write"
-
-
-def _restarts(platform: Deployed, server: Server) -> int:
-    pods = platform.view.pods(server.workload)
-    return sum(each["restartCount"] for pod in pods for each in pod["status"].get("containerStatuses", ()))

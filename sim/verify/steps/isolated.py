@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from sim.backends.effects import Effect
@@ -14,7 +14,7 @@ from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, Obje
 from sim.backends.probing.model import Answer, Edge, Question, Reach
 from sim.history import Outcome
 from sim.manifests.discover.inventory import discover
-from sim.manifests.discover.model import Workload
+from sim.manifests.discover.model import Service, Workload
 from sim.topology.policy.objects import Cluster, Protocol
 from sim.topology.policy.verdict import Oracle, oracle_of
 from sim.verify.checks.documented.pairs import pair_workloads
@@ -29,57 +29,77 @@ from sim.verify.observers.buckets import try_buckets
 from sim.verify.observers.canary import PROBE_TIMEOUT_S, REJECTED, canary_pods, probe_twice, try_canary
 from sim.verify.observers.host_names import try_host_names
 from sim.verify.observers.safeguards import why_spared
+from sim.verify.scope import Scope
 
 
 def isolated(context: Verification) -> None:
-    platform, remit = context.once(deployed), context.options.shared
-    recorder, cluster = platform.recorder.of(ops.ISOLATED), platform.cluster
-    if why := cluster.left_out.get(Activity.LEDGERS):
+    """Writes to the history who can reach which bucket, port and host name."""
+    platform = context.once(deployed)
+    recorder, left_out = platform.recorder.of(ops.ISOLATED), platform.cluster.left_out
+    if why := left_out.get(Activity.LEDGERS):
         recorder.leave_out("the buckets", why)
     else:
         platform.say("testing bucket access")
-        try_buckets(platform, recorder, remit.consent if remit else None)
-    if why := cluster.left_out.get(Activity.PROBE):
+        try_buckets(platform, recorder, context.options.consent)
+    if why := left_out.get(Activity.PROBE):
         recorder.leave_out("the connections between pods", why, owed=True)
-        return
-    if cluster.shared:
-        recorder.leave_out("connections from other namespaces", "sim's pods run in one of the platform's namespaces")
+    else:
+        _probe_network(context, platform, recorder)
 
+
+def _probe_network(context: Verification, platform: Deployed, recorder: Recorder) -> None:
+    cluster, scope = platform.cluster, context.scope
+    # Only where sim deploys does it get a namespace of its own, from which a stranger can probe.
+    has_outsider = cluster.capabilities.deploys_workloads
+    if not has_outsider:
+        recorder.leave_out("connections from other namespaces", "sim's pods run in one of the platform's namespaces")
     platform.say("probing between the pods")
     recorder.record(ops.PARTS, "", Outcome.OK, parts=parts_of(context))
     stranger, canary = canary_pods(platform)
-    # A pod that is not ready has its address and its policies too, and may be unready because of them.
-    pods = {str(each.id): pod for each in platform.workloads if (pod := probed_pod(platform.view, each))}
+    pods = {str(workload.id): pod for workload in platform.workloads if (pod := probed_pod(platform.view, workload))}
+    sources = _sources(platform, recorder, pods, scope)
+    probing = probing_from(
+        cluster.api, [*sources.values(), stranger], cluster.probe_image, also_to=[canary, *pods.values()]
+    )
+    with probing as prober:
+        closed_as = try_canary(platform, recorder, prober, stranger, canary)
+        if scope and not scope.probes_connections:
+            recorder.record(ops.NOTHING_TO_PROBE, "", Outcome.OK)  # the earlier run's probes still hold
+        else:
+            outsider = {ops.STRANGER: stranger} if has_outsider else {}
+            _probe_all(platform, recorder, prober, _Ends(sources | outsider, pods), rejects=closed_as in REJECTED)
+        try_host_names(platform, recorder, prober, sources, platform.inventory.hosts)
+
+
+def _sources(
+    platform: Deployed, recorder: Recorder, pods: Mapping[str, Object], scope: Scope | None
+) -> dict[str, Object]:
+    """The pods to probe from, by workload: those in the scope to which sim may add a container."""
     sources = dict(pods)
-    if context.scope and not context.scope.probes_connections:
-        sources = {name: pods[name] for name in map(str, sorted(context.scope.resolving)) if name in pods}
-    for workload in (each for each in platform.workloads if cluster.shared and str(each.id) in pods):
+    if scope and not scope.probes_connections:
+        sources = {name: pods[name] for name in map(str, sorted(scope.resolving)) if name in pods}
+    if platform.cluster.capabilities.may_change_workloads:
+        return sources
+    for workload in platform.workloads:
+        if str(workload.id) not in pods:
+            continue
         if why := why_not_probed_from(platform.view, workload):
             recorder.leave_out(f"the connections from {workload.id}", why, owed=True)
             del sources[str(workload.id)]
         else:
-            cluster.permit(Effect.ADDS_TEST_DATA, workload.namespace)
-    targets = [canary, *pods.values()]
-    with probing_from(cluster.api, [*sources.values(), stranger], cluster.probe_image, also_to=targets) as prober:
-        closed_as = try_canary(platform, recorder, prober, stranger, canary)
-        from_outside = {} if cluster.shared else {ops.STRANGER: stranger}
-        ends = _Ends(sources | from_outside, pods)
-        if context.scope and not context.scope.probes_connections:
-            recorder.record(ops.NOTHING_TO_PROBE, "", Outcome.OK)  # the earlier run's probes still hold
-        else:
-            _probe_all(platform, recorder, prober, ends, rejects=closed_as in REJECTED)
-        try_host_names(platform, recorder, prober, sources, platform.inventory.hosts)
+            platform.cluster.permit(Effect.ADDS_TEST_DATA, workload.namespace)
+    return sources
 
 
 def why_not_probed_from(view: View, workload: Workload) -> str:
-    """In the user's cluster. An ephemeral container cannot be removed from its pod."""
+    """Why sim adds no prober to this workload of the user's, where it could not be removed again; else empty."""
     mesh = next(filter(None, map(mesh_of, view.pods(workload))), "")
     return why_spared(view, workload) or (accepts_everything(mesh) if mesh else "")
 
 
 @dataclass(frozen=True, slots=True)
 class _Ends:
-    """Workload → its pod."""
+    """The pods that probes come from and go to, each by its workload."""
 
     sources: Mapping[str, Object]
     targets: Mapping[str, Object]
@@ -94,7 +114,10 @@ def parts_of(context: Verification) -> dict[str, str]:
 
 
 def probed_pod(view: View, workload: Workload) -> Object | None:
-    """One for all: they have the same labels."""
+    """The pod that stands for all of the workload's, which have the same labels.
+
+    A pod that is not ready has its address and its policies too, and may be unready because of them.
+    """
     pods = [] if workload.runs_to_completion else view.pods(workload)
     placed = [pod for pod in pods if pod["status"].get("podIP") and not is_ending(pod) and not has_ended(pod)]
     return max(placed, key=is_ready, default=None)
@@ -106,13 +129,13 @@ class _Policies:
     def __init__(self, platform: Deployed, pods: Sequence[Object]) -> None:
         api, namespaces = platform.cluster.api, sorted(set(map(namespace_of, pods)))
         cluster = Cluster(
-            tuple(namespace_from(found) for name in namespaces if (found := api.get(NAMESPACES, "", name))),
+            tuple(namespace_from(namespace) for name in namespaces if (namespace := api.get(NAMESPACES, "", name))),
             tuple(pod_of(pod, pod["status"]["podIP"]) for pod in pods),
             tuple(
-                policy_of(each)[0]
+                policy_of(policy)[0]
                 for name in namespaces
-                for each in api.items(NETWORK_POLICIES, name)
-                if not is_own(each)
+                for policy in api.items(NETWORK_POLICIES, name)
+                if not is_own(policy)
             ),
         )
         self._together = oracle_of(cluster)
@@ -126,63 +149,100 @@ class _Policies:
         return self._together.decide(edge.source, edge.target, edge.protocol, edge.port).allowed
 
     def said_of(self, edge: Edge) -> dict[str, object]:
-        """``admitted_by``: every policy that lets it in. ``denied``: the directions in which it is not allowed."""
+        """What the policies say of a connection, as details of its probe.
+
+        ``admitted_by``: every policy that lets it in. ``denied``: the directions in which it is not allowed.
+        """
         ends = (edge.source, edge.target, edge.protocol, edge.port)
         decision = self._together.decide(*ends)
         if not decision.allowed:
             refusing = {"egress": decision.egress, "ingress": decision.ingress}
             return {"allowed": False, "denied": [side for side, ruling in refusing.items() if not ruling.allowed]}
         isolating = (name for name in decision.ingress.isolated_by if name in self._alone)
-        return {"allowed": True, "admitted_by": [n for n in isolating if self._alone[n].decide(*ends).ingress.rule]}
+        admitting = [name for name in isolating if self._alone[name].decide(*ends).ingress.rule]
+        return {"allowed": True, "admitted_by": admitting}
 
 
 def _probe_all(platform: Deployed, recorder: Recorder, prober: PodProber, ends: _Ends, *, rejects: bool) -> None:
-    """``rejects``: the network answers what it denies, so a refusal by a port that is open is a policy's."""
+    """Probes each port of each target from each source, and records the answer beside what the policies say.
+
+    ``rejects``: the network answers what it denies, so a refusal by a port that is open is a policy's.
+    """
     pods = {**ends.targets, **ends.sources}
     policies = _Policies(platform, list(pods.values()))
-    edges = {
-        Edge(full_name(pods[source]), full_name(pods[str(target.id)]), Protocol.TCP, port): (source, str(target.id))
-        for target in platform.workloads
-        if str(target.id) in pods
-        for port in _ports(platform, target, pods[str(target.id)])
-        for source in ends.sources
-        if source != str(target.id)
-    }
-    if not edges and all(str(each.id) in pods for each in platform.workloads if _may_listen(platform, each)):
+    edges = _edges(platform, ends.sources, pods)
+    if not edges and _all_listeners_have_a_pod(platform, pods):
         recorder.record(ops.NOTHING_TO_PROBE, "", Outcome.OK)
-    answers: dict[Edge, Answer] = dict(
-        zip(edges, prober.probe(list(map(Question, edges)), PROBE_TIMEOUT_S), strict=True)
-    )
-    doubtful = [edge for edge, answer in answers.items() if answer.reach is Reach.DROPPED and policies.allows(edge)]
-    answers.update(zip(doubtful, probe_twice(prober, doubtful), strict=True))
-    with_prober = set(map(full_name, ends.sources.values()))
-    inside = sorted({replace(edge, source=edge.target) for edge in edges if rejects and edge.target in with_prober})
-    is_open = {
-        (e.target, e.port)
-        for e, a in zip(inside, probe_twice(prober, inside), strict=True)
-        if a.reach is Reach.CONNECTED
-    }
-    is_open |= {(e.target, e.port) for e, a in answers.items() if a.reach is Reach.CONNECTED}
+    answers = _answers(prober, list(edges), policies)
+    from_inside = _answers_from_inside(prober, edges if rejects else (), ends)
+    open_ports = _open_ports(answers) | _open_ports(from_inside)
     for edge, (source, target) in edges.items():
         reach = answers[edge].reach
         if rejects and reach in REJECTED:
-            if (edge.target, edge.port) not in is_open:
+            if (edge.target, edge.port) not in open_ports:
                 continue  # nothing listens there, so nothing tells whose refusal it is
             reach = Reach.DROPPED
         detail = {"source": source, "port": edge.port, "reach": reach.value, **policies.said_of(edge)}
         recorder.record(ops.PROBE, target, outcome_of(reach is not Reach.PROBER_FAILED), actor="prober", **detail)
 
 
+def _edges(platform: Deployed, sources: Collection[str], pods: Mapping[str, Object]) -> dict[Edge, tuple[str, str]]:
+    """The connections to try, each with the workloads at its source and its target."""
+    edges = {}
+    for workload in platform.workloads:
+        target = str(workload.id)
+        if target not in pods:
+            continue
+        for port in _ports(platform, workload, pods[target]):
+            for source in sources:
+                if source != target:
+                    edges[Edge(full_name(pods[source]), full_name(pods[target]), Protocol.TCP, port)] = (source, target)
+    return edges
+
+
+def _answers(prober: PodProber, edges: Sequence[Edge], policies: _Policies) -> dict[Edge, Answer]:
+    """Probes each connection, and again if it was dropped although the policies allow it."""
+    answers = dict(zip(edges, prober.probe(list(map(Question, edges)), PROBE_TIMEOUT_S), strict=True))
+    doubtful = [edge for edge, answer in answers.items() if answer.reach is Reach.DROPPED and policies.allows(edge)]
+    answers.update(zip(doubtful, probe_twice(prober, doubtful), strict=True))
+    return answers
+
+
+def _answers_from_inside(prober: PodProber, edges: Collection[Edge], ends: _Ends) -> dict[Edge, Answer]:
+    """Probes the targets' ports from their own pods, where no policy applies."""
+    with_prober = set(map(full_name, ends.sources.values()))
+    inside = sorted({replace(edge, source=edge.target) for edge in edges if edge.target in with_prober})
+    return dict(zip(inside, probe_twice(prober, inside), strict=True))
+
+
+def _open_ports(answers: Mapping[Edge, Answer]) -> set[tuple[str, int]]:
+    return {(edge.target, edge.port) for edge, answer in answers.items() if answer.reach is Reach.CONNECTED}
+
+
+def _all_listeners_have_a_pod(platform: Deployed, pods: Collection[str]) -> bool:
+    return all(str(workload.id) in pods for workload in platform.workloads if _may_listen(platform, workload))
+
+
 def _may_listen(platform: Deployed, workload: Workload) -> bool:
-    selected = any(workload.id == one.id for each in platform.inventory.services for one in each.workloads)
-    is_server = any(each.workload.id == workload.id for each in platform.inventory.servers)
-    return not workload.runs_to_completion and (selected or is_server or any(one.ports for one in workload.containers))
+    if workload.runs_to_completion:
+        return False
+    is_server = any(server.workload.id == workload.id for server in platform.inventory.servers)
+    declares_a_port = any(container.ports for container in workload.containers)
+    return is_server or declares_a_port or bool(_services_of(platform, workload))
+
+
+def _services_of(platform: Deployed, workload: Workload) -> list[Service]:
+    return [
+        service
+        for service in platform.inventory.services
+        if any(selected.id == workload.id for selected in service.workloads)
+    ]
 
 
 def _ports(platform: Deployed, workload: Workload, pod: Object) -> list[int]:
     """The TCP ports that it declares, that Services lead to, and that its server listens on."""
-    declared = (each.port for each in pod_of(pod, "").ports if each.protocol is Protocol.TCP)
-    selecting = (each for each in platform.inventory.services if workload.id in {one.id for one in each.workloads})
-    targeted = (port.target_in(workload) for each in selecting for port in each.ports if port.protocol == "TCP")
-    served = (each.port for each in platform.inventory.servers if each.workload.id == workload.id)
+    declared = (port.port for port in pod_of(pod, "").ports if port.protocol is Protocol.TCP)
+    offered = (port for service in _services_of(platform, workload) for port in service.ports)
+    targeted = (port.target_in(workload) for port in offered if port.protocol == "TCP")
+    served = (server.port for server in platform.inventory.servers if server.workload.id == workload.id)
     return sorted({*declared, *filter(None, targeted), *served})

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 
 from sim.errors import SimError
-from sim.result import Origin, Result, Step, unfinished
+from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.verify.checks.judge import judge_step
 from sim.verify.context import Verification
 
@@ -15,8 +15,8 @@ StepFunction = Callable[[Verification], Iterable[Result]]
 
 
 def tell_so_far(step: Step, context: Verification) -> None:
-    """For a live step that takes minutes."""
-    context.found(step, results_of(step, context, partial(judged_so_far, step)))
+    """Passes on what a live step has found so far, since it takes minutes."""
+    context.hooks.on_results(step, results_of(step, context, partial(judged_so_far, step)))
 
 
 def judged_so_far(step: Step, context: Verification) -> Iterable[Result]:
@@ -24,17 +24,25 @@ def judged_so_far(step: Step, context: Verification) -> Iterable[Result]:
 
 
 def judged(step: Step, context: Verification, *, finished: bool) -> Iterable[Result]:
-    return judge_step(step, context.steps, context.evidence(), finished=finished) if context.evidence else ()
+    """The step's results that follow from the history."""
+    if context.state.evidence is None:
+        return ()
+    return judge_step(step, context.steps, context.state.evidence(), finished=finished)
+
+
+def not_run(step: Step, why: str) -> StepRun:
+    return StepRun(step, (unfinished(step).unknown("", why, origin=Origin.SIM),))
 
 
 def results_of(step: Step, context: Verification, function: StepFunction) -> Iterator[Result]:
+    """The results of ``function``, and an UNKNOWN one for an error that ends it."""
     try:
         yield from function(context)
     except SimError as error:
-        evidence = filter(None, [error.evidence])
+        evidence = [error.evidence] if error.evidence else []
         yield unfinished(step).unknown("", error.what, *evidence, mend=error.next_step, origin=Origin.SIM)
     except Exception as error:  # noqa: BLE001 - a defect in one step must not cost the results of the others
-        saved = context.folder / f"{step}-traceback.txt"
-        saved.write_text(traceback.format_exc(), encoding="utf-8", errors="replace")
+        file = context.folder / f"{step}-traceback.txt"
+        file.write_text(traceback.format_exc(), encoding="utf-8", errors="replace")
         message = f"internal error in sim: {type(error).__name__}: {error}"
-        yield unfinished(step).unknown("", message, mend=f"report it with {saved}", origin=Origin.SIM)
+        yield unfinished(step).unknown("", message, mend=f"report it with {file}", origin=Origin.SIM)

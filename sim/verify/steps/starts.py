@@ -7,5 +7,5 @@ from sim.verify.deployment.deploy import deployed
 
 
 def starts(context: Verification) -> None:
-    """Every live step needs the workloads, so the first of them records how they start."""
+    """Deploys the workloads. Every live step needs them, so whichever comes first records how they start."""
     context.once(deployed)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 from functools import partial
 
 from sim.errors import SimError
@@ -56,33 +57,42 @@ STEPS: Mapping[Step, StepFunction] = {
 }
 
 
-def run_steps(context: Verification, last: Callable[[], None] = lambda: None) -> Iterator[StepRun]:
-    """Runs the selected steps in their order, calls ``last``, and then removes what they have started.
+def run_steps(context: Verification) -> Iterator[StepRun]:
+    """Runs the selected steps in their order, and then removes what they have started.
 
-    A step that is interrupted gives the results that it has.
+    A step that is interrupted gives the results that it has. With ``--since``, the live steps may have nothing to do.
     """
-    steps = context.steps
-    if context.scope and not context.scope.needs_cluster:  # step 1 asks an API server alone
-        context.steps = tuple(each for each in steps if each not in LIVE_STEPS)
-        context.server = context.server is not False
+    running = _without_idle_steps(context)
     try:
-        for step in context.steps:
-            context.say(f"{step.number} {step.question}")
-            began_s, results = time.monotonic(), list[Result]()
-            try:
-                results.extend(results_of(step, context, STEPS[step]))
-            except KeyboardInterrupt:
-                results.append(unfinished(step).unknown("", "Interrupted.", origin=Origin.SIM))
-                raise
-            finally:
-                results[:0] = results_of(step, context, partial(judged, step, finished=not results))
-                yield StepRun(step, tuple(results), time.monotonic() - began_s)
-            context.found(step, results)
-        yield from (StepRun(step, ()) for step in steps[len(context.steps) :])
-        last()
+        for step in running.steps:
+            yield from _run_step(step, running)
+        yield from (StepRun(step, ()) for step in context.steps if step not in running.steps)
+        context.hooks.after_last_step()
     finally:
-        context.steps = steps
         try:
-            context.resources.close()
+            context.state.resources.close()
         except SimError as error:
-            context.notes.append(f"not everything was removed: {error.what} Try: sim sweep")
+            context.note(f"not everything was removed: {error.what} Try: sim sweep")
+
+
+def _without_idle_steps(context: Verification) -> Verification:
+    if context.scope is None or context.scope.needs_cluster:
+        return context
+    return replace(context, steps=tuple(step for step in context.steps if step not in LIVE_STEPS))
+
+
+def _run_step(step: Step, context: Verification) -> Iterator[StepRun]:
+    """Yields the step's one run. As a generator it can hand that over after Ctrl-C, and then pass the interrupt on."""
+    context.say(f"{step.number} {step.question}")
+    began_s = time.monotonic()
+    results: list[Result] = []
+    try:
+        results.extend(results_of(step, context, STEPS[step]))
+    except KeyboardInterrupt:
+        results.append(unfinished(step).unknown("", "Interrupted.", origin=Origin.SIM))
+        raise
+    finally:
+        from_history = results_of(step, context, partial(judged, step, finished=not results))
+        results = [*from_history, *results]
+        yield StepRun(step, tuple(results), time.monotonic() - began_s)
+    context.hooks.on_results(step, results)

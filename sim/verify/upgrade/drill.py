@@ -62,7 +62,7 @@ def over_data(old: Verification, new: Verification, released: Inventory) -> None
     """On the old side's cluster, after its steps. ``released``: the new side, see :func:`.release.as_released`."""
     # A copy forgets the roles and queue types that the other drills have read, which the new side need not share.
     fresh, before = new.once(deployed), replace(old.once(deployed))
-    new.secrets |= old.secrets
+    new.state.secrets |= old.state.secrets
     recorder = _recorder(new)
     now = adapt(released, supply_for(new, before.cluster, released))
     mark_hidden_changes(old.inventory, released, now.objects)
@@ -204,9 +204,11 @@ class _Upgrade:
         after.say("upgrade: applying the new version")
         update.apply()
         applied = [each for each in awaited if each.id not in update.stuck]
-        causes = after.wait_for(applied, update.is_done, "upgrade")
+        causes = after.wait_for(applied, update.is_done, "upgrade", goal="to be rolled out")
         update.prune()
-        return causes | after.wait_for([each for each in applied if each.id not in causes], update.is_done, "upgrade")
+        return causes | after.wait_for(
+            [each for each in applied if each.id not in causes], update.is_done, "upgrade", goal="to be rolled out"
+        )
 
     def _is_replaced(self, workload: Workload) -> bool:
         return self.pods.isdisjoint(map(uid_of, self.after.view.pods(workload)))
@@ -274,7 +276,7 @@ class _Upgrade:
         after = self.after
         pods = [pod for each in after.workloads for pod in after.view.pods(each)]
         self.after = after = replace(after, inventory=after.inventory.with_objects(secrets_of(after.cluster.api, pods)))
-        self.new.secrets |= after.inventory.secrets
+        self.new.state.secrets |= after.inventory.secrets
         now = {(each.workload.id, each.kind): each for each in after.inventory.servers}
         found = [each for each in servers if each.new.workload.id in ready]
         return [replace(each, new=now.get((each.new.workload.id, each.new.kind), each.new)) for each in found]

@@ -1,10 +1,9 @@
-"""Where the drill meets the verifications of the two sides: after the last step of each, before its cluster goes."""
+"""Runs the upgrade drill on the two sides of ``--against``: after the last step of each, before its cluster goes."""
 
 from __future__ import annotations
 
-import importlib
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
@@ -13,7 +12,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.objects import Objects
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Step, StepRun, unfinished
-from sim.verify.checks.judge import judge_step
+from sim.verify.checks.judge import Evidence, judge_step
 from sim.verify.checks.predicted.upgrade import upgrade_results
 from sim.verify.context import Verification
 from sim.verify.events import operations as ops
@@ -24,7 +23,7 @@ from sim.verify.upgrade.release import as_released, generated_keys
 
 @dataclass
 class Upgrade:
-    """``old`` and its ``sources`` are None where the old side is an earlier report."""
+    """The upgrade from ``old`` to ``new``. ``old`` and its ``sources`` are None where the old side is a report."""
 
     new: Verification
     old: Verification | None
@@ -33,83 +32,120 @@ class Upgrade:
     _took_s: float = 0.0
 
     def predictions(self, unit: Unit) -> Iterable[Result]:
-        earlier = self._earlier(unit)
-        return upgrade_results(earlier.inventory, self._released(unit, earlier)) if earlier else ()
+        """What step 1 foresees of that unit's upgrade."""
+        old_unit = self._old_unit(unit)
+        if old_unit is None:
+            return ()
+        return upgrade_results(old_unit.inventory, self._released(unit, old_unit))
 
     def on_new_side(self) -> None:
-        if self._is_chosen and not self._why_not():
-            self._run("on_empty_volumes", self.old, self.new)
+        """Runs the drill's control: which accounts work on empty volumes."""
+        if self.old and self._is_chosen and not self._why_left_out():
+            self._run(self._try_on_empty_volumes, self.old)
 
     def on_old_side(self) -> None:
-        if self.old and self._is_chosen and not self._why_not() and not self._unfinished:
-            self._run("over_data", self.old, self.new, self._released(self.new.units[0], self.old.units[0]))
+        """Applies the new version over the old one and its data."""
+        if self.old and self._is_chosen and not self._why_left_out() and not self._unfinished:
+            released = self._released(self.new.units[0], self.old.units[0])
+            self._run(lambda old: self._upgrade_over_data(old, released), self.old)
 
     def added_to(self, run: StepRun) -> StepRun:
-        """Step 5 of the new side is judged again, with what this drill has written to its history since."""
-        if run.step is not Step.SURVIVES or not self._is_chosen or self.new.evidence is None:
+        """Judges step 5 of the new side again, with what this drill has written to its history since."""
+        state = self.new.state
+        if run.step is not Step.SURVIVES or not self._is_chosen or state.evidence is None:
             return run
-        if why := self._why_not():
-            seen = self.new.evidence()
-            at_s = max((each.t_s for each in seen.observations), default=0.0)
-            left_out = Observation(at_s, ops.UPGRADE, "rig", ops.UPGRADE_LEFT_OUT, "", Outcome.OK, {"why": why})
-            self.new.evidence = lambda: replace(seen, observations=(*seen.observations, left_out))
-        ended = [*(each for each in run.results if each.rule == unfinished(run.step)), *self._unfinished]
-        judged = judge_step(run.step, self.new.steps, self.new.evidence(), finished=not ended)
-        return replace(run, results=(*judged, *ended), duration_s=run.duration_s + self._took_s)
+        if why := self._why_left_out():
+            evidence = _with_drill_left_out(state.evidence(), why)
+            state.evidence = lambda: evidence
+        errors = [result for result in run.results if result.rule == unfinished(run.step)] + self._unfinished
+        judged = judge_step(run.step, self.new.steps, state.evidence(), finished=not errors)
+        return replace(run, results=(*judged, *errors), duration_s=run.duration_s + self._took_s)
 
     @property
     def _is_chosen(self) -> bool:
-        """If the new side has no cluster, step 5 says so already."""
+        """Whether the drill was asked for and the new side has a cluster. If it has none, step 5 says so already."""
         new = self.new
-        is_named = ops.UPGRADE in (new.options.drills or (ops.UPGRADE,))
-        return is_named and Step.SURVIVES in new.steps and new.evidence is not None
+        is_named = not new.options.drills or ops.UPGRADE in new.options.drills
+        return is_named and Step.SURVIVES in new.steps and new.state.evidence is not None
 
-    def _why_not(self) -> str:
-        new, old = self.new, self.old
-        if new.options.shared or new.options.deploy:
-            return "with --context sim deploys nothing" if new.options.shared else "it needs sim's own cluster"
-        if old is None:
+    def _why_left_out(self) -> str:
+        """Why the drill cannot run; empty if it can."""
+        capabilities = self.new.options.capabilities
+        if not capabilities.deploys_workloads:
+            return "with --context sim deploys nothing"
+        if not capabilities.controls_nodes:
+            return "it needs sim's own cluster"
+        if self.old is None:
             return "the old version is a report, which has no manifests to deploy"
-        if self._earlier(new.units[0]) is not old.units[0]:
+        return self._why_no_upgrade_from(self.old)
+
+    def _why_no_upgrade_from(self, old: Verification) -> str:
+        new = self.new
+        if self._old_unit(new.units[0]) is not old.units[0]:
             return "the old version does not have this unit"
         if not (new.manifests.is_whole and old.manifests.is_whole):
             return "not all manifests could be read, and the missing ones would count as removed"
         if not old.inventory.workloads:
             return "the old version has no workloads"
-        return "both versions have the same objects" * (old.inventory.objects == new.inventory.objects)
+        if old.inventory.objects == new.inventory.objects:
+            return "both versions have the same objects"
+        return ""
 
-    def _earlier(self, unit: Unit) -> Unit | None:
+    def _old_unit(self, unit: Unit) -> Unit | None:
         """The old side's unit of that name, or its only one for the only one."""
-        units = self.old.units if self.old else ()
-        if len(units) == len(self.new.units) == 1:
-            return units[0]
-        return next((each for each in units if each.name == unit.name), None)
+        old_units = self.old.units if self.old else ()
+        if len(old_units) == len(self.new.units) == 1:
+            return old_units[0]
+        return next((old_unit for old_unit in old_units if old_unit.name == unit.name), None)
 
     @cached_property
     def _rendered_again(self) -> Mapping[str, Objects]:
-        return {each.name: each.inventory.objects for each in self.sources.all_units()} if self.sources else {}
+        """The objects of a second rendering of the old side, by unit."""
+        if self.sources is None:
+            return {}
+        return {unit.name: unit.inventory.objects for unit in self.sources.all_units()}
 
-    def _released(self, unit: Unit, earlier: Unit) -> Inventory:
-        """Only a second rendering tells a password that a chart generates from one that somebody has changed."""
-        old, new = earlier.inventory, unit.inventory
+    def _released(self, unit: Unit, old_unit: Unit) -> Inventory:
+        """The unit as an upgrade would apply it: with the old values of the passwords that a chart generates.
+
+        Only a second rendering tells such a password from one that somebody has changed.
+        """
+        old, new = old_unit.inventory, unit.inventory
         generated = list(generated_keys(old.objects, new.objects))
-        generated = generated and list(generated_keys(old.objects, self._rendered_again.get(earlier.name, {})))
-        if names := sorted({known.name for known, _, _ in generated}):
-            self.new.notes.append(
+        if generated:
+            generated = list(generated_keys(old.objects, self._rendered_again.get(old_unit.name, {})))
+        if names := sorted({secret.name for secret, _, _ in generated}):
+            self.new.note(
                 f"each rendering generates other values for {', '.join(names)}. The upgrade keeps the old ones, as a"
                 " chart's lookup does; with helm template or Argo CD they would change"
             )
         return as_released(old, new, generated)
 
-    def _run(self, function: str, *arguments: object) -> None:
-        """Loaded when it runs, as the live steps are."""
-        new, began_s = self.new, time.monotonic()
+    def _try_on_empty_volumes(self, old: Verification) -> None:
+        from sim.verify.upgrade.drill import on_empty_volumes  # noqa: PLC0415 - slow to load, as the live steps are
 
-        def run(_context: Verification) -> Iterable[Result]:
-            getattr(importlib.import_module("sim.verify.upgrade.drill"), function)(*arguments)
+        on_empty_volumes(old, self.new)
+
+    def _upgrade_over_data(self, old: Verification, released: Inventory) -> None:
+        from sim.verify.upgrade.drill import over_data  # noqa: PLC0415 - slow to load, as the live steps are
+
+        over_data(old, self.new, released)
+
+    def _run(self, phase: Callable[[Verification], None], old: Verification) -> None:
+        """Runs a phase of the drill. Its time and an error that ends it are added to step 5 later."""
+
+        def as_step(_context: Verification) -> Iterable[Result]:
+            phase(old)
             return ()
 
+        began_s = time.monotonic()
         try:
-            self._unfinished += results_of(Step.SURVIVES, new, run)
+            self._unfinished += results_of(Step.SURVIVES, self.new, as_step)
         finally:
             self._took_s += time.monotonic() - began_s
+
+
+def _with_drill_left_out(evidence: Evidence, why: str) -> Evidence:
+    at_s = max((observation.t_s for observation in evidence.observations), default=0.0)
+    left_out = Observation(at_s, ops.UPGRADE, "rig", ops.UPGRADE_LEFT_OUT, "", Outcome.OK, {"why": why})
+    return replace(evidence, observations=(*evidence.observations, left_out))

@@ -22,7 +22,8 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import CONTROLLERS, is_ending
-from sim.verify.deployment.deploy import closed_port, create_namespaces
+from sim.verify.deployment.applying import create_namespaces
+from sim.verify.deployment.start_record import closed_port
 from sim.verify.events import operations as ops
 
 _INVALID = "422"
@@ -68,7 +69,12 @@ class Update:
         changed = {known: each for known, each in changed.items() if known not in policies}
         first = [known for known, each in changed.items() if _BEFORE_THE_OTHERS.search(hooks_of(each))]
         self._apply_all(first)
-        self.new.wait_for([each for each in self.new.workloads if each.id in first], self.is_done, "running the hooks")
+        self.new.wait_for(
+            [each for each in self.new.workloads if each.id in first],
+            self.is_done,
+            "running the hooks",
+            goal="to finish",
+        )
         # These would keep the new pods from their volumes. The others serve until those are Ready.
         self._prune({each.id for each in self.old.workloads if any(m.claim for c in each.containers for m in c.mounts)})
         self._apply_all([known for known in changed if known not in first])

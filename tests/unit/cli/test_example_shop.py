@@ -6,8 +6,8 @@ import json
 import tomllib
 from pathlib import Path
 
-from sim.cli import verify
 from sim.result import Step
+from sim.verify import pipeline
 from sim.verify.steps import table as steps
 from tests.unit.samples.program import Program
 
@@ -41,8 +41,8 @@ def test_settings_beside_a_path_describe_it_but_give_no_consent(sim: Program, mo
     Path("shop/sim.toml").write_text('pull = true\nurls = ["http://orders/"]\nbuild = {orders = "app"}\n')
     seen = []
     monkeypatch.setattr(steps, "STEPS", {Step.SURVIVES: lambda context: seen.append(context.options) or []})
-    monkeypatch.setattr(verify, "_tracking", lambda *_: None)
-    monkeypatch.setattr("sim.cli.verify_elsewhere.kind_commands", lambda _: "")
+    monkeypatch.setattr(pipeline, "_tracker", lambda *_: None)
+    monkeypatch.setattr("sim.cli.verify.elsewhere.kind_commands", lambda _: "")
     command = ("verify", "shop/base/orders.yaml", "--only", "5", "--build")
     sim(*command)
     (options,) = seen

@@ -13,7 +13,7 @@ from xml.etree import ElementTree as ET
 import pytest
 from click.testing import CliRunner, Result
 
-from sim.cli.verify import verify_manifests
+from sim.cli.verify.command import verify_manifests
 from sim.errors import BadInput, RigError
 from sim.result import Rule, Severity, Step
 from sim.support.waiting_text import waiting_text
@@ -100,14 +100,14 @@ def test_findings_are_told_once_and_before_an_api_server_is_waited_for(monkeypat
 
 def test_a_log_gets_no_line_for_each_second_of_a_wait(step_five: Callable[[Any], None]) -> None:
     def waiting(context: Verification) -> Any:
-        for left_s, names in ((60, "abc"), (59, "abc"), (58, "c")):
-            context.say(waiting_text("rollout", list(names), left_s))
+        for waited_s, names in ((0, "abc"), (1, "abc"), (40, "abc"), (41, "c"), (42, "c")):
+            context.say(waiting_text("rollout", list(names), "to recover", waited_s=waited_s, left_s=100 - waited_s))
         return []
 
     step_five(waiting)
     assert [line for line in _verify(SHOP, only="5").stderr.splitlines() if line.startswith("rollout")] == [
-        "rollout: waiting up to 60 s for a, b and 1 more",
-        "rollout: waiting up to 58 s for c",
+        "rollout: waiting for a, b and 1 more to recover",
+        "rollout: waiting up to 59 s more for c to recover",
     ]
 
 
@@ -230,7 +230,7 @@ def test_no_secret_reaches_any_file_and_text_stays_text(step_five: Callable[[Any
     """A password that is also a name is removed only where it stands as a password."""
 
     def leaking(context: Verification) -> Any:
-        context.secrets.add("canary-generated")
+        context.state.secrets.add("canary-generated")
         (context.folder / "history.jsonl").write_text('{"log": "canary-root-7f3a"}\n')
         yield _LOST.failed(
             "Deployment books/web",

@@ -9,7 +9,7 @@ from pathlib import Path
 import yaml
 from click.testing import CliRunner
 
-from sim.cli.verify import verify_manifests
+from sim.cli.verify.command import verify_manifests
 
 URL = "https://git.example.com/team/deploy.git"
 IN_GIT = {".git/config": f'[remote "origin"]\n\turl = {URL}\n', ".git/HEAD": "ref: refs/heads/main\n"}

@@ -11,7 +11,7 @@ from typing import Any
 from sim.backends.effects import Effect, Stopped
 from sim.backends.kubernetes.api import Answer
 from sim.backends.kubernetes.cache import Store
-from sim.backends.kubernetes.drilled import Provided
+from sim.backends.kubernetes.drilled import ON_EXISTING_WORKLOADS, ON_OWN_CLUSTER, Capabilities, Provided
 from sim.backends.kubernetes.resources import PODS, Resource
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.history import History
@@ -47,7 +47,7 @@ class Sample:
     """The cache, the cluster and its API in one. ``sent``: every request but the lists; ``answer`` may refuse one."""
 
     shared: bool = True
-    own_nodes: bool = field(init=False)
+    capabilities: Capabilities = field(init=False)
     stopped: bool = False
     is_cleaning_up: bool = False
     answer: Callable[[str, str, Any], bytes] = lambda _method, _path, _body: b""
@@ -58,7 +58,7 @@ class Sample:
     _stores: dict[Resource, Store] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        self.own_nodes = not self.shared
+        self.capabilities = ON_EXISTING_WORKLOADS if self.shared else ON_OWN_CLUSTER
 
     def store(self, resource: Resource) -> Store:
         return self._stores.setdefault(resource, Store(resource))
@@ -94,7 +94,7 @@ class Sample:
 
     def request(self, method: str, path: str, body: Any = None, **_options: object) -> Answer:
         if method != "GET":
-            self.require_leave()
+            self.raise_if_stopped()
         self.sent.append((method, path))
         return Answer(self.answer(method, path, body), {})
 
@@ -107,12 +107,12 @@ class Sample:
     def items(self, resource: Resource, _namespace: str = "", **_parameters: str) -> list[Object]:
         return self.store(resource).objects()
 
-    def require_leave(self) -> None:
+    def raise_if_stopped(self) -> None:
         if self.stopped and not self.is_cleaning_up:
             raise Stopped("Stopped: the time limit is over.")
 
     def permit(self, _effect: Effect, _namespace: str) -> None:
-        self.require_leave()
+        self.raise_if_stopped()
 
     @contextmanager
     def cleaning_up(self) -> Iterator[None]:

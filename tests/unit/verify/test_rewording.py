@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from sim.cli.verify import verify_manifests
+from sim.cli.verify.command import verify_manifests
 from sim.result import Result, Rule
 from sim.verify.report.causes import causes_of
 from sim.verify.report.model import Report

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 from sim.backends.kubernetes.api import CONFLICT, Context, KubernetesApi
-from sim.backends.kubernetes.drilled import Undo
+from sim.backends.kubernetes.drilled import IN_NEW_NAMESPACES, Undo
 from sim.backends.kubernetes.ephemeral import egress
 from sim.backends.kubernetes.ephemeral.removal import HOME_ROLE, remove
 from sim.backends.kubernetes.ephemeral.site import Site
@@ -36,13 +36,13 @@ class EphemeralCluster(SharedCluster):
 
     def __init__(self, api: KubernetesApi, remit: Remit, hold: lease.Hold, gate: Gate) -> None:
         super().__init__(api, remit, hold, gate)
-        self.shared = False
+        self.capabilities = IN_NEW_NAMESPACES
 
     def create(self, resource: Resource, new: Object) -> Object:
         return self.api.create(resource, own_pods.fitted(resource, new, self.user_in(new["metadata"]["namespace"])))
 
     def remember(self, undo: Undo) -> None:  # noqa: ARG002 - removal undoes everything
-        self.require_leave()
+        self.raise_if_stopped()
 
     def forget(self, undo: Undo) -> None:
         pass

@@ -95,7 +95,7 @@ class Relay:
                     self._idle.put(line)
                     return answer.decode().strip()
             line.close()
-            self._cluster.require_leave()  # the gate closes a connection without a word
+            self._cluster.raise_if_stopped()  # the gate closes a connection without a word
             self.find_pod()
         raise RigError(f"sim's pod {name_of(self._pod)} does not answer.", next_step="run it again")
 
@@ -141,7 +141,7 @@ def relay_in(cluster: DrilledCluster) -> Iterator[Relay]:
 
     def silence() -> str | None:
         """Its pod is Ready before its program listens."""
-        cluster.require_leave()
+        cluster.raise_if_stopped()
         try:
             return relay.refusal(LOOPBACK, _PORT) or None
         except RigError as error:

@@ -5,13 +5,14 @@ from __future__ import annotations
 import re
 import secrets
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass
+from typing import NoReturn
 
 from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.drilled import Provided, Undo, Work, is_stand_in
+from sim.backends.kubernetes.drilled import ON_EXISTING_WORKLOADS, KeptCluster, Provided, Undo, Work, is_stand_in
 from sim.backends.kubernetes.permissions import RBAC, Disruption
 from sim.backends.kubernetes.probing import own_pods
 from sim.backends.kubernetes.resources import (
@@ -26,6 +27,7 @@ from sim.backends.kubernetes.shared.gate import Gate
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.errors import RigError
 from sim.servers.endpoint import Endpoint
+from sim.support.contention import Meter, NoMeter
 
 _UID_RANGE = "openshift.io/sa.scc.uid-range"
 
@@ -46,7 +48,8 @@ class SharedCluster:
     def __init__(self, api: KubernetesApi, remit: Remit, hold: lease.Hold, gate: Gate) -> None:
         self.api = api
         self.gate = gate
-        self.shared, self.own_nodes = True, False
+        self.capabilities = ON_EXISTING_WORKLOADS
+        self.kept: KeptCluster | None = None
         self.namespaces: Sequence[str] = tuple(remit.consent.namespaces)
         self.home = remit.consent.home
         self.probe_image = remit.limits.probe_image
@@ -73,14 +76,14 @@ class SharedCluster:
         raise RigError("sim does not change a pod's network in your cluster.")
 
     def remember(self, undo: Undo) -> None:
-        self.require_leave()
+        self.raise_if_stopped()
         self.hold.remember(undo)
 
     def forget(self, undo: Undo) -> None:
         self.hold.forget(undo)
 
-    def require_leave(self) -> None:
-        self.gate.require_leave()
+    def raise_if_stopped(self) -> None:
+        self.gate.raise_if_stopped()
 
     def allows(self, effect: Effect, namespace: str) -> bool:
         return self.gate.allows(effect, namespace)
@@ -96,6 +99,12 @@ class SharedCluster:
 
     def host(self) -> HostLoad | None:
         return None
+
+    def metering(self) -> AbstractContextManager[Meter]:
+        return nullcontext(NoMeter())
+
+    def disks_of(self, pods: Sequence[Object], container: str) -> NoReturn:  # noqa: ARG002 - never
+        raise RigError("sim does not cut the power of a disk in your cluster.")
 
 
 @contextmanager

@@ -37,7 +37,7 @@ class Gate:
         """For good. The first reason is the one that is reported."""
         self._stop_reason = self._stop_reason or reason
 
-    def require_leave(self) -> None:
+    def raise_if_stopped(self) -> None:
         """Raises Stopped once the run has to stop, except during a cleanup."""
         if self._cleanups:
             return
@@ -55,7 +55,7 @@ class Gate:
         return self._consent.allows(effect, namespace)
 
     def permit(self, effect: Effect, namespace: str) -> None:
-        self.require_leave()
+        self.raise_if_stopped()
         self._require_consent(effect, namespace)
 
     def permit_declared(self, namespace: str) -> None:
@@ -92,7 +92,7 @@ class Gate:
             self.permit_declared(target.namespace)
             return
         effect = Effect.ADDS_TEST_DATA if path in self._own else effect_of(method, target, body)
-        self.require_leave()
+        self.raise_if_stopped()
         if target.namespace:
             self._require_consent(effect, target.namespace, f"{method} {path}")
         elif effect is Effect.CHANGES_USER_DATA or (

@@ -24,13 +24,13 @@ class ContextSafeguard(Safeguard):
     def declaring(self, effect: Effect) -> AbstractContextManager[None]:
         return self._gate.declaring(effect)
 
-    def require_leave(self) -> None:
-        self._gate.require_leave()
+    def raise_if_stopped(self) -> None:
+        self._gate.raise_if_stopped()
 
     @contextmanager
     def undoing(self, what: str, undo: Callable[[], object]) -> Iterator[None]:
         """An undo that fails stays in the Lease. When the run ends it is tried again, or else printed."""
-        self._gate.require_leave()
+        self._gate.raise_if_stopped()
         leftover = as_leftover(what, undo, self._secrets)
         try:
             self._hold.owe(leftover)

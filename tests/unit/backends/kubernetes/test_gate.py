@@ -282,7 +282,7 @@ def test_a_scenarios_undo_runs_after_a_stop_or_else_is_printed_and_kept(server: 
         with ContextSafeguard(gate, hold, {}).undoing(what, partial(cache.delete_user, "it")):
             assert leases.owed() == [what]
             gate.stop("the test says so")
-            gate.require_leave()
+            gate.raise_if_stopped()
 
     with pytest.raises(Stopped if answers else Unreachable):
         leases.run(_DISPOSABLE, work)

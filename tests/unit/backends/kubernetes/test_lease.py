@@ -199,11 +199,11 @@ def test_run_that_does_not_get_the_lease_creates_nothing(
 def test_run_stops_when_the_owner_removes_the_label(cluster: StoredCluster) -> None:
     gate, hold = _held(cluster)
     _renew_once(hold)
-    gate.require_leave()
+    gate.raise_if_stopped()
     del cluster.objects[NAMESPACES.path("", "shop")]["metadata"]["labels"]
     _renew_once(hold)
     with pytest.raises(Stopped, match="shop has lost its label"):
-        gate.require_leave()
+        gate.raise_if_stopped()
 
 
 @pytest.mark.parametrize(("unrenewed_s", "stops"), [(3.0, False), (11.0, True)])
@@ -215,7 +215,7 @@ def test_run_stops_before_a_lease_that_it_cannot_renew_expires(
     monkeypatch.setattr(lease, "SystemClock", lambda: Mock(now_s=Mock(side_effect=[0.0, unrenewed_s])))
     _renew_once(hold)
     with pytest.raises(Stopped, match="Lease is lost") if stops else nullcontext():
-        gate.require_leave()
+        gate.raise_if_stopped()
 
 
 def test_lease_that_is_anothers_by_now_is_not_deleted(cluster: StoredCluster, said: list[str]) -> None:

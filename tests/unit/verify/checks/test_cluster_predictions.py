@@ -13,8 +13,8 @@ from sim.verify.checks.predicted.ordered_start import predict_ordered_start
 from sim.verify.checks.predicted.partitions import predict_partitions
 from sim.verify.checks.predicted.queues import predict_queues
 from sim.verify.checks.predicted.replica_writes import predict_replica_writes
-from sim.verify.context import LiveOptions
 from sim.verify.observers.request_paths import routes_of
+from sim.verify.options import LiveOptions
 from sim.verify.saved.inventory import Places, from_document, to_document
 from tests.unit.samples.cluster_manifests import broker, client, redis, sentinels, service, stateful_set
 from tests.unit.samples.verify_live_sample import env, inventory_of, made

@@ -13,7 +13,7 @@ import yaml
 from click.testing import CliRunner, Result
 
 from sim.cli.judge import judge
-from sim.cli.verify import verify_manifests
+from sim.cli.verify.command import verify_manifests
 from sim.errors import BadInput
 from sim.history import Outcome
 from sim.result import Step
@@ -46,7 +46,7 @@ def _with_a_history(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
     def observe(context: Verification) -> tuple[()]:
         inventory = reduced(context.inventory, Places(context.inventory.locator))
-        context.evidence = context.evidence or (lambda: Evidence(history, inventory, context.topology))
+        context.state.evidence = context.state.evidence or (lambda: Evidence(history, inventory, context.topology))
         return ()
 
     monkeypatch.chdir(tmp_path)

@@ -22,8 +22,8 @@ from sim.verify.checks.judge import LIVE_STEPS, Evidence, judge_step
 from sim.verify.checks.outcome import overall_status
 from sim.verify.checks.starts import judge_starts
 from sim.verify.checks.survives.availability import judge_survives
-from sim.verify.deployment import deploy as starting
 from sim.verify.deployment.adaptations import Supply, adapt
+from sim.verify.deployment.applying import Manifests
 from sim.verify.deployment.operators import is_operators_host, made_by_operators
 from sim.verify.events import operations as ops
 from sim.verify.observers.host_names import is_udp
@@ -201,9 +201,8 @@ def test_only_a_group_that_the_server_has_is_built_in(kind: str, version: str, o
 
     monkeypatch.setattr("sim.backends.kubernetes.applying.Applier.create", refuse)
     found = made(kind, "it", version)
-    no_context: Any = None
     platform = Sample().run(found)
-    starting._Start(no_context, platform, {known(found): found}, built_in={"networking.k8s.io"})._apply([known(found)])
+    Manifests(platform, {known(found): found}, built_in_groups={"networking.k8s.io"}).apply([known(found)])
     assert said(judge_starts(tuple(platform.recorder.history), platform.inventory), "not-applied") == [outcome]
 
 

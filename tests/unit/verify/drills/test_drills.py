@@ -312,7 +312,7 @@ class _Buckets:
         return ObjectAnswer(200)
 
     def delete(self, bucket: str, key: str, **_options: bool) -> ObjectAnswer:
-        self.sample.require_leave()
+        self.sample.raise_if_stopped()
         self.contents[bucket].discard(key)
         return ObjectAnswer(204)
 
@@ -346,7 +346,7 @@ def test_ledgers_are_removed_after_a_stop_or_else_named(answers: bool, monkeypat
     platform = sample.run(deployment("cache", "redis:7"))
 
     def open_ledger(_platform: object, _server: object, name: str, _pod: str) -> object:
-        sample.require_leave()
+        sample.raise_if_stopped()
         if not answers:
             raise Unreachable("cache did not answer.")
         return SimpleNamespace(clear=lambda: cleared.append(name), close=lambda: None)
@@ -354,7 +354,7 @@ def test_ledgers_are_removed_after_a_stop_or_else_named(answers: bool, monkeypat
     monkeypatch.setattr(ledger_keeping, "open_ledger", open_ledger)
     sample.stopped = True
     with pytest.raises(Stopped), ledger_keeping.keeping_ledgers(platform, consent(), platform.real_servers()):
-        sample.require_leave()
+        sample.raise_if_stopped()
     suffix = ledger_keeping.own_suffix(consent(), "shop")
     names = [f"{each}{suffix}" for each in ("control", "podkilled", "nodedrained", "poddeleted", "rollout")]
     assert (cleared, [suffix in each for each in sample.notes]) == ((names, []) if answers else ([], [True]))

@@ -12,7 +12,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from sim.cli.verify import verify_manifests
+from sim.cli.verify.command import verify_manifests
 from sim.facts import Facts, Problem
 from sim.result import Severity, Step, measured
 from sim.verdict import Status

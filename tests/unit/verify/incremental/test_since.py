@@ -13,7 +13,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from sim.cli.verify import verify_manifests
+from sim.cli.verify.command import verify_manifests
 from sim.errors import BadInput
 from sim.result import Step, StepRun, measured
 from sim.verify.checks.judge import Evidence
@@ -43,10 +43,10 @@ def _with_histories(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     history += (*with_ledger(loses=True), *drill(WEB, gap_s=0, left=1))
 
     def observe(context: Verification) -> tuple[()]:
-        context.supplied({})
+        context.hooks.on_images_supplied({})
         inventory, scope = reduced(context.inventory, Places(context.inventory.locator)), context.scope
         seen = [each for each in history if not scope or each.target in {"", *map(str, scope.started)}]
-        context.evidence = context.evidence or (lambda: Evidence(seen, inventory, None))
+        context.state.evidence = context.state.evidence or (lambda: Evidence(seen, inventory, None))
         return ()
 
     monkeypatch.chdir(tmp_path)

@@ -11,7 +11,6 @@ import pytest
 from sim.backends.kubernetes.probing.http_clients import HttpAnswer, HttpClient
 from sim.backends.kubernetes.resources import EVENTS, PODS
 from sim.history import Outcome, only
-from sim.verify.context import LiveOptions
 from sim.verify.drills import cold_start, hang, outage
 from sim.verify.drills.drill import Attempt
 from sim.verify.drills.plan import plan
@@ -23,6 +22,7 @@ from sim.verify.observers.clients import needs_of
 from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
 from sim.verify.observers.request_paths import routes_of, unusable_urls
+from sim.verify.options import LiveOptions
 from tests.unit.samples.verify_cluster_sample import Sample, pod_of
 from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, made, service
 

@@ -1,15 +1,23 @@
-"""Which workloads step 5 takes for running, on a cluster's objects in memory."""
+"""Which workloads step 5 takes for running, and what it says meanwhile, on a cluster's objects in memory."""
 
 from __future__ import annotations
+
+from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
 from sim.backends.kubernetes.resources import PODS
 from sim.history import Outcome
+from sim.verify.drills import kill
+from sim.verify.drills.drill import Target
+from sim.verify.drills.plan import Planned
+from sim.verify.drills.runner import DrillRunner
+from sim.verify.drills.survey import Survey
 from sim.verify.events import operations as ops
-from sim.verify.steps.survives import still_running
+from sim.verify.steps.survives import notes_on_shapes, still_running
 from tests.unit.samples.verify_cluster_sample import Sample, pod_of
-from tests.unit.samples.verify_live_sample import deployment, subject
+from tests.unit.samples.verify_live_sample import deployment, inventory_of, subject
 
 WEB = deployment("web")
 
@@ -29,3 +37,48 @@ def test_a_workload_that_has_started_gets_time_to_be_ready_again(start, returns,
 
     assert [each.name for each in still_running(platform)] == running
     assert (sample.time.now_s() > began_s) is waits
+
+
+def test_a_wait_says_what_is_awaited_and_its_limit_only_once_it_is_long():
+    sample = Sample(shared=False)
+    lines = []
+    platform = replace(sample.run(WEB), say=lines.append)
+    ready_at_s = sample.time.now_s() + 31
+
+    platform.wait_for(platform.workloads, lambda _: sample.time.now_s() >= ready_at_s, "rollout", goal="to recover")
+
+    assert list(dict.fromkeys(lines)) == [
+        "rollout: waiting for web to recover",
+        "rollout: waiting up to 90 s more for web to recover",
+        "rollout: ready",
+    ]
+
+
+def test_drills_are_counted_without_gaps_and_keep_their_turns_in_the_history():
+    lines = []
+    platform = replace(Sample(shared=False).run(WEB, deployment("dropped-out")), say=lines.append)
+    workloads = {workload.name: workload for workload in platform.workloads}
+    planned = [Planned(kill.DRILL, [Target(workloads[name], ())], ()) for name in ("web", "dropped-out", "web", "web")]
+    runner = DrillRunner(
+        platform=platform,
+        survey=Survey(platform.view, platform.inventory, (), (), None),
+        ledgers=Mock(),
+        clients=Mock(),
+        running=[workloads["web"]],
+        most_error_percent=100.0,
+    )
+    attempts = Mock()
+
+    runner.follow(planned, attempts, after_drill=lambda: None)
+
+    assert lines == ["drill 1 of 4", "drill 2 of 3", "drill 3 of 3"]
+    assert [call.args[1] for call in attempts.until_decided.call_args_list] == [1, 3, 4]
+
+
+def test_the_note_on_shapes_tells_workloads_of_one_name_apart():
+    cache, db = (workload.id for workload in inventory_of(deployment("cache"), deployment("db")).workloads)
+    other_db = replace(db, namespace="books")
+
+    notes = notes_on_shapes({other_db: db, cache: db}, [cache, db, other_db])
+
+    assert list(notes) == ["shop/db was drilled for books/db, cache, of the same shape; --complete drills each"]

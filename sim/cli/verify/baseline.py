@@ -9,26 +9,28 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.report.write import find_run
-from sim.verify.pipeline import Baseline
 from sim.verify.report import write
 from sim.verify.report.document import stored_steps
 from sim.verify.sources import Sources, at_revision
+from sim.verify.upgrade.baseline import Baseline
 
 
 @contextmanager
 def baseline_of(against: Sequence[str], sources: Sources, *, deploys: bool) -> Iterator[Baseline | None]:
-    name, paths = " ".join(against), tuple(map(Path, against))
+    """Yields what ``--against`` names. A revision is checked out for the time of the block. Raises BadInput."""
+    name = " ".join(against)
+    paths = tuple(map(Path, against))
     if not against:
         yield None
-    elif not deploys and not (len(paths) == 1 and _stored_report(paths[0])):
+    elif report := _named_report(against):
+        yield Baseline(name, stored_runs=stored_steps(report))
+    elif not deploys:
         raise BadInput("With --context, --against takes an earlier report: sim deploys nothing there.")
     elif len(paths) == 1 and not paths[0].exists():
         with at_revision(sources, name) as old:
-            yield Baseline(name, old)
-    elif len(paths) == 1 and (stored := _stored_report(paths[0])):
-        yield Baseline(name, stored_steps(stored))
+            yield Baseline(name, sources=old)
     else:
-        yield Baseline(name, replace(sources, paths=paths))
+        yield Baseline(name, sources=replace(sources, paths=paths))
 
 
 def earlier_report(since: Path | None, against: Sequence[str]) -> Path | None:
@@ -40,7 +42,7 @@ def earlier_report(since: Path | None, against: Sequence[str]) -> Path | None:
             f"--since {since}: {'it is not a report of sim verify' if since.exists() else 'it does not exist'}.",
             next_step="name a report's folder, such as reports/verify/latest, or omit --since for the first run",
         )
-    if against and not (len(against) == 1 and _stored_report(Path(against[0]))):
+    if against and not _named_report(against):
         raise BadInput(
             "With --since, --against takes an earlier report: a revision or a path would be deployed in full.",
             next_step=f"--against {since}",
@@ -48,7 +50,12 @@ def earlier_report(since: Path | None, against: Sequence[str]) -> Path | None:
     return stored.resolve().parent
 
 
+def _named_report(against: Sequence[str]) -> Path | None:
+    return _stored_report(Path(against[0])) if len(against) == 1 else None
+
+
 def _stored_report(path: Path) -> Path | None:
+    """The JSON file of the report that ``path`` names; None if that is no report of ``sim verify``."""
     with suppress(BadInput):
         path = find_run(path) / write.JSON_FILE
     if path.suffix != ".json" or not path.is_file():

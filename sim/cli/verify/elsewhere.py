@@ -7,7 +7,10 @@ from sim.support.wrapping import wrapped
 
 
 def kind_commands(command: str) -> str:
-    """Empty where the nodes can run. ``command`` verifies the same manifests."""
+    """The commands that run the live steps with kind; empty where sim's nodes can run.
+
+    ``command`` verifies the same manifests.
+    """
     if not (why := why_no_nodes()):
         return ""
     lines = (

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
+from dataclasses import replace
 
 import click
 
@@ -12,27 +12,28 @@ from sim.backends.kubernetes.shared.cluster import Remit
 from sim.backends.kubernetes.shared.consent import ask_consent
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli import context_options
+from sim.cli.verify.options import VerifyOptions
 from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Step
-from sim.verify.context import LiveOptions
 from sim.verify.dry_run import preview
+from sim.verify.options import LiveOptions
 from sim.verify.permissions import activities_of, namespaces_of
 
 
-def remit_for(given: Mapping[str, Any], inventory: Inventory, steps: Sequence[Step], live: LiveOptions) -> Remit | None:
+def remit_for(options: VerifyOptions, inventory: Inventory, steps: Sequence[Step], live: LiveOptions) -> Remit | None:
     """What may be done there; None once ``--print-role`` or ``--dry-run`` has printed its answer."""
     activities = activities_of(steps, live.drills)
     if not activities:
         raise BadInput("Steps 1 and 2 do not use your cluster.", next_step="add a later step, or omit --context")
-    if given["print_role"]:
+    if options.print_role or options.context_name is None:  # only --print-role works without a context
         context_options.print_role(namespaces_of(inventory), activities)
         return None
-    api = KubernetesApi(Context(given["context_name"]))
-    consent = ask_consent(api, namespaces_of(inventory), activities, given["disposable"])
-    limits = Limits(given["time_limit"], given["error_limit"], given["probe_image"], given["probe_user"])
+    api = KubernetesApi(Context(options.context_name))
+    consent = ask_consent(api, namespaces_of(inventory), activities, options.disposable)
+    limits = Limits(options.time_limit, options.error_limit, options.probe_image, options.probe_user)
     remit = Remit(consent, activities, limits)
-    if given["dry_run"]:
-        click.echo("\n".join(preview(inventory, remit, steps, live)))
+    if options.dry_run:
+        click.echo("\n".join(preview(inventory, remit, steps, replace(live, shared=remit))))
         return None
     return remit

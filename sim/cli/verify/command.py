@@ -1,0 +1,173 @@
+"""``sim verify``: the user's own manifests, audited, compared with the topology, started and drilled."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+import click
+
+from sim.cli.output_file import write_output
+from sim.cli.spinner import say
+from sim.cli.verify.baseline import baseline_of
+from sim.cli.verify.command_lines import next_command
+from sim.cli.verify.options import COPIES, VerifyOptions, verify_options
+from sim.cli.verify.output import kept_cluster_text, print_report, showing_progress, telling_news
+from sim.cli.verify.plan import Plan, make_plan, with_project_defaults
+from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN
+from sim.report.write import new_run_directory, point_latest
+from sim.verdict import Status
+from sim.verify.context import Hooks, RunState, Verification
+from sim.verify.options import LiveOptions
+from sim.verify.pipeline import Request, verify
+from sim.verify.report import write
+from sim.verify.report.model import Report
+
+_EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
+Progress = Callable[[str], None]
+
+
+@dataclass(frozen=True, slots=True)
+class _Finished:
+    """A verification whose report is written. ``files``: the text of each by its name."""
+
+    report: Report
+    folder: Path
+    files: Mapping[str, str]
+    kept_cluster: str
+
+
+@click.command("verify")
+@verify_options
+def verify_manifests(**arguments: Any) -> int:
+    """Verify your own manifests: a repository, or kustomizations, Helm charts, folders and files.
+
+    In one folder sim finds the units, such as overlays and what Argo CD or Flux deploys. Several paths are one unit.
+
+    \b
+    1 accepted    the audit's rules, and a dry run on a real API server
+    2 documented  the differences from the topology
+    3 starts      workloads become Ready, on a local cluster or with --context
+    4 isolated    connections, measured against the NetworkPolicies
+    5 survives    drills: no acknowledged write is lost when pods fail
+    6 fast        the servers' write rates, and an HTTP load test
+
+    Without PATH, sim verifies the paths in sim.toml.
+    Steps 1 and 2 take seconds: --only 1,2. Exit code 1 means an error or a critical finding; with --against, that
+    something got worse. See 'sim docs verify'; 'sim docs RULE' explains a finding.
+    """  # noqa: D301 - the control character makes click keep the line breaks below it
+    options = with_project_defaults(VerifyOptions(**arguments))
+    plan = make_plan(options)
+    with showing_progress() as progress:
+        live = _with_chosen_cluster(options, plan, progress)
+        if live is None:
+            return EXIT_PASS
+        finished = _run(options, replace(plan, live=live), progress)
+    _present(options, plan, finished)
+    if finished.report.interrupted:
+        raise KeyboardInterrupt
+    return _EXIT_CODES[finished.report.status]
+
+
+def _with_chosen_cluster(options: VerifyOptions, plan: Plan, progress: Progress) -> LiveOptions | None:
+    """The live options with what may be done in the user's cluster, if they name one.
+
+    None once ``--print-role`` or ``--dry-run`` has answered.
+    """
+    if options.deploy:
+        from sim.cli.verify.deploy import site_for  # noqa: PLC0415 - slow to load
+
+        site = site_for(options, plan.inventory, progress)
+        return replace(plan.live, deploy=site) if site else None
+    if options.is_for_users_cluster:
+        from sim.cli.verify.on_context import remit_for  # noqa: PLC0415 - slow to load
+
+        remit = remit_for(options, plan.inventory, plan.steps, plan.live)
+        return replace(plan.live, shared=remit) if remit else None
+    return plan.live
+
+
+def _run(options: VerifyOptions, plan: Plan, progress: Progress) -> _Finished:
+    """Verifies the manifests, and writes the report into a new folder."""
+    with (
+        baseline_of(options.against, plan.sources, deploys=plan.live.capabilities.deploys_workloads) as baseline,
+        _report_folder(options.reports) as folder,
+    ):
+        context = _verification(options, plan, folder, progress)
+        request = Request(
+            sources=plan.sources,
+            command=plan.command,
+            strict=options.strict,
+            why_no_topology=plan.compared.why_not,
+            acceptances=plan.acceptances,
+            baseline=baseline,
+            since=plan.since,
+            tracks_inputs=not plan.kind_advice,
+            fix=options.fix,
+        )
+        report = verify(context, request, telling_news())
+        return _Finished(report, folder, write.write_report(report, folder), context.state.kept_cluster)
+
+
+def _present(options: VerifyOptions, plan: Plan, finished: _Finished) -> None:
+    """Prints the report and what can be done next, and writes the copies that were asked for."""
+    point_latest(options.reports, finished.folder)
+    if options.as_json:
+        click.echo(finished.files[write.JSON_FILE], nl=False)
+    else:
+        page, command = finished.folder / write.PAGE_FILE, next_command(plan.sources, options)
+        print_report(finished.report, page, everything=options.everything, command=command)
+    if plan.kind_advice:
+        say(f"\n{plan.kind_advice}")
+    elif finished.kept_cluster:
+        say(f"\n{kept_cluster_text(finished.kept_cluster, plan.inventory, finished.report)}")
+    for form, path in options.copies.items():
+        write_output(path, finished.files[COPIES[form]])
+
+
+def _verification(options: VerifyOptions, plan: Plan, folder: Path, progress: Progress) -> Verification:
+    compared = plan.compared
+    local_command = plan.sources.command()
+    if compared.topology is None:
+        local_command += " --no-topology"
+    return Verification(
+        units=plan.units,
+        steps=plan.steps,
+        folder=folder,
+        options=plan.live,
+        server=False if plan.kind_advice else options.server,
+        local_command=local_command,
+        topology=compared.topology,
+        topology_text=compared.text,
+        environment=compared.environment,
+        documented=compared.documented,
+        hooks=Hooks(on_progress=progress),
+        state=RunState(secrets=plan.sources.secrets(plan.units), notes=list(_notes_on(plan.live))),
+    )
+
+
+def _notes_on(live: LiveOptions) -> Iterator[str]:
+    """Says where the live steps run, and what they leave out."""
+    if live.shared:
+        yield f"on {live.shared.consent}"
+    if live.deploy:
+        yield f"deployed to context {live.deploy.context}"
+    if live.drills:
+        yield f"step 5 ran only these drills: {', '.join(live.drills)}"
+    if live.workloads:
+        yield f"step 5 drilled only these workloads: {', '.join(sorted(workload.name for workload in live.workloads))}"
+
+
+@contextmanager
+def _report_folder(reports: Path) -> Iterator[Path]:
+    """A new folder for this run, which is removed again if nothing is written to it."""
+    folder = new_run_directory(reports, datetime.now(UTC))
+    try:
+        yield folder
+    finally:
+        with suppress(OSError):
+            folder.rmdir()

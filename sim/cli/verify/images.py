@@ -1,0 +1,81 @@
+"""Which images ``sim verify`` may pull and build: by its options, the project's settings, or the user's answer."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Sequence
+
+import click
+
+from sim.backends.images import offline
+from sim.cli.options import named_images
+from sim.cli.spinner import is_animated
+from sim.cli.verify.options import VerifyOptions
+from sim.errors import BadInput, SimError
+from sim.manifests.discover.inventory import Inventory
+from sim.report.printable import one_line
+from sim.support.image_build import Build
+from sim.support.project import Project
+from sim.verify.images import ImageOptions, can_be_pulled, images_of, needs_no_consent, paired_builds
+
+_LISTED = 12
+
+
+def image_options(options: VerifyOptions, inventory: Inventory, project: Project) -> ImageOptions:
+    """What may be pulled and what is built. Raises BadInput if ``--build`` has nothing to build."""
+    if options.pull is False:
+        os.environ[offline.VARIABLE] = "1"
+    buildable = _buildable(options, inventory, project)
+    builds = buildable if options.build else {}
+    pull = options.pull
+    if pull is None:
+        images = [image for image in images_of(inventory, named_images(options.images)) if image not in builds]
+        need_consent = [image for image in images if can_be_pulled(image) and not needs_no_consent(image)]
+        pull = not options.as_json and _user_consents(need_consent)
+    return ImageOptions(pull, builds, frozenset(buildable))
+
+
+def _buildable(options: VerifyOptions, inventory: Inventory, project: Project) -> dict[str, Build]:
+    """The images that ``--build`` would build. Without that option, a broken Compose file does not matter."""
+    first = options.paths[0]
+    try:
+        buildable = paired_builds(inventory, first if first.is_dir() else first.parent, project.build)
+    except BadInput:
+        if options.build:
+            raise
+        return {}
+    if options.build and not buildable:
+        raise BadInput(
+            "--build: no image of these manifests is built by a Compose file or by the project's settings.",
+            next_step='in sim.toml, build = {"example.org/web" = "FOLDER"}',
+        )
+    return buildable
+
+
+def _user_consents(images: list[str]) -> bool:
+    """Asks on a terminal whether those of the images that the engine lacks may be pulled."""
+    if not images or not (is_animated() and sys.stdin.isatty()):
+        return False
+    absent = _absent(images)
+    if not absent:
+        return False
+    lines = ["These images are not available locally:", *map(one_line, absent[:_LISTED])]
+    if len(absent) > _LISTED:
+        lines.append(f"and {len(absent) - _LISTED} more")
+    click.echo("\n  ".join(lines), err=True)
+    click.echo("sim's nodes are not a sandbox. Without an image, a stand-in runs.", err=True)
+    try:
+        return click.confirm("Pull and run them?", err=True)
+    except click.Abort:
+        raise KeyboardInterrupt from None
+
+
+def _absent(images: list[str]) -> Sequence[str]:
+    from sim.backends.containers.engine import connect  # noqa: PLC0415 - the engine's libraries are slow to load
+    from sim.backends.kubernetes.documented_images import absent_images  # noqa: PLC0415
+
+    try:
+        return absent_images(connect(), images)
+    except SimError:  # the steps say what is wrong with the engine
+        return ()

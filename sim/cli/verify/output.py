@@ -1,0 +1,92 @@
+"""What ``sim verify`` prints while it runs, and at its end."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+
+import click
+
+from sim.cli.echoing import echo_text, text_columns
+from sim.cli.spinner import is_animated, say, spinner
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Workload
+from sim.manifests.units.finding import Unit
+from sim.report.printable import one_line, printable
+from sim.result import Step
+from sim.support.waiting_text import without_time_left
+from sim.support.wrapping import wrapped
+from sim.verify.context import has_live_step
+from sim.verify.report.causes import causes_of
+from sim.verify.report.causes_text import News
+from sim.verify.report.model import Report, unit_rows
+from sim.verify.report.terminal import View
+
+_LISTED_UNITS = 25
+_WITH_PODS = frozenset({"Deployment", "StatefulSet", "DaemonSet", "Job", "Pod"})
+
+
+def say_units(units: Sequence[Unit], steps: Sequence[Step]) -> None:
+    """Lists the units, if there are several."""
+    if len(units) <= 1:
+        return
+    later_steps = ", and the others on the first" if has_live_step(steps) else ""
+    say(f"{len(units)} units. Steps 1 and 2 run on each{later_steps}:")
+    rows = unit_rows(units)
+    for row in rows[:_LISTED_UNITS]:
+        say(wrapped(one_line(str(row))))
+    if len(rows) > _LISTED_UNITS:
+        say(f"  and {len(rows) - _LISTED_UNITS} more, which the report lists")
+
+
+@contextmanager
+def showing_progress() -> Iterator[Callable[[str], None]]:
+    """Yields the function that shows progress: one line that changes on a terminal, and a line each in a log."""
+    with spinner("reading the manifests") as shown:
+
+        def progress(text: str) -> None:
+            before = shown.text
+            shown.show(one_line(text))
+            if not is_animated() and without_time_left(before) != without_time_left(shown.text):
+                say(shown.text)
+
+        yield progress
+
+
+def telling_news() -> Callable[[Report], None]:
+    """The function that prints new findings: on standard error, so that ``--json`` stays one document."""
+    news = News(text_columns())
+
+    def tell(so_far: Report) -> None:
+        if text := news.text(so_far):
+            say(text if is_animated() and not os.environ.get("NO_COLOR") else click.unstyle(text))
+
+    return tell
+
+
+def kept_cluster_text(cluster: str, inventory: Inventory, report: Report) -> str:
+    """The commands for looking at a kept cluster, and for removing it."""
+    kubectl = f"  sim cluster kubectl --stack {cluster} --"
+    lines = [f"The cluster {cluster} is kept.", f"{kubectl} get pods -A"]
+    if workload := _workload_to_look_at(inventory, report):
+        name = f"-n {shlex.quote(workload.namespace)} {shlex.quote(f'{workload.id.kind.lower()}/{workload.name}')}"
+        lines += [f"{kubectl} logs {name}", f"{kubectl} exec -it {name} -- sh"]
+        lines.append(f"  With a new build: repeat with --reuse --image {workload.name}=IMAGE")
+    return "\n".join(map(printable, [*lines, f"  sim cluster down --stack {cluster}"]))
+
+
+def _workload_to_look_at(inventory: Inventory, report: Report) -> Workload | None:
+    """The workload of the worst measured finding, or else the first."""
+    subjects = [subject for cause in causes_of(report) if cause.is_measured for subject in cause.subjects]
+    with_pods = {str(workload.id): workload for workload in inventory.workloads if workload.id.kind in _WITH_PODS}
+    return next((with_pods[subject] for subject in (*subjects, *with_pods) if subject in with_pods), None)
+
+
+def print_report(report: Report, page: Path, *, everything: bool, command: str = "") -> None:
+    view = View(text_columns(), everything=everything, command=command)
+    if report.notes:
+        say(click.unstyle(view.notes(report)))
+    echo_text(view.text(report, page))

@@ -1,0 +1,177 @@
+"""From the options of ``sim verify`` to what it will do. Bad input is refused here, before anything is started."""
+
+from __future__ import annotations
+
+import os
+import secrets
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from sim.cli.options import named_images
+from sim.cli.spinner import spinner
+from sim.cli.verify.baseline import earlier_report
+from sim.cli.verify.command_lines import deploying_command
+from sim.cli.verify.contradictions import refuse_contradictions
+from sim.cli.verify.images import image_options
+from sim.cli.verify.options import VerifyOptions
+from sim.cli.verify.output import say_units
+from sim.cli.verify.selection import chosen_drills, chosen_steps, chosen_workloads
+from sim.cli.verify.topology import Compared, compared_with
+from sim.errors import BadInput
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.units.finding import Unit
+from sim.result import Step
+from sim.support.decoding import UndecodableError, decode_text
+from sim.support.project import Project, find_project
+from sim.verify.checks import acceptance
+from sim.verify.context import has_live_step
+from sim.verify.options import LiveOptions
+from sim.verify.report.model import Command
+from sim.verify.sources import Sources
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Plan:
+    """The manifests as they were read, and what will be done with them."""
+
+    sources: Sources
+    units: Sequence[Unit]
+    steps: tuple[Step, ...]
+    compared: Compared
+    live: LiveOptions
+    acceptances: tuple[acceptance.Acceptance, ...]
+    since: Path | None
+    """The folder of the report that ``--since`` names."""
+    command: Command
+    kind_advice: str
+    """How to run the live steps with kind, if sim's nodes cannot run on this machine; else empty."""
+
+    @property
+    def inventory(self) -> Inventory:
+        """That of the unit which the live steps are about."""
+        return self.units[0].inventory
+
+
+def with_project_defaults(options: VerifyOptions) -> VerifyOptions:
+    """The options, with what ``sim.toml`` says where the command line says nothing. Raises BadInput."""
+    if not options.paths:
+        project = find_project()
+        options = replace(options, paths=project.verify, units=options.units or project.units)
+    if not options.paths:
+        raise BadInput("Name the manifests to verify.", next_step='sim verify PATH, or verify = ["PATH"] in sim.toml')
+    if options.pull is None and find_project().pull:
+        options = replace(options, pull=True)
+    return options
+
+
+def make_plan(options: VerifyOptions) -> Plan:
+    """Checks the options, reads the manifests, and asks which images may be pulled. Raises BadInput."""
+    steps = chosen_steps(options)
+    refuse_contradictions(options, steps)
+    project = _project_of(options.paths[0])
+    acceptances = _acceptances(options.accepted, project)
+    since = earlier_report(options.since, options.against)
+    live = _live_options(options, steps, project)
+
+    sources = _sources(options)
+    with spinner("reading the manifests"):
+        units = sources.read()
+        _refuse_unusable(sources, units[0], options.url)
+        compared = compared_with(options, units, steps)
+    if compared.topology is None:
+        steps = tuple(step for step in steps if step is not Step.DOCUMENTED)
+    say_units(units, steps)
+
+    inventory = units[0].inventory
+    workloads = chosen_workloads(options, steps, inventory)
+    live = replace(live, workloads=workloads, purpose=f"{sources.base}: {sources.command()}")
+    command = deploying_command(sources, options)
+    kind_advice = ""
+    if has_live_step(steps) and not options.is_for_users_cluster:
+        from sim.cli.verify.elsewhere import kind_commands  # noqa: PLC0415 - slow to load
+
+        kind_advice = kind_commands(command.text)
+        if not kind_advice:
+            live = replace(live, obtaining=image_options(options, inventory, project))
+    return Plan(
+        sources=sources,
+        units=units,
+        steps=steps,
+        compared=compared,
+        live=live,
+        acceptances=acceptances,
+        since=since,
+        command=command,
+        kind_advice=kind_advice,
+    )
+
+
+def _project_of(path: Path) -> Project:
+    """The settings that describe the manifests: those of the current folder, or else those beside ``path``.
+
+    Consent, such as ``pull``, comes from the current folder's settings alone.
+    """
+    current = find_project()
+    return current if current.file or not os.path.exists(path) else find_project(path)  # noqa: PTH110 - never raises
+
+
+def _sources(options: VerifyOptions) -> Sources:
+    return Sources(
+        paths=options.paths,
+        values=options.values,
+        release=options.release,
+        namespace=options.namespace,
+        units=options.units,
+        settings=options.settings,
+        pull=bool(options.pull),
+    )
+
+
+def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Project) -> LiveOptions:
+    """Those that are known before the manifests are read."""
+    # A cluster that stays, or that is upgraded, has the manifests' own probes.
+    needs_real_probes = options.complete or options.keep or options.reuse or options.against or options.context_name
+    return LiveOptions(
+        seed=secrets.randbelow(2**31) if options.seed is None else options.seed,
+        keep=options.keep,
+        reuse=options.reuse,
+        images=named_images(options.images),
+        shortens_delays=not needs_real_probes,
+        drills=chosen_drills(options, steps),
+        complete=options.complete or bool(options.workloads),
+        urls=project.urls if Step.SURVIVES in steps else (),
+        url=options.url,
+        locustfile=options.locustfile,
+        workers=options.workers or 0,
+        objectives=project.objectives,
+    )
+
+
+def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:
+    manifests = unit.manifests
+    if not manifests.objects and not manifests.unread:
+        raise BadInput(
+            f"{', '.join(map(str, sources.paths))}: no Kubernetes objects.",
+            evidence="; ".join(manifests.notes),
+            next_step="name a kustomization, a Helm chart, a folder of manifests or a file",
+        )
+    if url:
+        from sim.verify.observers.http_load import target_of  # noqa: PLC0415 - slow to load
+
+        target_of(url, unit.inventory)  # refused now, not after the drills
+
+
+def _acceptances(named: Path | None, project: Project) -> tuple[acceptance.Acceptance, ...]:
+    """The accepted findings in the named file, in the current folder's, or in that beside the project's settings."""
+    file = named or Path(acceptance.FILE)
+    if not named and not file.is_file() and project.file:
+        file = Path(os.path.relpath(project.file.with_name(acceptance.FILE)))
+    if not file.is_file():
+        return ()
+    try:
+        return tuple(acceptance.parse_acceptances(decode_text(file.read_bytes()), str(file)))
+    except OSError as error:
+        raise BadInput(f"{file} cannot be read ({error.strerror}).") from error
+    except UndecodableError as error:
+        raise BadInput(f"{file}:{error.line}: {error.message}.", next_step=error.next_step) from error

@@ -1,0 +1,94 @@
+"""The steps, drills and workloads that the options of ``sim verify`` name. An unknown name raises BadInput."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from sim.cli.options import split_names
+from sim.cli.verify.options import VerifyOptions
+from sim.errors import BadInput
+from sim.manifests.discover.clusters import clusters_of
+from sim.manifests.discover.inventory import Inventory
+from sim.result import Step
+from sim.topology.object_id import ObjectId
+from sim.topology.problems import suggest
+from sim.verify.checks.repeats import names_of, shortest_name
+
+if TYPE_CHECKING:
+    from sim.verify.drills.drill import Drill
+
+_LISTED = 20
+_STEPS_BY_NAME = {name: step for step in Step for name in (step.value, str(step.number))}
+
+
+def chosen_steps(options: VerifyOptions) -> tuple[Step, ...]:
+    """Those that ``--only``, ``--skip`` and ``--no-topology`` leave. Raises BadInput if none is left."""
+    left = (_named_steps(options.only) or set(Step)) - _named_steps(options.skip)
+    if options.no_topology:
+        left.discard(Step.DOCUMENTED)
+    if not left:
+        raise BadInput("No step is left to run.", next_step="other --only or --skip; step 2 needs a topology")
+    return tuple(step for step in Step if step in left)
+
+
+def _named_steps(values: Sequence[str]) -> set[Step]:
+    names = split_names(*values)
+    for name in names:
+        if name not in _STEPS_BY_NAME:
+            steps = ", ".join(f"{step.number} or {step}" for step in Step)
+            raise BadInput(f"There is no step {name!r}{suggest(name, _STEPS_BY_NAME)}.", next_step=steps)
+    return {_STEPS_BY_NAME[name] for name in names}
+
+
+def chosen_drills(options: VerifyOptions, steps: Sequence[Step]) -> tuple[str, ...]:
+    """Those that ``--drills`` names; empty for all."""
+    if not options.drills:
+        return ()
+    from sim.verify.drills.table import DRILLS  # noqa: PLC0415 - slow to load
+
+    names = tuple(dict.fromkeys(split_names(*options.drills)))
+    if Step.SURVIVES not in steps:
+        raise BadInput("--drills is for step 5, which is skipped.", next_step="add it to --only, or omit --drills")
+    drills = {drill.option: drill for drill in DRILLS}
+    for name in names or ("",):  # an empty value must not select all
+        _require_drill(name, drills, options)
+    if "upgrade" in names and not options.against:
+        raise BadInput("The drill upgrade needs an old version.", next_step="--against REVISION, or --against PATH")
+    return names
+
+
+def _require_drill(name: str, drills: Mapping[str, Drill], options: VerifyOptions) -> None:
+    """Raises BadInput unless there is such a drill, and it may run on the chosen cluster."""
+    if name not in drills:
+        raise BadInput(f"There is no drill {name!r}{suggest(name, drills)}.", next_step=", ".join(drills))
+    if options.is_for_users_cluster and not options.deploy and drills[name].permissions is None:
+        harmless = (option for option, drill in drills.items() if drill.permissions)
+        raise BadInput(
+            f"The drill {name} runs only on sim's own cluster: it could harm yours.",
+            next_step=f"omit --context, or choose among {', '.join(harmless)}",
+        )
+
+
+def chosen_workloads(options: VerifyOptions, steps: Sequence[Step], inventory: Inventory) -> frozenset[ObjectId]:
+    """Those that ``--workload`` names, with the monitors of a server, such as its Sentinels; empty for all."""
+    if not options.workloads:
+        return frozenset()
+    if Step.SURVIVES not in steps:
+        raise BadInput("--workload is for step 5, which is skipped.", next_step="add it to --only")
+    drillable = [workload.id for workload in inventory.workloads if not workload.runs_to_completion]
+    chosen: set[ObjectId] = set()
+    for name in split_names(*options.workloads) or ("",):  # an empty value must not select all
+        chosen.update(_workloads_called(name, drillable))
+    clusters = (cluster for cluster in clusters_of(inventory) if cluster.server.workload.id in chosen)
+    monitors = {watcher.workload.id for cluster in clusters for watcher in cluster.watchers}
+    return frozenset(chosen | monitors)
+
+
+def _workloads_called(name: str, drillable: Sequence[ObjectId]) -> list[ObjectId]:
+    if meant := [workload for workload in drillable if name in names_of(workload)]:
+        return meant
+    names = [shortest_name(workload, drillable) for workload in drillable]
+    raise BadInput(
+        f"There is no workload {name!r} to drill{suggest(name, names)}.", next_step=", ".join(names[:_LISTED])
+    )

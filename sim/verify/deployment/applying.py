@@ -1,0 +1,95 @@
+"""Applies objects to the cluster, and records those that the API server rejects."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field
+from functools import partial
+
+from sim.backends.kubernetes.api import NOT_FOUND, KubernetesApi
+from sim.backends.kubernetes.applying import Applier, in_order
+from sim.backends.kubernetes.resources import NAMESPACES, Object, name_of
+from sim.errors import Refused
+from sim.history import Outcome
+from sim.manifests.read.kinds import is_cluster_wide, is_custom
+from sim.support.waiting import poll
+from sim.topology.object_id import ObjectId
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.deployment import egress_block
+from sim.verify.deployment.reuse import Earlier
+from sim.verify.events import operations as ops
+
+_ESTABLISHED_S = 10.0
+"""A new kind is served, and a new namespace has the ServiceAccount for a bare pod, a moment later."""
+
+
+@dataclass(slots=True)
+class Manifests:
+    """The adapted objects of a verification, and what has become of each."""
+
+    platform: Deployed
+    objects: Mapping[ObjectId, Object]
+    built_in_groups: set[str] = field(default_factory=set)
+    """The API groups that the cluster serves by itself."""
+    earlier: Earlier | None = None
+    """On a kept cluster, what the run before has applied."""
+    applied_s: dict[ObjectId, float] = field(default_factory=dict)
+    """When each was sent, whether it was accepted or not."""
+    rejected: set[ObjectId] = field(default_factory=set)
+
+    def prepare_cluster(self) -> None:
+        """Reads which API groups there are, and creates the namespaces that the manifests lack."""
+        api = self.platform.cluster.api
+        self.built_in_groups = {group["name"] for group in api.request("GET", "/apis").json()["groups"]}
+        create_namespaces(api, self.objects)
+
+    def apply(self, chosen: Iterable[ObjectId]) -> None:
+        """Applies these objects in an order that works. Raises RigError if the cluster's own policy rejects one."""
+        applier, clock = Applier(self.platform.cluster.api, "sim"), self.platform.recorder.clock
+        ids_by_identity = {id(self.objects[object_id]): object_id for object_id in sorted(chosen, key=str)}
+        retried_kinds = {*self._defined_kinds(), "Pod"}
+        for body in in_order(self.objects[object_id] for object_id in ids_by_identity.values()):
+            object_id = ids_by_identity[id(body)]
+            self.applied_s[object_id] = clock.now_s()
+            deadline_s = _ESTABLISHED_S if object_id.kind in retried_kinds else 0.0
+            create = partial(poll, partial(applier.create, body), clock, deadline_s=deadline_s, retry=Refused)
+            try:
+                if self.earlier:
+                    self.earlier.apply(object_id, body, create)
+                else:
+                    create()
+            except Refused as error:
+                self._record_rejection(object_id, error)
+
+    def require_admission(self, object_id: ObjectId, refusal: str) -> None:
+        """Raises RigError if the refusal comes from a quota or a policy of the cluster, not from the manifests."""
+        if self.platform.cluster.capabilities.deploys_on_foreign_nodes:
+            egress_block.require_admission(self.platform.inventory, object_id, refusal)
+
+    def _defined_kinds(self) -> set[str | None]:
+        """The kinds that the manifests' CustomResourceDefinitions add."""
+        return {
+            (body["spec"].get("names") or {}).get("kind")
+            for body in self.objects.values()
+            if body["kind"] == "CustomResourceDefinition" and isinstance(body.get("spec"), dict)
+        }
+
+    def _record_rejection(self, object_id: ObjectId, error: Refused) -> None:
+        self.require_admission(object_id, error.evidence)
+        self.rejected.add(object_id)
+        no_kind = error.code == NOT_FOUND and error.evidence.startswith("no matches for kind")
+        group = object_id.group
+        is_built_in = "." not in group or (group in self.built_in_groups and not is_custom(object_id))
+        detail: Object = {"message": error.evidence, "no_operator": no_kind and not is_built_in}
+        self.platform.recorder.record(ops.APPLY, str(object_id), Outcome.FAILED, **detail)
+
+
+def create_namespaces(api: KubernetesApi, objects: Collection[ObjectId]) -> None:
+    """Creates those that the objects use and do not declare, as ``helm --create-namespace`` does. Step 1 reports it."""
+    used = {object_id.created_in for object_id in objects if not is_cluster_wide(object_id.kind)}
+    declared = {object_id.name for object_id in objects if object_id.kind == "Namespace"}
+    for name in sorted(used - declared - set(map(name_of, api.items(NAMESPACES)))):
+        try:
+            api.create(NAMESPACES, {"metadata": {"name": name}})
+        except Refused:
+            continue  # no valid name: each object in it is refused with a reason

@@ -1,0 +1,141 @@
+"""Starts the workloads, the servers before the programs that need them, and waits until they are up."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, field
+
+from sim.backends.kubernetes.drilled import Activity, Provided
+from sim.backends.kubernetes.probing.relay import admit_clients
+from sim.backends.kubernetes.resources import JOBS, Object, name_of, namespace_of
+from sim.history import Outcome
+from sim.manifests.discover.dependencies import awaited_servers
+from sim.manifests.discover.model import Workload
+from sim.support.waiting import poll
+from sim.topology.object_id import ObjectId
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.existing_workloads import secrets_of
+from sim.verify.context import Verification
+from sim.verify.deployment.applying import Manifests
+from sim.verify.deployment.start_record import closed_port, record_start
+from sim.verify.events import operations as ops
+
+_JOB_GONE_S = 120.0
+
+
+@dataclass(slots=True)
+class Startup:
+    """The start of all workloads.
+
+    Programs start once the servers are there. Otherwise their back-off, or a Job's luck, decides the result.
+    """
+
+    context: Verification
+    platform: Deployed
+    manifests: Manifests
+    unstarted: dict[ObjectId, dict[str, Provided | None]] = field(default_factory=dict)
+    """With ``--since``, the workloads that nothing seems to need, and what would run in them."""
+    _ready_s: dict[ObjectId, float] = field(default_factory=dict)
+    _relay_admitted_to: set[str] = field(default_factory=set)
+
+    def apply_and_wait(self) -> None:
+        platform, manifests = self.platform, self.manifests
+        servers = {server.workload.id: server.workload for server in platform.real_servers()}
+        programs = {
+            workload.id
+            for workload in platform.workloads
+            if workload.id not in servers and any(platform.provided[workload.id].values())
+        }
+        platform.say(f"applying {len(manifests.objects) - len(self.unstarted)} objects")
+        manifests.prepare_cluster()
+        manifests.apply(manifests.objects.keys() - programs - manifests.applied_s.keys() - self.unstarted.keys())
+        self._admit_relay()
+        if programs:
+            self._apply_after(self._accepted(servers.values()), programs)
+        self._wait_and_record()
+
+    def only_wait(self) -> None:
+        """Waits for workloads that somebody else has applied."""
+        self._admit_relay()
+        self._wait_and_record()
+
+    def _apply_after(self, servers: Sequence[Workload], programs: Collection[ObjectId]) -> None:
+        """Applies each program once the servers that it may need are up; the rest when waiting is of no use."""
+        awaited = awaited_servers(self.platform.inventory, {server.id for server in servers})
+
+        def unapplied() -> list[ObjectId]:
+            return [program for program in programs if program not in self.manifests.applied_s]
+
+        def apply_due() -> None:
+            if due := [program for program in unapplied() if awaited[program] <= self._ready_s.keys()]:
+                self.manifests.apply(due)
+
+        self.platform.wait_for(servers, self._is_up, "starting the servers", apply_due)
+        self.manifests.apply(unapplied())
+
+    def _admit_relay(self) -> None:
+        for namespace in sorted({workload.namespace for workload in self.platform.workloads} - self._relay_admitted_to):
+            admit_clients(self.platform.cluster, namespace)
+            self._relay_admitted_to.add(namespace)
+
+    def _wait_and_record(self) -> None:
+        platform, manifests = self.platform, self.manifests
+        is_shared = not platform.cluster.capabilities.deploys_workloads
+        detail: Object = {"shared": is_shared, "command": self.context.local_command}
+        platform.recorder.record(ops.CLUSTER, "", Outcome.OK, **detail)
+        causes = platform.wait_for(self._accepted(platform.workloads), self._is_up, "starting")
+        if self.unstarted and (failed := [program for program in platform.programs() if program.id in causes]):
+            self._start_the_others(failed)
+            return
+        for workload_id, cause in causes.items():
+            manifests.require_admission(workload_id, cause.message)
+        if self.context.options.allows(Activity.LEDGERS):
+            self._read_secrets()
+        for workload in self._accepted(platform.workloads):
+            applied_s, ready_s = manifests.applied_s.get(workload.id), self._ready_s.get(workload.id)
+            record_start(platform, workload, causes.get(workload.id), applied_s=applied_s, ready_s=ready_s)
+        platform.provided = {
+            workload_id: images
+            for workload_id, images in platform.provided.items()
+            if workload_id not in manifests.rejected
+        }
+
+    def _start_the_others(self, failed: Iterable[Workload]) -> None:
+        """Starts what ``--since`` has left out, since an image may name a host that the manifests do not.
+
+        A Job that has given up without that host is applied again.
+        """
+        platform, manifests = self.platform, self.manifests
+        platform.note("an application did not start, so all other workloads were started too: it may need one of them")
+        jobs = [workload for workload in failed if workload.id.kind == "Job"]
+        for job in jobs:
+            platform.cluster.api.delete(JOBS, job.namespace, job.name, {"propagationPolicy": "Foreground"})
+            del manifests.applied_s[job.id]
+            if manifests.earlier:
+                del manifests.earlier.objects[str(job.id)]
+        poll(lambda: not any(map(platform.view.controller, jobs)), platform.recorder.clock, deadline_s=_JOB_GONE_S)
+        platform.provided = {**platform.provided, **self.unstarted}
+        self.unstarted = {}
+        self.apply_and_wait()
+
+    def _accepted(self, workloads: Iterable[Workload]) -> list[Workload]:
+        return [workload for workload in workloads if workload.id not in self.manifests.rejected]
+
+    def _is_up(self, workload: Workload) -> bool:
+        """Whether its current pods are Ready and listen. The first time that they do is noted."""
+        platform, earlier = self.platform, self.manifests.earlier
+        is_current = earlier is None or earlier.has_rolled_out(workload)
+        if is_current and platform.view.is_complete(workload) and not closed_port(platform, workload):
+            self._ready_s.setdefault(workload.id, platform.recorder.clock.now_s())
+            return True
+        return False
+
+    def _read_secrets(self) -> None:
+        """Adds the Secrets that the pods use to the inventory and to what is redacted: operators have made some."""
+        platform = self.platform
+        pods = [pod for workload in platform.workloads for pod in platform.view.pods(workload)]
+        secrets = secrets_of(platform.cluster.api, pods)
+        platform.inventory = platform.inventory.with_objects(secrets)
+        platform.read_secrets = {(namespace_of(secret), name_of(secret)) for secret in secrets}
+        self.context.state.secrets |= platform.inventory.secrets
+        platform.recorder = platform.recorder.of(ops.STARTS)  # it forgets what it has redacted without them

@@ -1,0 +1,281 @@
+"""Runs the drills of a plan, one turn after the other, while ledgers are written and Services get requests."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import ExitStack
+from dataclasses import asdict, dataclass
+from functools import partial
+
+from sim.actions.load.pacing import Progress
+from sim.actions.load.writing import Entries, writing
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.resources import Object
+from sim.backends.kubernetes.shared.consent import Consent
+from sim.checks import operations as ledger_ops
+from sim.errors import RigError
+from sim.history import Outcome
+from sim.manifests.discover.model import Workload
+from sim.support.waiting import poll
+from sim.support.wording import counted
+from sim.topology.object_id import ObjectId
+from sim.verify.checks.survives.availability import lost_with_its_pod, of_drills
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.drills.drill import Attempt, Drill, Target
+from sim.verify.drills.exemptions import effect_on, reason_to_spare
+from sim.verify.drills.ledgers import Ledgers
+from sim.verify.drills.plan import Planned, turns_of
+from sim.verify.drills.recovery import Recovery, stays_gone, stop_all
+from sim.verify.drills.survey import Survey, read_pdbs
+from sim.verify.events import operations as ops
+from sim.verify.events.drill_facts import Reason
+from sim.verify.observers import safeguards
+from sim.verify.observers.attempts import DrillAttempts
+from sim.verify.observers.availability import answering_port, sampling
+from sim.verify.observers.clients import Clients, Watch
+from sim.verify.observers.ledgers import open_ledger
+
+_ANSWERS_BEFORE = 15
+"""How many answers each workload gives before a disruption."""
+_BASELINE_S = 60.0
+_ANSWERED_S = 15.0
+_ROLLED_BACK_S = 45.0
+_PDB_FOLLOWS_S = 15.0
+"""A PDB's status follows its pods with a delay."""
+
+
+def take_survey(platform: Deployed, consent: Consent | None, workloads: Sequence[Workload]) -> Survey:
+    """The cluster as it is now, with the PDBs of these workloads once their status has caught up."""
+
+    def read() -> Survey:
+        pdbs = read_pdbs(platform.cluster.api, {workload.namespace for workload in workloads})
+        return Survey(platform.view, platform.inventory, platform.real_servers(), pdbs, consent)
+
+    def has_caught_up(survey: Survey) -> bool:
+        pdbs = (pdb for workload in workloads for pdb in survey.pdbs_of(workload))
+        return all(pdb.disruptions_allowed or pdb.never_allows for pdb in pdbs)
+
+    return poll(read, platform.recorder.clock, deadline_s=_PDB_FOLLOWS_S, satisfied=has_caught_up, poll_s=1.0)
+
+
+def record_spared(platform: Deployed, drill: Drill, workload: Workload, reason: Reason) -> None:
+    detail: Object = {"drill": drill.name, "facts": asdict(drill.facts), "wanted": platform.view.wanted(workload)}
+    platform.recorder.of(ops.SURVIVES).record(ops.SPARED, str(workload.id), Outcome.OK, reason=asdict(reason), **detail)
+
+
+@dataclass(slots=True, kw_only=True)
+class DrillRunner:
+    """Hits only what the plan names, and less where a workload has failed or changed since."""
+
+    platform: Deployed
+    survey: Survey
+    ledgers: Ledgers
+    clients: Clients
+    running: list[Workload]
+    """Those that are still drilled. One that does not recover drops out."""
+    most_error_percent: float
+
+    def follow(self, planned: Sequence[Planned], attempts: DrillAttempts, after_drill: Callable[[], None]) -> None:
+        """Runs each turn that still has a target.
+
+        The history numbers the turns as they were planned. The progress counts those that run, so it has no gaps.
+        """
+        turns = turns_of(planned, self._replicated_programs(), set(self.platform.delays))
+        skipped = 0
+        for turn, (drill, planned_targets) in enumerate(turns, 1):
+            targets = self._still_wanted(drill, planned_targets)
+            if not targets:
+                skipped += 1
+                continue
+            self.platform.say(f"drill {turn - skipped} of {len(turns) - skipped}")
+            is_as_before = partial(self._are_all_wanted, drill, targets)
+            attempts.until_decided(drill.name, turn, partial(self._drill, drill, targets), is_as_before)
+            after_drill()
+        self._wait_until_ready("after the drills")
+
+    @property
+    def _needs_safeguards(self) -> bool:
+        return not self.platform.cluster.capabilities.may_change_workloads
+
+    def _replicated_programs(self) -> set[ObjectId]:
+        return {
+            workload.id
+            for workload in self.running
+            if not self.survey.server_of(workload)
+            and not self.platform.has_stand_in(workload)
+            and workload.replicas > 1
+        }
+
+    def _still_wanted(self, drill: Drill, targets: Sequence[Target]) -> list[Target]:
+        """The targets that still run and have not lost their data.
+
+        Replacing a pod that has lost its data would show nothing new. In the user's cluster it might lose more.
+        """
+        self._wait_until_ready("before the next drill")
+        lost: set[str] = set()
+        if drill.facts.replaces_pod or self._needs_safeguards:
+            lost = lost_with_its_pod(of_drills(self.platform.recorder.history), self.platform.inventory)
+        wanted = {
+            workload.id for workload in self.running if str(workload.id) not in lost or self._is_disposable(workload)
+        }
+        return [target for target in targets if target.workload.id in wanted]
+
+    def _are_all_wanted(self, drill: Drill, targets: Sequence[Target]) -> bool:
+        return len(self._still_wanted(drill, targets)) == len(targets)
+
+    def _is_disposable(self, workload: Workload) -> bool:
+        """Whether ``--disposable`` names its namespace."""
+        return self._needs_safeguards and self.survey.allows(Effect.CHANGES_USER_DATA, workload)
+
+    def _wait_until_ready(self, when: str) -> None:
+        """Waits until the clients of a server that was disrupted are ready again. Those that are not drop out."""
+        platform = self.platform
+        causes = platform.wait_for(self.running, platform.view.is_complete, when, goal="to be ready again")
+        for workload in self.running:
+            if workload.id in causes:
+                detail = platform.described(workload, causes[workload.id])
+                platform.recorder.of(ops.SURVIVES).record(ops.DROPPED_OUT, str(workload.id), Outcome.FAILED, **detail)
+        self.running = [workload for workload in self.running if workload.id not in causes]
+
+    def _drill(self, drill: Drill, targets: Sequence[Target], part: str) -> None:
+        """Makes one attempt of the drill, which writes to that part of the history."""
+        recorder = self.platform.recorder.of(part)
+        if self._needs_safeguards:
+            self._drill_in_batches(drill, targets, recorder)
+        else:
+            self._attempt(drill, Attempt(self.platform, recorder, targets, check=lambda: None))
+
+    def _drill_in_batches(self, drill: Drill, targets: Sequence[Target], recorder: Recorder) -> None:
+        """Hits a few targets at a time, only while all is healthy, and stops if the other workloads suffer."""
+        platform = self.platform
+        batches = safeguards.in_batches(
+            targets, len(platform.workloads), lambda target: self.survey.pdbs_of(target.workload)
+        )
+        for batch in batches:
+            safeguards.require_health(platform)
+            allowed = self._still_allowed(drill, batch)
+            hit = {target.workload.id for target in allowed}
+            bystanders = [workload for workload in platform.workloads if workload.id not in hit]
+            with safeguards.watching_bystanders(platform, bystanders, self.most_error_percent) as check:
+                self._attempt(drill, Attempt(platform, recorder, allowed, check))
+
+    def _still_allowed(self, drill: Drill, targets: Sequence[Target]) -> list[Target]:
+        """The targets that the drill need not spare: labels, volumes and PDBs may have changed since the plan."""
+        survey = take_survey(self.platform, self.survey.consent, [target.workload for target in targets])
+        allowed = []
+        for target in targets:
+            if reason := reason_to_spare(drill, survey, target.workload):
+                record_spared(self.platform, drill, target.workload, reason)
+            else:
+                allowed.append(target)
+        return allowed
+
+    def _attempt(self, drill: Drill, attempt: Attempt) -> None:
+        workloads = attempt.workloads
+        if not workloads:
+            return
+        self.platform.say(f"{attempt.recorder.part}: {counted(len(workloads), 'workload')}")
+        with self.clients.watching(attempt.recorder, drill.option, drill.facts, workloads) as watch:
+            recovered = self._disturb_and_restore(drill, attempt, watch)
+            watch.await_programs(self.running, {workload.id for workload in workloads} - recovered)
+        if not self._needs_safeguards:
+            rolled_back = attempt.undos.keys() - recovered
+            self._readmit([workload for workload in workloads if workload.id in rolled_back])
+
+    def _readmit(self, rolled_back: Sequence[Workload]) -> None:
+        """Lets the later drills try these again: a rollout that was stuck has left its old pods running."""
+        view = self.platform.view
+
+        def is_as_before(workload: Workload) -> bool:
+            return view.is_complete(workload) and len(view.pods(workload)) == view.wanted(workload)
+
+        serving = list(filter(view.is_complete, rolled_back))
+        poll(lambda: all(map(is_as_before, serving)), self.platform.recorder.clock, deadline_s=_ROLLED_BACK_S)
+        self.running += filter(is_as_before, serving)
+
+    def _disturb_and_restore(self, drill: Drill, attempt: Attempt, watch: Watch) -> set[ObjectId]:
+        """Injects the fault, records its effect, and undoes it on every way out. Returns those that have recovered."""
+        platform, recorder = self.platform, attempt.recorder
+        recovered: set[ObjectId] = set()
+        try:
+            if drill.prepare:  # for the programs, that is where the fault begins
+                poll(watch.requests.has_baseline, recorder.clock, deadline_s=_ANSWERED_S)
+                watch.fault_begins()
+                drill.prepare(attempt)
+            recovery, causes = self._disturb(drill, attempt, watch)
+            for workload in attempt.workloads:
+                recovery.record(recorder, drill, workload, causes.get(workload.id))
+            recovered = {workload.id for workload in attempt.workloads if workload.id not in causes}
+            self.running = [
+                workload
+                for workload in self.running
+                if workload.id not in causes and not stays_gone(platform, workload)
+            ]
+            self._read_ledgers(drill, attempt)
+        finally:
+            with platform.cluster.cleaning_up():
+                drill.restore(attempt, recovered)
+        return recovered
+
+    def _read_ledgers(self, drill: Drill, attempt: Attempt) -> None:
+        platform = self.platform
+        written = attempt.workloads if drill.writes_per_s else []
+        with platform.cluster.cleaning_up():  # a stop would make the servers look unreadable
+            readable = [workload.id for workload in written if platform.view.ready_pods(workload)]
+            self.ledgers.take_inventories(attempt.recorder, readable)
+
+    def _disturb(self, drill: Drill, attempt: Attempt, watch: Watch) -> tuple[Recovery, dict[ObjectId, Cause]]:
+        """Injects the fault under load, and waits. Returns the recovery, and why some workloads have not recovered."""
+        platform, workloads = self.platform, attempt.workloads
+        with ExitStack() as load:
+            loads = {workload.id: self._start_load(load, drill, attempt.recorder, workload) for workload in workloads}
+            load.callback(stop_all, loads)
+            self._wait_for_baseline(attempt, watch, [progress for running in loads.values() for progress in running])
+            attempt.check()
+            for workload in workloads:
+                platform.cluster.permit(effect_on(drill, self.survey, workload), workload.namespace)
+            if watch.fault_s is None:
+                watch.fault_begins()
+            recovery = Recovery(platform, drill.inject(attempt), loads)
+            watch.hit = [workload_id for workload_id, hit in recovery.hits.items() if not hit.refusal]
+            causes = self._wait_for_recovery(drill, attempt, recovery)
+            platform.cluster.raise_if_stopped()
+            _require_measurements(running[0] for running in loads.values())
+        return recovery, causes
+
+    def _start_load(self, load: ExitStack, drill: Drill, recorder: Recorder, workload: Workload) -> list[Progress]:
+        """Starts to sample the workload and, if it has a ledger, to write to that. The sampling comes first.
+
+        A ledger's own connection shows whether its server answers; bare connections would only fill its log.
+        """
+        platform = self.platform
+        server = self.ledgers.usable.get(workload.id)
+        port = None if server else answering_port(platform, workload)
+        running = [load.enter_context(sampling(platform, recorder, workload, port))]
+        if server is not None and drill.writes_per_s:
+            name = self.ledgers.name(server, recorder.part)
+            entries = Entries(ledger_ops.WRITE, str(workload.id), name, drill.writes_per_s)
+            running.append(load.enter_context(writing(recorder, entries, lambda: open_ledger(platform, server, name))))
+        return running
+
+    def _wait_for_baseline(self, attempt: Attempt, watch: Watch, loads: Sequence[Progress]) -> None:
+        def has_baseline() -> bool:
+            self.platform.cluster.raise_if_stopped()
+            return all(len(progress.confirmed_sent_s) >= _ANSWERS_BEFORE for progress in loads)
+
+        poll(has_baseline, attempt.recorder.clock, deadline_s=_BASELINE_S)
+        poll(watch.requests.has_baseline, attempt.recorder.clock, deadline_s=_ANSWERED_S)
+
+    def _wait_for_recovery(self, drill: Drill, attempt: Attempt, recovery: Recovery) -> dict[ObjectId, Cause]:
+        """Returns the causes of the workloads that do not recover."""
+        causes = {workload_id: hit.gave_up for workload_id, hit in recovery.hits.items() if hit.gave_up}
+        awaited = [workload for workload in attempt.workloads if workload.id not in causes]
+        return causes | self.platform.wait_for(awaited, recovery.is_done, drill.name, attempt.check, goal="to recover")
+
+
+def _require_measurements(samplers: Iterable[Progress]) -> None:
+    for sampler in samplers:
+        if sampler.failure:
+            raise RigError(f"Stopped: sim's own measurements have failed. {sampler.failure}")

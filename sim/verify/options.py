@@ -1,0 +1,96 @@
+"""What the user has asked of the steps that run on a cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from sim.backends.kubernetes.drilled import (
+    IN_NEW_NAMESPACES,
+    ON_EXISTING_WORKLOADS,
+    ON_OWN_CLUSTER,
+    Activity,
+    Capabilities,
+)
+from sim.support.objectives import Objective
+from sim.topology.object_id import ObjectId
+from sim.verify.images import ImageOptions
+
+if TYPE_CHECKING:
+    from sim.backends.kubernetes.ephemeral.site import Site
+    from sim.backends.kubernetes.shared.cluster import Remit
+    from sim.backends.kubernetes.shared.consent import Consent
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LiveOptions:
+    """The options of steps 3 to 6.
+
+    ``shared`` and ``deploy`` choose the cluster; without either, sim starts one. The command line sets them and
+    ``deployment/cluster_source.py`` reads them. Everything else asks the properties below.
+    """
+
+    seed: int = 0
+
+    shared: Remit | None = None
+    """What may be done to the workloads that run in the user's cluster."""
+    deploy: Site | None = None
+    """The user's cluster, if the manifests are deployed there."""
+    keep: bool = False
+    reuse: bool = False
+    purpose: str = ""
+    """Tells a cluster that was kept for these manifests from others."""
+
+    images: Mapping[str, str] = field(default_factory=dict)
+    """The image to run, by workload or by the image that it replaces."""
+    obtaining: ImageOptions = field(default_factory=ImageOptions)
+    shortens_delays: bool = False
+    """Whether the initial delays of servers' readiness probes are shortened."""
+
+    drills: tuple[str, ...] = ()
+    """Those that ``--drills`` names; empty for all."""
+    workloads: frozenset[ObjectId] = frozenset()
+    """Those that ``--workload`` names; empty for all."""
+    complete: bool = False
+    """No workload stands for another of its shape."""
+    urls: tuple[str, ...] = ()
+    """The project's URLs, which the drills request."""
+
+    url: str = ""
+    locustfile: Path | None = None
+    workers: int = 0
+    """How many pods send the HTTP load; with 0 this process does."""
+    objectives: Mapping[str, Objective] = field(default_factory=dict)
+
+    @property
+    def capabilities(self) -> Capabilities:
+        """Those that the cluster will have, for what is decided before there is one."""
+        if self.shared:
+            return ON_EXISTING_WORKLOADS
+        if self.deploy:
+            return IN_NEW_NAMESPACES
+        return ON_OWN_CLUSTER
+
+    @property
+    def consent(self) -> Consent | None:
+        """What the owner of the workloads has allowed; None where sim deploys them."""
+        return self.shared.consent if self.shared else None
+
+    @property
+    def most_error_percent(self) -> float:
+        """The drills stop when more of the requests to undisturbed workloads fail."""
+        return self.shared.limits.error_percent if self.shared else 100.0
+
+    @property
+    def storage_class(self) -> str:
+        """The StorageClass that every PVC gets; empty if each keeps its own."""
+        return self.deploy.storage_class if self.deploy else ""
+
+    def allows(self, activity: Activity) -> bool:
+        return self.shared is None or self.shared.does(activity)
+
+    def for_another_side(self) -> LiveOptions:
+        """The options for the old side or a patched copy. Neither runs on a kept cluster or on the user's workloads."""
+        return replace(self, keep=False, reuse=False, shared=None)
