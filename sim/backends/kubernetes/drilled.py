@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
@@ -20,7 +20,7 @@ from sim.servers.endpoint import Endpoint
 from sim.verdict import Fidelity
 
 if TYPE_CHECKING:
-    from sim.backends.kubernetes.nodes.volatile_disks import PodDisks
+    from sim.backends.power_loss import Canary
     from sim.support.contention import Meter
 
 CORDONED = "sim.local/cordoned"
@@ -113,6 +113,30 @@ class KeptCluster:
     folder: Path
 
 
+class VolatileDisks(Protocol):
+    """Disks that can lose power, for the PVCs of some pods. The methods are called in this order."""
+
+    def move_onto_disks(self) -> None:
+        """Restarts the containers with their volumes on the disks. Raises NoDiskError before it has touched a pod."""
+        ...
+
+    def sync(self) -> None: ...
+
+    def cut(self, now_s: Callable[[], float]) -> float:
+        """Cuts the power, and returns when that was."""
+        ...
+
+    def restore(self) -> Canary:
+        """Restarts the containers on what the disks have kept."""
+        ...
+
+    def roll_back(self, pods: Sequence[Object]) -> None:
+        """Gives a server that does not start its old files back."""
+        ...
+
+    def close(self) -> None: ...
+
+
 class DrilledCluster(Protocol):
     """A cluster that the live steps run on.
 
@@ -180,7 +204,7 @@ class DrilledCluster(Protocol):
         """Measures what the run loses to other work on that machine. Without own nodes it measures nothing."""
         ...
 
-    def disks_of(self, pods: Sequence[Object], container: str) -> PodDisks:
+    def disks_of(self, pods: Sequence[Object], container: str) -> VolatileDisks:
         """The disks for a power loss of that container's PVCs. Raises RigError, always without own nodes."""
         ...
 

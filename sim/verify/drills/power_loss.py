@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.nodes.volatile_disks import PodDisks
+from sim.backends.kubernetes.drilled import VolatileDisks
 from sim.backends.kubernetes.resources import name_of
 from sim.backends.power_loss import NoDiskError
 from sim.checks.operations import FAULT
@@ -38,7 +38,7 @@ class _Moved:
     """A server on its way through the drill. After a ``refusal`` it is on its own volumes."""
 
     server: Server
-    disks: PodDisks
+    disks: VolatileDisks
     has_restarted: Callable[[], bool] = field(default=lambda: True)
     refusal: str = ""
     left_out: bool = False

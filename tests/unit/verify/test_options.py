@@ -20,7 +20,9 @@ from sim.verify.options import LiveOptions
         (LiveOptions(shared=Mock()), SharedCluster, set()),
     ],
 )
-def test_options_and_cluster_agree_on_what_sim_may_do(options, kind, allowed):
+def test_options_and_cluster_agree_on_what_sim_may_do(options, kind, allowed, monkeypatch):
+    monkeypatch.setattr("sim.backends.kubernetes.own_cluster.NodeImages", Mock())
+    monkeypatch.setattr("sim.backends.kubernetes.own_cluster.NodePods", Mock())
     remit = Mock(**{"consent.namespaces": ()})
     cluster = kind(Mock(), Mock(), Mock()) if kind is OwnCluster else kind(Mock(), remit, Mock(), Mock())
 

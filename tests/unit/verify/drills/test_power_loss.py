@@ -6,7 +6,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from sim.backends.kubernetes.own_cluster import OwnCluster
 from sim.backends.power_loss import NoDiskError
 from sim.clock import SystemClock
 from sim.errors import RigError
@@ -45,7 +44,7 @@ def test_only_a_host_without_loop_devices_leaves_it_out(error, left_out):
     def refuse():
         raise error
 
-    cluster = OwnCluster.__new__(OwnCluster)
+    cluster = SimpleNamespace()
     cluster.disks_of = lambda *_: SimpleNamespace(move_onto_disks=refuse, close=lambda: closed.append(True))
     view = SimpleNamespace(ready_pods=lambda _: [], is_complete=lambda _: True)
     platform = SimpleNamespace(cluster=cluster, view=view, real_servers=lambda: [server], wait_for=lambda *_: {})
