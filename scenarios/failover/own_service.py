@@ -146,6 +146,11 @@ def _scenario(key: str, service: Service) -> Scenario:
         *(["its database"] if service.database else []),
         *(["its queue's leader"] if service.named_queues else []),
     ]
+    needs = ["gateway", "service"]
+    if service.database:
+        needs.append("mysql")
+    if service.queues:
+        needs.append("rabbitmq")
     described = Requirement(f"services.{key}.drill (sim docs own-services)", lambda _: service.drill is not None)
     return with_restore(
         Scenario(
@@ -153,7 +158,7 @@ def _scenario(key: str, service: Service) -> Scenario:
             claim=f"{service.name} loses no acknowledged write and recovers by itself when {' and '.join(faults)} "
             f"{'are' if len(faults) > 1 else 'is'} killed.",
             section=service.section or "3",
-            needs=("gateway", "service", *(["mysql"] * bool(service.database)), *(["rabbitmq"] * bool(service.queues))),
+            needs=tuple(needs),
             run=partial(_run, key),
             judge=partial(judge_own_service, key),
             about=Subject.YOURS if service.image or service.build else Subject.STAND_IN,

@@ -74,8 +74,12 @@ def _repeats(observations: Sequence[Observation]) -> Counter[str]:
 
 def _down(o: Observation) -> str:
     state, code = o.detail.get("state"), o.detail.get("exit_code")
-    how = [f"its container is {state}", *[f"exit code {code}"] * (code is not None)]
-    return f"{o.target} is not running ({', '.join(how + ['OOMKilled'] * bool(o.detail.get('oom_killed')))})"
+    how = [f"its container is {state}"]
+    if code is not None:
+        how.append(f"exit code {code}")
+    if o.detail.get("oom_killed"):
+        how.append("OOMKilled")
+    return f"{o.target} is not running ({', '.join(how)})"
 
 
 def _fault_text(o: Observation) -> str:

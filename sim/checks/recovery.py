@@ -80,7 +80,8 @@ class OperationTimeline:
         """The effect of one fault, from its injection to the start of its healing."""
         rto_s, resolution_s = self._downtime(injected_s, heal_s)
         last_s = self.good_s[-1]
-        endless = [math.inf] * (last_s <= injected_s or (last_s <= heal_s and self.done_s[-1] > last_s))
+        never_recovered = last_s <= injected_s or (last_s <= heal_s and self.done_s[-1] > last_s)
+        endless = [math.inf] if never_recovered else []
         gaps = [*self._gaps(injected_s, heal_s), *endless]
         return Recovery(
             baseline_s=self.baseline_s,

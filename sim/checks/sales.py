@@ -190,8 +190,10 @@ def judge_last_items(attempts: int, items: int) -> Any:
             doubts.append(f"only {gone} of {items} were sold, and {found.unsure} checkouts got no clear answer")
         faults += [f"{count} were refused with {s}, not 409" for s, count in found.refused.items() if s != 409]
         tried = len(found.accepted) + found.unsure + sum(found.refused.values())
-        doubts += [f"only {tried} of {attempts} checkouts were tried"] * (tried < attempts)
-        doubts += [f"there were {found.on_hand_before} to sell, not {items}"] * (found.on_hand_before != items)
+        if tried < attempts:
+            doubts.append(f"only {tried} of {attempts} checkouts were tried")
+        if found.on_hand_before != items:
+            doubts.append(f"there were {found.on_hand_before} to sell, not {items}")
         if found.unsure > _MOST_UNANSWERED * attempts:
             doubts.append(f"{found.unsure} of {attempts} checkouts got no clear answer")
         holds = f"exactly {items} sold in {attempts} concurrent checkouts, the others refused with 409"

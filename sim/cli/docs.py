@@ -61,7 +61,9 @@ def _explained(name: str, page_names: list[str]) -> str:
         return explanation_text(rule)
     names, wanted = [*rules, *page_names], name[:100].lower().replace("_", "-")
     similar = [*difflib.get_close_matches(wanted, names, cutoff=0.7), *(each for each in names if wanted in each)]
-    guesses = f" Did you mean {', '.join(list(dict.fromkeys(similar))[:_MOST_GUESSES])}?" * bool(similar and wanted)
+    guesses = ""
+    if similar and wanted:
+        guesses = f" Did you mean {', '.join(list(dict.fromkeys(similar))[:_MOST_GUESSES])}?"
     raise BadInput(
         f"There is no page or rule {name!r}.{guesses}",
         next_step="'sim docs' lists the pages, and 'sim docs rules' the rules",

@@ -154,7 +154,8 @@ def _remember(topology: Path | None, paths: Sequence[Path], units: Sequence[Unit
         lines += ["# sim verify checks these, and its live steps run on the first.\n", "units = [\n"]
         lines += [*(f"  {json.dumps(each.name, ensure_ascii=False)},\n" for each in units), "]\n"]
     write_output(Path(project.FILE), "".join(lines))
-    click.echo(f"{project.FILE}: the project's settings" + f", with {len(units)} units" * (len(units) > 1))
+    with_units = f", with {len(units)} units" if len(units) > 1 else ""
+    click.echo(f"{project.FILE}: the project's settings{with_units}")
     return True
 
 

@@ -64,10 +64,10 @@ def _junit(audit: Audit) -> str:
     def case(rule: Rule) -> Case:
         own = [each for each in audit.findings if each.rule == rule]
         lines = [one_line(f"{each.place}: {each.subject} {_message(each)}") for each in own]
-        name, text = (
-            f"{rule.name}: {rule.title}",
-            "\n".join([*lines, *[f"Explain: {docs_command(rule.name)}"] * bool(own)]),
-        )
+        if own:
+            lines.append(f"Explain: {docs_command(rule.name)}")
+        name = f"{rule.name}: {rule.title}"
+        text = "\n".join(lines)
         if any(each.severity is Severity.ERROR for each in own):
             return Case("manifests", name, Ending.FAILURE, lines[0], text)
         if rule in audit.not_checked:

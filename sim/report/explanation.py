@@ -48,7 +48,9 @@ def accepting_entry(name: str) -> str:
 
 
 def explanation_text(rule: Rule) -> str:
-    commands = "sim audit, " * isinstance(rule, AuditRule) + f"sim verify step {rule.step.number}"
+    commands = f"sim verify step {rule.step.number}"
+    if isinstance(rule, AuditRule):
+        commands = f"sim audit, {commands}"
     blocks = [f"{rule.name} ({_severity(rule)}; {commands})\n{_wrapped(rule.title, '')}"]
     blocks += (f"{label}\n{_wrapped(text)}" for label, text in _parts(rule))
     entry = textwrap.indent(accepting_entry(rule.name), "  ")
@@ -69,7 +71,7 @@ def render_rule_reference(groups: Mapping[str, Sequence[Rule]]) -> str:
             alike.setdefault(rule.finds, []).append(rule)
         for first, *others in alike.values():
             name = f"STEP{first.name.removeprefix(first.step)}" if others else first.name
-            names = f"- **Names:** {', '.join(f'`{each.name}`' for each in (first, *others))}\n" * bool(others)
+            names = f"- **Names:** {', '.join(f'`{each.name}`' for each in (first, *others))}\n" if others else ""
             parts.append(
                 f"### {name}\n\n**{first.title}** ({_severity(first)})\n\n{names}{explanation_markdown(first)}\n"
             )

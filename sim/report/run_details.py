@@ -10,6 +10,7 @@ from markupsafe import Markup
 from sim.record import Host, Record, ServerRow, Shard
 from sim.report.charts import isolation_matrix, startup
 from sim.report.summary import fidelity_word, number_text, shard_name
+from sim.support.wording import counted
 
 _SERVERS_NAMED = 3
 
@@ -92,7 +93,8 @@ def facts(record: Record) -> list[tuple[str, str]]:
 
 
 def _shard(shard: Shard) -> str:
-    run, size = shard.run, f"{len(shard.scenarios)} scenario{'s' * (len(shard.scenarios) != 1)}"
+    run = shard.run
+    size = counted(len(shard.scenarios), "scenario")
     if run is None:
         return f"missing; {size}"
     parts = (size, f"run {run.run_id}", f"seed {run.seed}", _machine(run.host), run.host.engine, _took(run.durations))

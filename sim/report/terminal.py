@@ -125,7 +125,8 @@ def _verdict(console: Console, record: Record, report: Path | None) -> None:
     for cause, results in list(by_cause(record).items())[:_MOST_CAUSES]:
         said = f"Cause: {_fit(console, one_line(cause)).rstrip('.')}; {effect_of_cause(results)}."
         _wrapped(console, Text(said, style=_STATUS_STYLES[results[0].verdict]), indent=0)
-    verdict = Text(f"{record.verdict}  " * (not leaves_verdict_to_others(record)), style=_STATUS_STYLES[record.verdict])
+    label = "" if leaves_verdict_to_others(record) else f"{record.verdict}  "
+    verdict = Text(label, style=_STATUS_STYLES[record.verdict])
     _wrapped(console, verdict.append(_fit(console, sentence(record)), "default"), indent=0)
     _wrapped(console, Text(str(count(record)), style="dim"), indent=0)
     if subjects := by_subject(record):
@@ -178,7 +179,9 @@ def _print_passes(console: Console, record: Record, passes: Sequence[ScenarioRes
         for title, found in notes.items()
         if found
     )
-    said = f" {passes[0].group}: {len(passes)} passed" + f" [{counted}]" * bool(counted)
+    said = f" {passes[0].group}: {len(passes)} passed"
+    if counted:
+        said += f" [{counted}]"
     row = Text(f"{Status.PASS:<7}", style=_STYLES["pass"]).append(_fit(console, said), style="default")
     _line(console, row)
     _wrapped(console, Text(_fit(console, ", ".join(one.name for one in passes))), indent=8)
@@ -192,8 +195,10 @@ def _print_whole_row(console: Console, record: Record, result: ScenarioResult) -
     if result.about:
         notes.append(f"about: {SUBJECT_WORDS[result.about]}")
     said = "; ".join(filter(None, (number, one_line(result.reason))))
+    if notes:
+        said += f" [{'; '.join(notes)}]"
     row = Text(f"{result.verdict:<7}", style=_STYLES[kind])
-    row.append(_fit(console, f" {result.name}: {said}" + f" [{'; '.join(notes)}]" * bool(notes)), style="default")
+    row.append(_fit(console, f" {result.name}: {said}"), style="default")
     console.print(row, soft_wrap=True, highlight=False)
 
 

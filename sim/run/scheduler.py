@@ -24,6 +24,7 @@ from sim.run.workers.coordinator import Coordinator
 from sim.run.workers.messages import Assignment
 from sim.run.workers.worker import Worker, workers
 from sim.scenario import Scenario
+from sim.support.wording import counted
 
 
 @dataclass(slots=True)
@@ -170,6 +171,6 @@ def _described(batch: Batch, run: Run) -> str:
     count, environment = len(batch.scenarios), batch.place.options.environment
     groups = ", ".join(dict.fromkeys(scenario.group for scenario in batch.scenarios))
     where = "" if batch.main else f" of {groups} on a separate {batch.place.backend.noun}"
-    return (
-        f"{count} scenario{'s' * (count != 1)}{where}{'' if environment == run.environment else f' in {environment}'}"
-    )
+    if environment != run.environment:
+        where += f" in {environment}"
+    return counted(count, "scenario") + where

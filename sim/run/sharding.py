@@ -89,7 +89,8 @@ def split(scenarios: Sequence[Scenario], count: int, topology: Topology, environ
 def _weight_s(scenario: Scenario) -> int:
     if scenario.lane and not scenario.expected_duration_s:
         return _IN_A_LANE_S
-    return round(expected_s(scenario)) + _RESET_S * scenario.needs_reset_after
+    reset_s = _RESET_S if scenario.needs_reset_after else 0
+    return round(expected_s(scenario)) + reset_s
 
 
 def _duration_s(part: Sequence[_Work]) -> int:

@@ -42,11 +42,16 @@ def environment_of(topology: Topology, key: str) -> tuple[str, ...]:
         tables += [WITH_TOKENS, GATEWAY_ONLY]
     else:
         service = topology.services[key]
-        tables += [WITH_DATABASE] * bool(service.database)
-        tables += [WITH_CACHE] * bool(service.cache_use)
-        tables += [WITH_BUCKET] * bool(service.bucket)
-        tables += [WITH_TOKENS, AUTH_ONLY] * (key == "auth")
-        tables += [BROKER_SERVICE_ONLY] * (key == "messages-broker")
+        if service.database:
+            tables.append(WITH_DATABASE)
+        if service.cache_use:
+            tables.append(WITH_CACHE)
+        if service.bucket:
+            tables.append(WITH_BUCKET)
+        if key == "auth":
+            tables += [WITH_TOKENS, AUTH_ONLY]
+        if key == "messages-broker":
+            tables.append(BROKER_SERVICE_ONLY)
     return tuple(sorted({name for table in tables for name in table}))
 
 

@@ -201,10 +201,9 @@ def _check_order(shuffled: Sequence[Shuffle], findings: Findings) -> None:
     findings.numbers["out_of_order"] = float(len(late))
     if late:
         findings.failures.append(f"{len(late)} messages overtaken by later ones: {named(late)}")
-        findings.notes += [
-            f"reordered from {shuffle.since_s:.2f} s: {len(shuffle.late)} late{', reversed' * shuffle.backwards}"
-            for shuffle in shuffled
-        ]
+        for shuffle in shuffled:
+            order = ", reversed" if shuffle.backwards else ""
+            findings.notes.append(f"reordered from {shuffle.since_s:.2f} s: {len(shuffle.late)} late{order}")
 
 
 def _check_redelivered_flags(

@@ -37,7 +37,14 @@ def forbidden_by_rules(topology: Topology) -> tuple[str, ...]:
     rules = topology.security.pod_security
     if rules is None:
         return ()
-    return (*_PRIVILEGED * (not rules.privileged), *_HOST * (not rules.host_namespaces), *_ROOT * rules.run_as_non_root)
+    forbidden: list[str] = []
+    if not rules.privileged:
+        forbidden += _PRIVILEGED
+    if not rules.host_namespaces:
+        forbidden += _HOST
+    if rules.run_as_non_root:
+        forbidden += _ROOT
+    return tuple(forbidden)
 
 
 def ruled_namespaces(topology: Topology, environment: EnvironmentName) -> set[str]:

@@ -41,7 +41,7 @@ def _check_step(step: Observation, findings: Findings) -> None:
     if percents.keys() != step.detail["targets"].keys():
         findings.inconclusive.append(f"the HPA lacked a metric: {step.detail['message']}")
         return
-    usage = {resource: [percent] * current for resource, percent in percents.items()}
+    usage = {resource: [percent] * int(current) for resource, percent in percents.items()}
     wanted = _model(step, dict.fromkeys(percents, 100), usage).desired
     seen = f"at {percents[CPU]} % CPU the HPA went from {current} to {desired} pods, and the model to {wanted}"
     if desired != wanted:
@@ -71,7 +71,8 @@ def _check(evidence: Evidence, findings: Findings) -> None:
     steps = only(evidence.observations, ops.SCALING_STEP)
     plateaus = [o for o in only(evidence.observations, ops.SCALING_PLATEAU) if o.outcome is Outcome.OK]
     phases = {o.detail["phase"] for o in plateaus}
-    findings.inconclusive += ["no scaling step was seen"] * (not steps)
+    if not steps:
+        findings.inconclusive.append("no scaling step was seen")
     findings.inconclusive += [f"no steady state was seen {phase}" for phase in (LOADED, IDLE) if phase not in phases]
     for step in steps:
         _check_step(step, findings)

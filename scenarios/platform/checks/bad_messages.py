@@ -22,24 +22,20 @@ def judge_flood(messages: int) -> Callable[[Evidence], Verdict]:
     def judge(evidence: Evidence) -> Verdict:
         sent = sum(int(o.detail.get("ok", 0)) for o in only(evidence.observations, ops.FLOOD))
         refused = sum(int(o.detail.get("failed", 0)) for o in only(evidence.observations, ops.FLOOD))
-        faults: list[str] = []
-        doubts = [f"only {sent} of {messages} messages are known to be in a queue"] * (sent < messages)
+        doubts: list[str] = []
+        if sent < messages:
+            doubts.append(f"only {sent} of {messages} messages are known to be in a queue")
         drained = only(evidence.observations, ops.DRAINED)
         dead = sum(int(o.detail.get("dead", 0)) for o in drained)
-        doubts += ["whether the queues were emptied was not observed"] * (not drained)
-        for seen in drained:
-            left = int(seen.detail.get("messages", -1))
-            if seen.outcome is not Outcome.OK or left < 0:
-                doubts.append(f"{seen.target}: not seen: {seen.detail.get('message', 'there is no such queue')}")
-            elif left:
-                faults.append(f"{seen.target}: {left} messages were never consumed")
+        faults, unseen_queues = _leftovers(evidence)
+        doubts += unseen_queues
         replies = only(evidence.observations, ops.REPLIES)
         answered = sum(int(o.detail.get("replies", 0)) for o in replies)
-        doubts += ["the replies were not counted"] * (not replies or any(o.outcome is not Outcome.OK for o in replies))
+        if not replies or any(o.outcome is not Outcome.OK for o in replies):
+            doubts.append("the replies were not counted")
         expected = _expected_counts(evidence)
-        doubts += ["the expected numbers of replies and dead letters were not recorded"] * (
-            not expected[DEAD] or not expected[ANSWERED]
-        )
+        if not expected[DEAD] or not expected[ANSWERED]:
+            doubts.append("the expected numbers of replies and dead letters were not recorded")
         if drained and dead < expected[DEAD]:
             faults.append(
                 f"{expected[DEAD] - dead} of {expected[DEAD]} malformed messages were lost instead of dead-lettered"
@@ -50,7 +46,8 @@ def judge_flood(messages: int) -> Callable[[Evidence], Verdict]:
         faults += restarted
         doubts += unseen
         well = only(evidence.observations, ops.WELL)
-        doubts += ["whether the shop still works was not observed"] * (not well)
+        if not well:
+            doubts.append("whether the shop still works was not observed")
         faults += [f"{o.target} did not answer any more" for o in well if o.outcome is not Outcome.OK]
         numbers = {
             "sent": float(sent),
@@ -66,6 +63,21 @@ def judge_flood(messages: int) -> Callable[[Evidence], Verdict]:
         return verdict_of(faults, doubts, holds, numbers)
 
     return judge
+
+
+def _leftovers(evidence: Evidence) -> tuple[list[str], list[str]]:
+    """The faults and the doubts about queues that should have been emptied."""
+    drained = only(evidence.observations, ops.DRAINED)
+    if not drained:
+        return [], ["whether the queues were emptied was not observed"]
+    faults, doubts = [], []
+    for queue in drained:
+        left = int(queue.detail.get("messages", -1))
+        if queue.outcome is not Outcome.OK or left < 0:
+            doubts.append(f"{queue.target}: not seen: {queue.detail.get('message', 'there is no such queue')}")
+        elif left:
+            faults.append(f"{queue.target}: {left} messages were never consumed")
+    return faults, doubts
 
 
 def _expected_counts(evidence: Evidence) -> Mapping[str, int]:

@@ -30,10 +30,13 @@ def judge_commit_kills(points: int) -> Callable[[Evidence], Verdict]:
             "events_left_behind": float(sum(left)),
             **found.numbers(),
         }
-        doubts = [
-            f"only {between} of {len(kills)} kills fell between a commit and its publication, {points} are needed"
-        ] * (between < points)
-        doubts += ["nothing was accepted"] * (not found.accepted)
+        doubts = []
+        if between < points:
+            doubts.append(
+                f"only {between} of {len(kills)} kills fell between a commit and its publication, {points} are needed"
+            )
+        if not found.accepted:
+            doubts.append("nothing was accepted")
         holds = (
             f"{len(found.accepted)} checkouts accepted around {len(kills)} kills, {between} of them between commit and "
             "publication: each has one delivery and one stock movement"

@@ -29,7 +29,9 @@ def judge_replicas(evidence: Evidence) -> Verdict:
         if not asked:
             doubts.append(f"{key}: no replica answered")
             continue
-        doubts += [f"{key}: {len(own) - asked} of {len(own)} got no answer"] * (len(own) - asked > asked)
+        unanswered = len(own) - asked
+        if unanswered > asked:
+            doubts.append(f"{key}: {unanswered} of {len(own)} got no answer")
         if replicas == 1:
             continue
         pods = pod_names(service.name, replicas)

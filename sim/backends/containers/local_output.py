@@ -51,7 +51,8 @@ def follow_output(file: Path) -> Iterator[bytes]:
             if os.fstat(log.fileno()).st_size < log.tell():
                 log.seek(0)
             yield log.read()
-            time.sleep(_POLL_S * running)
+            if running:
+                time.sleep(_POLL_S)
 
 
 @contextmanager

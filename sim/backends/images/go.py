@@ -59,7 +59,10 @@ def recipe_programs(entry: BuildEntry, say: Say, stop: threading.Event) -> dict[
     key = short_key([*inputs, str(entry.go_source), *entry.go_programs.values(), *entry.go_files])
     kept = conda_forge.cache_folder() / "go" / f"{entry.recipe}-{key}"
     if not kept.is_dir():
-        go, flags = _fetched_go(), ["-ldflags=-s -w", *[_UNOPTIMISED] * (not entry.go_optimised)]
+        go = _fetched_go()
+        flags = ["-ldflags=-s -w"]
+        if not entry.go_optimised:
+            flags.append(_UNOPTIMISED)
         if stop.is_set():
             raise ImageUnavailableError("interrupted")
         say(f"{entry.recipe}: compiling {' and '.join(entry.go_programs)}; a minute or more, once")

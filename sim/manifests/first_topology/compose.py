@@ -172,7 +172,7 @@ class _Reader:
                 *(str(one).split(":")[0] for one in entries(service.get("links"))),
             ),
             readiness=({"tcpPort": ports[0]} if ports else {}) if mounted else readiness,
-            guesses=(f"its health check was skipped, because it needs {mounted} from a volume",) * bool(mounted),
+            guesses=(f"its health check was skipped, because it needs {mounted} from a volume",) if mounted else (),
             profiles=() if self._is_active(service) else tuple(map(str, entries(service["profiles"]))),
             memory_bytes=_bytes(self._text(limits.get("memory") or service.get("mem_limit"))),
             not_taken=tuple(key for key in _NOT_TAKEN if service.get(key)),

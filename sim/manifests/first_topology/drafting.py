@@ -71,7 +71,9 @@ class _Drafter:
         self._platform, self._folder, base = platform, folder, load_topology()
         programs = platform.programs
         self._gateway = next((n for n, one in programs.items() if "gateway" in one.part.label and one.speaks_http), "")
-        services = [base.gateway.name] * bool(self._gateway) + [one.name for one in base.services.values()]
+        services = [service.name for service in base.services.values()]
+        if self._gateway:
+            services.insert(0, base.gateway.name)
         documented = {*services, *(database.deployment for database in base.databases.values())}
         others = (
             base.broker,

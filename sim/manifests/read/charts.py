@@ -192,7 +192,8 @@ class _Templates:
             found = _SOURCE.match(line)
             if found:
                 source = found[1]
-                self._sources[-1:] = [source] * len(self._sources[-1:])  # the separator before it
+                if self._sources:
+                    self._sources[-1] = source  # the separator before it
             self._sources.append(source)
 
     def file(self, offset: int) -> Path:

@@ -111,9 +111,10 @@ def read_found(found: Found, options: ChartOptions, namespace: str, prepare: Pre
         parts.append(replace(read, notes=()))
     more = f" and {len(others) - _LISTED_FILES} more" if len(others) > _LISTED_FILES else ""
     note = f"skipped, because they are not Kubernetes objects: documents of {', '.join(others[:_LISTED_FILES])}{more}"
-    parts.append(
-        ManifestSet([found.root], (), notes=[*found.notes, *[note] * bool(others)], used=frozenset(found.used))
-    )
+    notes = list(found.notes)
+    if others:
+        notes.append(note)
+    parts.append(ManifestSet([found.root], (), notes=notes, used=frozenset(found.used)))
     return [in_namespace(each, namespace) for each in parts]
 
 
@@ -125,7 +126,7 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
         failures = [Unread(Cause.INVALID, Location(file, at.line), why) for _, at, why in errors.found]
         return ManifestSet([file], (), failures, entries=entries)
     if file != named and (not may_be_manifest(text) or is_patch(file, text)):
-        return ManifestSet([file], (), notes=["other documents"] * bool(_CONTENT.search(text)))
+        return ManifestSet([file], (), notes=["other documents"] if _CONTENT.search(text) else [])
     parsed = parse_objects(text, prepare)
     manifests = [
         Manifest(each.id, each.data, file.parent, each.top, partial(_locate, file, each), each.number, file)
@@ -133,7 +134,7 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
     ]
     failures = [_failure(file, each, is_named=named in {file, file.parent}) for each in parsed.errors]
     failures = [each for each in failures if each.cause is not Cause.INVALID][:1] or failures  # once for a template
-    return ManifestSet([file], manifests, failures, ["other documents"] * bool(parsed.others), entries=entries)
+    return ManifestSet([file], manifests, failures, ["other documents"] if parsed.others else [], entries=entries)
 
 
 def _locate(file: Path, written: Parsed, path: FieldPath) -> Location:

@@ -67,7 +67,9 @@ def with_made_up_values(found: ManifestSet) -> ManifestSet:
             first = first or (manifest.locate(*fields[0]) if names else None)
     if first is None:
         return replace(found, around=found.around | Beyond(guessed=guessed))
-    listed = ", ".join(sorted(names)[:_NAMED]) + f" and {len(names) - _NAMED} more" * (len(names) > _NAMED)
+    listed = ", ".join(sorted(names)[:_NAMED])
+    if len(names) > _NAMED:
+        listed += f" and {len(names) - _NAMED} more"
     message = f"no value is known for {listed}: the fields that have them are not checked"
     remark = Unread(Cause.UNAVAILABLE, first, message, f"--set {min(names)}=VALUE, once for each")
     return replace(found, read=read, ignored=[*found.ignored, remark], around=found.around | Beyond(guessed=guessed))

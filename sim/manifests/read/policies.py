@@ -66,4 +66,5 @@ def _source(manifest: Manifest, errors: ManifestErrors) -> str:
     """The kustomization that builds it, or its file and its place there."""
     if (built := kustomization_in(manifest.part)) and errors.root.is_dir():
         return errors.shown(built)
-    return errors.shown(manifest.locate().file) + f", document {manifest.number}" * (manifest.number > 1)
+    file = errors.shown(manifest.locate().file)
+    return f"{file}, document {manifest.number}" if manifest.number > 1 else file

@@ -66,11 +66,20 @@ def immutable_changes(kind: str, old: Manifest, new: Manifest) -> list[str]:
     """The dotted paths of the fields for whose change the API server rejects the update."""
     paths = [*_IMMUTABLE.get(kind, ()), *(("data", "stringData", "binaryData") if old.get("immutable") is True else ())]
     changed = [path for path in paths if _meaning(path, old) != _meaning(path, new)]
-    if kind == "Service" and len({_at(each, "spec.clusterIP") == "None" for each in (old, new)}) > 1:
-        changed += ["spec.clusterIP"] * all(_at(each, "spec.type") != "ExternalName" for each in (old, new))
+    if kind == "Service" and _switches_headless(old, new):
+        changed.append("spec.clusterIP")
     if kind == "PersistentVolumeClaim" and _size_bytes(new) < _size_bytes(old):
         changed.append("spec.resources.requests.storage")
     return [] if is_made_anew(new) else changed
+
+
+def _switches_headless(old: Manifest, new: Manifest) -> bool:
+    """Whether a Service becomes headless or stops being so. An ExternalName has no cluster IP to change."""
+    if any(_at(service, "spec.type") == "ExternalName" for service in (old, new)):
+        return False
+    was_headless: bool = _at(old, "spec.clusterIP") == "None"
+    is_headless: bool = _at(new, "spec.clusterIP") == "None"
+    return was_headless != is_headless
 
 
 def _meaning(path: str, manifest: Manifest) -> object:

@@ -89,7 +89,7 @@ def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, h
             message = f"Application {application.id.name}: {written} is not a file of this repository"
             return Unread(Cause.NOT_BUILT, application.locate(*path, "helm", "valueFiles"), message, "correct the path")
     values = json.dumps(helm["valuesObject"]) if helm.get("valuesObject") else str(helm.get("values") or "")
-    inline = [("", values)] * bool(values)
+    inline = [("", values)] if values else []
     for each in map(mapping, entries(helm.get("parameters"))):
         text = json.dumps(each["value"]) if isinstance(each.get("value"), bool) else str(each.get("value") or "")
         setting = f"{each.get('name')}={text if text.startswith('{') else as_one_setting(text)}"

@@ -139,7 +139,7 @@ def _listed(roots: Sequence[Path], scope: Scope, namespace: str) -> ManifestSet:
             sets.append(deployed)
             groups.append(group)
     note = f"not followed, because these paths contain what they deploy, or an alternative to it: {_some(left_out)}"
-    return joined(roots, [*sets, ManifestSet((), (), notes=[note] * bool(left_out))])
+    return joined(roots, [*sets, ManifestSet((), (), notes=[note] if left_out else [])])
 
 
 def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], ManifestSet]:
@@ -149,7 +149,8 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
 
         def skip(folder: Path, rules: Sequence[Callable[[Path], bool]] = rules, skipped: list[Path] = skipped) -> bool:
             is_skipped = any(rule(folder) for rule in rules)
-            skipped += [folder] * is_skipped
+            if is_skipped:
+                skipped.append(folder)
             return is_skipped
 
         parts, notes = read_parts(search(root, scope.charts, skip), scope, namespace)
@@ -158,9 +159,11 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
         skipped = [each for each in skipped if each not in read and any(each.rglob("*.y*ml"))]
         if not skipped or any(each.manifests.failures or any(map(is_workload, each.manifests.read)) for each in parts):
             break
+    if not skipped:
+        return groups, notes
     names = _some([_shown(each, root) for each in skipped])
     note = f"skipped as tests, examples or patches, unless you name them: {names}"
-    return groups, replace(notes, notes=[*notes.notes, *[note] * bool(skipped)])
+    return groups, replace(notes, notes=[*notes.notes, note])
 
 
 def _completed(found: ManifestSet) -> ManifestSet:
@@ -222,17 +225,21 @@ def _names(groups: Sequence[Group], base: Path) -> Mapping[Group, str]:
         if len(leading) == 1:
             return _name_of(leading[0], base)
         is_said = not group.environment or group.environment in {*folder.parts, *map(environment_named, folder.parts)}
-        return _shown(folder, base) + f":{group.environment}" * (not is_said and len(groups) > 1)
+        if is_said or len(groups) == 1:
+            return _shown(folder, base)
+        return f"{_shown(folder, base)}:{group.environment}"
 
     names = {each: name(each) for each in groups}
     twice = Counter(names.values())
     for group in (each for each in groups if twice[names[each]] > 1):
         first = _leading(group)[0]
-        names[group] += f":{first.application or first.path.name}" * bool(first.application or len(group.parts) > 1)
+        if first.application or len(group.parts) > 1:
+            names[group] += f":{first.application or first.path.name}"
     seen = Counter[str]()
     for group, own in names.items():
         seen[own] += 1
-        names[group] = own + f":{seen[own]}" * (seen[own] > 1)
+        if seen[own] > 1:
+            names[group] = f"{own}:{seen[own]}"
     return names
 
 
@@ -241,4 +248,5 @@ def _shown(path: Path, base: Path) -> str:
 
 
 def _some(names: Sequence[str]) -> str:
-    return ", ".join(names[:_NAMED]) + f" and {len(names) - _NAMED} more" * (len(names) > _NAMED)
+    more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
+    return ", ".join(names[:_NAMED]) + more

@@ -129,6 +129,8 @@ class _Following:
                 if (other := first.setdefault((branch.cluster, in_cluster(known)), pending.by)) is not pending.by:
                     shared[other].append(known)
             for other, both in shared.items():
-                listed = ", ".join(map(str, both[:_NAMED])) + f" and {len(both) - _NAMED} more" * (len(both) > _NAMED)
+                listed = ", ".join(map(str, both[:_NAMED]))
+                if len(both) > _NAMED:
+                    listed += f" and {len(both) - _NAMED} more"
                 message = f"{pending.by.id.kind} {pending.by.id.name} and {other.id.name} both deploy {listed}"
                 branch.sets.append(ManifestSet((), (), ignored=[Unread(Cause.OVERLAP, pending.by.locate(), message)]))

@@ -107,9 +107,8 @@ def _claims(part: Part, root: Path) -> Iterator[tuple[Hashable, Hashable]]:
     names = set()
     for each in part.manifests.read:
         if not is_workload(each):
-            yield from [(in_cluster(each.id), json.dumps(each.data, sort_keys=True))] * (
-                each.id.kind not in _SHARED_BY_ALL
-            )
+            if each.id.kind not in _SHARED_BY_ALL:
+                yield in_cluster(each.id), json.dumps(each.data, sort_keys=True)
             continue
         yield in_cluster(each.id), id(part)
         if each.file and not part.application:
@@ -223,7 +222,8 @@ class _Index:
                     )
                     for each in [each for each in new if each not in found]:
                         found[each] = None
-                        pending += [each] * each.has_workloads
+                        if each.has_workloads:
+                            pending.append(each)
         return sorted(found, key=lambda each: each.parts[0].path)
 
 

@@ -47,7 +47,8 @@ def laid_out(edges: _Edges, columns: int) -> Layout:
     for part in sorted(_parts(edges), key=len, reverse=True):
         own = _one_part({each: edges[each] for each in part})
         if left and left + own.columns > columns:
-            left, top, height = 0, top + height + _GAP * (height > ROW), 0.0
+            gap = _GAP if height > ROW else 0
+            left, top, height = 0, top + height + gap, 0.0
         column |= {name: left + at for name, at in own.column.items()}
         y |= {(left + at, name): top + middle for (at, name), middle in own.y.items()}
         left, height = left + own.columns, max(height, own.height)

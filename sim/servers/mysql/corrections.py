@@ -18,7 +18,9 @@ def _set(name: str, value: str, cost: str = "") -> Correction:
 def _flush(container: Container, _amount: int) -> list[Correction]:
     found = [_set(name, value) for name, value in _SAFE.items() if variable(container, name)]
     method = variable(container, "innodb_flush_method")
-    return found + [_set("innodb_flush_method", "O_DIRECT")] * bool(method and method.text == "nosync")
+    if method and method.text == "nosync":
+        found.append(_set("innodb_flush_method", "O_DIRECT"))
+    return found
 
 
 def _log(container: Container, volume_bytes: int) -> list[Correction]:

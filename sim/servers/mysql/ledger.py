@@ -54,10 +54,12 @@ def _connect(login: Login) -> driver.Connection:
 
 def _in_schema(login: Login, *, create: bool) -> driver.Connection:
     connection = _connect(login)
-    statements = (f"CREATE DATABASE IF NOT EXISTS {SCRATCH}",) * create + (f"USE {SCRATCH}",)
+    if _has_own_schema(login.account):
+        return connection
     try:
-        for statement in () if _has_own_schema(login.account) else statements:
-            driver.fetch(login.server, connection, statement)
+        if create:
+            driver.fetch(login.server, connection, f"CREATE DATABASE IF NOT EXISTS {SCRATCH}")
+        driver.fetch(login.server, connection, f"USE {SCRATCH}")
     except SimError:
         with closing(connection):
             raise

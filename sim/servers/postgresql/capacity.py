@@ -22,7 +22,9 @@ def connection_limit(container: Container) -> ConnectionLimit:
     short = re.search(r"(?:^|\s)-N\s*(\d+)", container.command_line)
     given = Value(short[1]) if short else parameter(container, "max_connections")
     given = given or container.variable("POSTGRESQL_MAX_CONNECTIONS")
-    reserved = number_of(parameter(container, "superuser_reserved_connections"), _RESERVED) * container.is_bitnami
+    reserved = 0
+    if container.is_bitnami:
+        reserved = number_of(parameter(container, "superuser_reserved_connections"), _RESERVED)
     return ConnectionLimit(number_of(given, _CONNECTIONS) - reserved, "max_connections", given is None)
 
 

@@ -35,4 +35,4 @@ def _names_keys(row: Sequence[Any]) -> bool:
 def _words(row: Sequence[Any]) -> tuple[str, ...]:
     """Arity includes the command's name and subcommand; a negative arity is a minimum."""
     name = str(row[_NAME]).split("|")
-    return (*name, *[_ARGUMENT] * (abs(row[_ARITY]) - len(name)))
+    return (*name, *[_ARGUMENT] * (abs(int(row[_ARITY])) - len(name)))

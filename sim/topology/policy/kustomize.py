@@ -99,7 +99,8 @@ def _command() -> tuple[str, ...]:
 
 
 def _build_with_origins(command: Sequence[str], recipe: Recipe) -> Build:
-    command = (*command, *["--load-restrictor=LoadRestrictionsNone"] * recipe.unrestricted)
+    if recipe.unrestricted:
+        command = (*command, "--load-restrictor=LoadRestrictionsNone")
     with tempfile.TemporaryDirectory(prefix="sim-kustomize-") as name:
         outer = Path(name).resolve()
 
