@@ -33,19 +33,24 @@ class Alike:
     @property
     def subjects(self) -> str:
         """The one subject, or how many there are: ``11 Deployments``."""
-        subjects = {each.subject for each in self.results}
-        kinds = {subject.partition(" ")[0] for subject in subjects}
+        subjects = {result.subject for result in self.results}
         if len(subjects) == 1:
             return self.first.subject
+        kinds = {subject.partition(" ")[0] for subject in subjects}
         if kinds == subjects:  # they are no objects, and have no kind to count them by
             return ", ".join(sorted(subjects))
-        return counted(
-            len(subjects), kinds.pop() if len(kinds) == 1 else "workload" if kinds <= set(WORKLOADS) else "object"
-        )
+        return counted(len(subjects), _common_noun(kinds))
 
     @property
     def names(self) -> list[str]:
-        return list(dict.fromkeys(short_name(each.subject) for each in self.results))
+        """The subjects' distinct names, without kind and namespace."""
+        return list(dict.fromkeys(short_name(result.subject) for result in self.results))
+
+
+def _common_noun(kinds: set[str]) -> str:
+    if len(kinds) == 1:
+        return next(iter(kinds))
+    return "workload" if kinds <= set(WORKLOADS) else "object"
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,22 +66,24 @@ class Group:
 
     @property
     def title(self) -> str:
-        if self.results[0].status is Status.FAIL or self.rule.name == unfinished(self.rule.step).name:
+        """The problem if the rule failed, its promise if it passed, and otherwise the open question."""
+        if self.results[0].status is Status.FAIL or _is_unfinished(self.rule):
             return self.rule.title
-        claim = self.rule.promise or self.rule.title
-        return (
-            (self.rule.promise or self.rule.name) if self.word == "pass" else f"Whether {claim[0].lower()}{claim[1:]}"
-        )
+        if self.word == "pass":
+            return self.rule.promise or self.rule.name
+        statement = self.rule.promise or self.rule.title
+        return f"Whether {statement[0].lower()}{statement[1:]}"
 
     @property
     def rows(self) -> list[Alike]:
-        return alike(self.results, lambda each: (each.message, each.mend, each.accepted, each.fidelity))
+        """The results, with those that differ only in their subject as one row."""
+        return alike(self.results, lambda result: (result.message, result.mend, result.accepted, result.fidelity))
 
     @property
     def mend(self) -> str:
-        """The change that mends all of them; empty if each has its own."""
-        mends = {each.mend for each in self.results}
-        return mends.pop() if len(mends) == 1 else ""
+        """The fix that all results share; empty if each has its own."""
+        fixes = {result.mend for result in self.results}
+        return fixes.pop() if len(fixes) == 1 else ""
 
     @property
     def whose(self) -> str:
@@ -85,63 +92,80 @@ class Group:
 
 def whose(*results: Result) -> str:
     """What results are about, and what they were measured on if that is not the real thing."""
-    about = " and ".join(dict.fromkeys(each.origin.value for each in results))
-    fidelities = {each.fidelity for each in results if each.origin is not Origin.STAND_IN}
-    used = " and ".join(text for fidelity, text in _MEASURED_ON.items() if fidelity in fidelities)
-    about += f", {'partly ' * (Fidelity.DOCUMENTED in fidelities)}on {used}" * bool(used)
-    return ", ".join(filter(None, (about, carried_from(*results))))
+    origins = " and ".join(dict.fromkeys(result.origin.value for result in results))
+    parts = (origins, _measured_on(results), carried_from(*results))
+    return ", ".join(part for part in parts if part)
+
+
+def _measured_on(results: Sequence[Result]) -> str:
+    """Names what ran in place of the documented images; empty if nothing did."""
+    fidelities = {result.fidelity for result in results if result.origin is not Origin.STAND_IN}
+    substitutes = " and ".join(text for fidelity, text in _MEASURED_ON.items() if fidelity in fidelities)
+    if not substitutes:
+        return ""
+    return f"partly on {substitutes}" if Fidelity.DOCUMENTED in fidelities else f"on {substitutes}"
 
 
 def carried_from(*results: Result) -> str:
-    """Empty if this run has measured them all."""
-    runs = sorted({each.carried_from for each in results} - {""})
-    partly = "partly " * (not all(each.carried_from for each in results))
-    return f"{partly}carried over from run {' and '.join(runs)}" * bool(runs)
+    """Names the earlier runs that the results come from; empty if this run has measured them all."""
+    runs = sorted({result.carried_from for result in results if result.carried_from})
+    if not runs:
+        return ""
+    text = f"carried over from run {' and '.join(runs)}"
+    return text if all(result.carried_from for result in results) else f"partly {text}"
 
 
 def word_of(result: Result) -> str:
-    """critical, error, warning, accepted, unknown, beyond or pass."""
+    """The outcome in one word: critical, error, warning, accepted, unknown, beyond or pass."""
     if result.status is Status.FAIL:
         return "accepted" if result.accepted else result.severity.value
     return "beyond" if result.beyond_fidelity else result.status.lower()
 
 
 def short_name(subject: str) -> str:
+    """The name without kind and namespace: ``web`` for ``Deployment shop/web``."""
     return subject.rpartition(" ")[2].rpartition("/")[2]
 
 
 def precedence(rule: Rule) -> int:
-    """Its place among the rules of one severity."""
+    """The rule's position among the rules of one severity."""
     return _FIRST.index(rule.name) if rule.name in _FIRST else len(_FIRST)
 
 
 def grouped(results: Iterable[Result]) -> list[Group]:
-    """Worst first."""
-    members: dict[tuple[Step, str, str], list[Result]] = defaultdict(list)
-    for each in _with_unfinished_as_one(list(results)):
-        members[each.rule.step, each.rule.name, word_of(each)].append(each)
+    """Groups the results by rule and outcome, worst first."""
+    by_outcome: dict[tuple[Step, str, str], list[Result]] = defaultdict(list)
+    for result in _with_unfinished_as_one(list(results)):
+        by_outcome[result.rule.step, result.rule.name, word_of(result)].append(result)
+    return sorted((Group(members[0].rule, members) for members in by_outcome.values()), key=_worst_first)
 
-    def order(group: Group) -> tuple[int, int, int]:
-        first = group.results[0]
-        if first.status is not Status.FAIL:
-            return len(Severity), 0, group.rule.step.number
-        return first.severity.rank, precedence(group.rule), group.rule.step.number
 
-    return sorted((Group(own[0].rule, own) for own in members.values()), key=order)
+def _worst_first(group: Group) -> tuple[int, int, int]:
+    first = group.results[0]
+    if first.status is not Status.FAIL:
+        return len(Severity), 0, group.rule.step.number
+    return first.severity.rank, precedence(group.rule), group.rule.step.number
+
+
+def _is_unfinished(rule: Rule) -> bool:
+    """Whether this is the rule that reports a step which did not finish."""
+    return rule.name == unfinished(rule.step).name
 
 
 def _with_unfinished_as_one(results: Sequence[Result]) -> Iterator[Result]:
-    """A cluster that does not start, or Ctrl-C, ends several steps for one reason."""
-    ended = [each for each in results if each.rule.name == unfinished(each.rule.step).name]
-    for same in alike(ended, lambda each: each.message):
-        *others, last = (str(each.rule.step.number) for each in same.results)
+    """Merges the results of steps that ended for one reason, such as Ctrl-C or a cluster that does not start."""
+    ended_early = [result for result in results if _is_unfinished(result.rule)]
+    for same_reason in alike(ended_early, lambda result: result.message):
+        *others, last = (str(result.rule.step.number) for result in same_reason.results)
         steps = f"Steps {', '.join(others)} and {last}" if others else f"Step {last}"
-        yield replace(same.first, rule=replace(same.first.rule, title=f"{steps} did not finish"))
-    yield from (each for each in results if each.rule.name != unfinished(each.rule.step).name)
+        first = same_reason.first
+        yield replace(first, rule=replace(first.rule, title=f"{steps} did not finish"))
+    yield from (result for result in results if not _is_unfinished(result.rule))
 
 
 def alike(results: Iterable[Result], key: Callable[[Result], Hashable]) -> list[Alike]:
-    members: dict[Hashable, list[Result]] = defaultdict(list)
-    for each in results:
-        members[key(each)].append(each)
-    return [Alike(own) for own in members.values()]
+    """Groups the results that have the same key, in the order of their first appearance."""
+    by_key: dict[Hashable, list[Result]] = defaultdict(list)
+    for result in results:
+        by_key[key(result)].append(result)
+    return [Alike(members) for members in by_key.values()]

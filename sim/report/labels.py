@@ -24,5 +24,6 @@ LABELS = {
 
 
 def with_place(result: Result) -> str:
-    """In one line, for a result that has no subject."""
-    return f"{result.place}: {result.message}" + f". Try: {result.mend}" * bool(result.mend)
+    """The result's place, message and fix in one line, for a result that has no subject."""
+    line = f"{result.place}: {result.message}"
+    return f"{line}. Try: {result.mend}" if result.mend else line
