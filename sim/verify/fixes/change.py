@@ -13,15 +13,19 @@ from sim.result import Result
 from sim.servers.container import FieldPath
 from sim.topology.object_id import ObjectId
 
-OWN_NAME, OWN_SELECTOR = "<own name>", "<own selector>"
-"""In an edit's value: as the object's source file has them, before an overlay adds its prefix or its labels."""
+OWN_NAME = "<own name>"
+"""A placeholder in an edit's value: the object's name in its source file, before an overlay adds a prefix."""
+OWN_SELECTOR = "<own selector>"
+"""A placeholder in an edit's value: the object's selector in its source file, before an overlay adds labels."""
 
 
 class NoPatchError(Exception):
-    """Its text says what to decide, or why sim cannot write the change."""
+    """There is no patch for a finding. The message says what the user must decide, or why sim cannot write it."""
 
 
 class Verb(Enum):
+    """What an edit does at its path."""
+
     SET = auto()
     REMOVE = auto()
     APPEND = auto()
@@ -32,7 +36,10 @@ class Verb(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Edit:
-    """``suits_all``: it is right for the other objects that the same template renders, too."""
+    """One change to one field of the object ``known``.
+
+    ``suits_all``: it is also right for the other objects that the same template renders.
+    """
 
     known: ObjectId
     verb: Verb
@@ -43,7 +50,10 @@ class Edit:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """Changes with one ``title`` are one fix in the report. ``cost``: data or downtime, when it is deployed."""
+    """The edits that fix one finding. Changes with the same ``title`` are one fix in the report.
+
+    ``cost``: the data loss or downtime that deploying it causes.
+    """
 
     title: str
     edits: tuple[Edit, ...]
@@ -64,17 +74,19 @@ class Finding:
 
     @property
     def workload(self) -> Workload:
-        for each in self.inventory.workloads:
-            if each.id == self.known:
-                return each
+        """The object as a workload. Raises NoPatchError if it is none."""
+        for workload in self.inventory.workloads:
+            if workload.id == self.known:
+                return workload
         raise NoPatchError(self.result.mend)
 
     @property
     def servers(self) -> list[Server]:
-        return [each for each in self.inventory.servers if each.workload.id == self.known]
+        return [server for server in self.inventory.servers if server.workload.id == self.known]
 
     @property
     def server(self) -> Server:
+        """The one server that the workload runs. Raises NoPatchError if it runs none, or several."""
         if len(self.servers) != 1:
             raise NoPatchError(self.result.mend)
         return self.servers[0]
@@ -83,7 +95,7 @@ class Finding:
         return Edit(self.known, Verb.SET, path, value, suits_all)
 
     def turn_into(self, path: FieldPath, new: Mapping[str, Any]) -> Iterator[Edit]:
-        """Key by key, so that the lines that are right stay."""
+        """Edits that turn the mapping at ``path`` into ``new``. They go key by key, so that correct lines stay."""
         old = value_at(self.data, path)
         if not old:
             yield self.set(path, dict(new))
@@ -93,6 +105,7 @@ class Finding:
 
 
 def value_at(data: Any, path: FieldPath) -> Any:
+    """The value at a path, or None if it is missing."""
     for part in path:
         if isinstance(data, Mapping):
             data = data.get(part)
@@ -104,7 +117,8 @@ def value_at(data: Any, path: FieldPath) -> Any:
 
 
 def listed_at(data: Any, path: FieldPath) -> list[tuple[FieldPath, dict[str, Any]]]:
-    """The mappings in a list, each with its path."""
-    found = value_at(data, path)
-    entries = enumerate(found) if isinstance(found, list) else ()
-    return [((*path, index), each) for index, each in entries if isinstance(each, dict)]
+    """The mappings in the list at ``path``, each with its own path."""
+    entries = value_at(data, path)
+    if not isinstance(entries, list):
+        return []
+    return [((*path, index), entry) for index, entry in enumerate(entries) if isinstance(entry, dict)]

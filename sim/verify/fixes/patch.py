@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from difflib import SequenceMatcher
 from itertools import pairwise, takewhile
+from typing import NamedTuple
 
 from sim.manifests.discover.embedded import names_a_secret, passwords_in
 from sim.verify.fixes.change import NoPatchError
@@ -25,54 +26,93 @@ _NO_SECRETS = frozenset(
 _EXPOSED = "the patch would show a secret, which is on that line or the next"
 
 
+class _Difference(NamedTuple):
+    """Lines of the old file, and the lines of the new file that replace them. Either may be empty."""
+
+    old: range
+    new: range
+
+
 def file_patch(name: str, old: str, new: str, redact: Callable[[str], str]) -> str:
-    """Raises NoPatchError where it cannot be written without a secret."""
-    before, after = _lines(old), _lines(new)
-    hidden, hidden_after = _secret_lines(before, redact), _secret_lines(after, redact)
-    codes = [
-        each[1:] for each in SequenceMatcher(None, before, after, autojunk=False).get_opcodes() if each[0] != "equal"
-    ]
-    hunks: list[list[tuple[int, int, int, int]]] = []
-    for code in codes:
-        if hidden.intersection(range(*code[:2])) or hidden_after.intersection(range(*code[2:])):
+    """The diff of one file; empty if nothing differs. Raises NoPatchError if it would show a secret."""
+    before = _lines(old)
+    after = _lines(new)
+    secret_before = _secret_lines(before, redact)
+    secret_after = _secret_lines(after, redact)
+    differences = _differences(before, after)
+    if not differences:
+        return ""
+    for difference in differences:
+        if secret_before.intersection(difference.old) or secret_after.intersection(difference.new):
             raise NoPatchError(_EXPOSED)
-        between = range(hunks[-1][-1][1], code[0]) if hunks else None
-        if between is not None and len(between) <= 2 * _CONTEXT and hidden.isdisjoint(between):
-            hunks[-1].append(code)
+    hunks = _grouped_into_hunks(differences, secret_before)
+    body = "".join(line for hunk in hunks for line in _hunk_lines(hunk, before, after, secret_before))
+    old_name = _quoted(f"a/{name}")
+    new_name = _quoted(f"b/{name}")
+    return f"diff --git {old_name} {new_name}\n--- {old_name}\n+++ {new_name}\n{body}"
+
+
+def _differences(before: Sequence[str], after: Sequence[str]) -> list[_Difference]:
+    opcodes = SequenceMatcher(None, before, after, autojunk=False).get_opcodes()
+    return [
+        _Difference(range(old_start, old_end), range(new_start, new_end))
+        for tag, old_start, old_end, new_start, new_end in opcodes
+        if tag != "equal"
+    ]
+
+
+def _grouped_into_hunks(differences: Sequence[_Difference], secret: set[int]) -> list[list[_Difference]]:
+    """Differences share a hunk if their contexts touch, and no secret lies between them."""
+    hunks = [[differences[0]]]
+    for previous, difference in pairwise(differences):
+        between = range(previous.old.stop, difference.old.start)
+        if len(between) <= 2 * _CONTEXT and secret.isdisjoint(between):
+            hunks[-1].append(difference)
         else:
-            hunks.append([code])
-    body = "".join(line for each in hunks for line in _hunk(each, before, after, hidden))
-    old_name, new_name = _quoted(f"a/{name}"), _quoted(f"b/{name}")
-    return body and f"diff --git {old_name} {new_name}\n--- {old_name}\n+++ {new_name}\n{body}"
+            hunks.append([difference])
+    return hunks
 
 
-def _hunk(
-    codes: Sequence[tuple[int, int, int, int]], before: Sequence[str], after: Sequence[str], hidden: set[int]
+def _hunk_lines(
+    hunk: Sequence[_Difference], before: Sequence[str], after: Sequence[str], secret: set[int]
 ) -> Iterator[str]:
-    def shown(numbers: range) -> int:
-        return len(list(takewhile(lambda each: each not in hidden, numbers[:_CONTEXT])))
-
-    first, last = codes[0][0], codes[-1][1]
-    leading, trailing = shown(range(first - 1, -1, -1)), shown(range(last, len(before)))
-    if not trailing and last < len(before):  # git takes a hunk that ends without context for the end of the file
+    first, last = hunk[0], hunk[-1]
+    leading = _context_length(range(first.old.start - 1, -1, -1), secret)
+    trailing = _context_length(range(last.old.stop, len(before)), secret)
+    if not trailing and last.old.stop < len(before):  # git takes a hunk without trailing context for the file's end
         raise NoPatchError(_EXPOSED)
-    at = first - leading
-    spans = (at, last + trailing), (codes[0][2] - leading, codes[-1][3] + trailing)
-    yield "@@ -{} +{} @@\n".format(*(f"{start + (end > start)},{end - start}" for start, end in spans))
-    for start, end, new_start, new_end in codes:
-        yield from _marked(" ", before[at:start])
-        yield from _marked("-", before[start:end])
-        yield from _marked("+", after[new_start:new_end])
-        at = end
-    yield from _marked(" ", before[at : last + trailing])
+    old_span = range(first.old.start - leading, last.old.stop + trailing)
+    new_span = range(first.new.start - leading, last.new.stop + trailing)
+    yield f"@@ -{_span_text(old_span)} +{_span_text(new_span)} @@\n"
+    position = old_span.start
+    for old, new in hunk:
+        yield from _marked(" ", before[position : old.start])
+        yield from _marked("-", before[old.start : old.stop])
+        yield from _marked("+", after[new.start : new.stop])
+        position = old.stop
+    yield from _marked(" ", before[position : old_span.stop])
+
+
+def _context_length(outwards: range, secret: set[int]) -> int:
+    """How many of these lines can be shown as context, up to the first secret."""
+    return len(list(takewhile(lambda number: number not in secret, outwards[:_CONTEXT])))
+
+
+def _span_text(span: range) -> str:
+    """``start,length`` for a hunk's header. Lines count from 1, and an empty span names the line before it."""
+    start = span.start + 1 if span else span.start
+    return f"{start},{len(span)}"
 
 
 def _marked(sign: str, lines: Sequence[str]) -> Iterator[str]:
-    return (sign + each + "\n\\ No newline at end of file\n" * (not each.endswith("\n")) for each in lines)
+    for line in lines:
+        yield sign + line
+        if not line.endswith("\n"):
+            yield "\n\\ No newline at end of file\n"
 
 
 def _lines(text: str) -> list[str]:
-    """As git counts them: only a line feed ends one."""
+    """Splits the text as git does: only a line feed ends a line."""
     return re.findall(r"[^\n]*\n|[^\n]+", text)
 
 
@@ -81,30 +121,80 @@ def _quoted(name: str) -> str:
 
 
 def _secret_lines(lines: Sequence[str], redact: Callable[[str], str]) -> set[int]:
-    """Also those that the redactor leaves: a password that is an everyday word, and one that no unit deploys."""
-    clean = redact("\0".join(each.replace("\0", "") for each in lines)).split("\0")  # one call: each is slow to begin
-    found = {number for number, line in enumerate(lines) if clean[number : number + 1] != [line]}
-    starts = [0, *(number for number, line in enumerate(lines) if line.startswith("---")), len(lines)]
-    for start, end in pairwise(starts):
-        if _SECRET_OBJECT.search("".join(lines[start:end]).replace("\r", "")):
-            found.update(number for number in range(start, end) if not _SEPARATOR.fullmatch(lines[number]))
-    below = None  # the indentation of a key that names a secret, while its value lasts
+    """The indexes of the lines that may hold a secret.
+
+    The redactor alone would miss a password that is an everyday word, and one that no unit deploys.
+    """
+    return {
+        *_redacted_lines(lines, redact),
+        *_lines_of_secret_objects(lines),
+        *_lines_with_passwords(lines),
+        *_lines_under_secret_keys(lines),
+    }
+
+
+def _redacted_lines(lines: Sequence[str], redact: Callable[[str], str]) -> Iterator[int]:
+    joined = "\0".join(line.replace("\0", "") for line in lines)
+    redacted = redact(joined).split("\0")  # one call, because each is slow to begin
     for number, line in enumerate(lines):
-        indent, previous = len(line) - len(line.lstrip(" -")), lines[number - 1] if number else ""
-        below = below if below is not None and (indent > below or line.strip()[:1] in {"", "#"}) else None
-        keys = set(_ASSIGNED.findall(line)) - {"key"}  # with a value on its line it names one, as in a selector
-        if "value" in keys:
-            following = [each for each in lines[number + 1 : number + 2] if not each.lstrip().startswith("-")]
-            beside = [line] if line.lstrip().startswith("- {") else [previous, line, *following]
-            keys.update(_VARIABLE.findall("".join(beside)))
+        if number >= len(redacted) or redacted[number] != line:
+            yield number
+
+
+def _lines_of_secret_objects(lines: Sequence[str]) -> Iterator[int]:
+    separators = [number for number, line in enumerate(lines) if line.startswith("---")]
+    for start, end in pairwise([0, *separators, len(lines)]):
+        if _SECRET_OBJECT.search("".join(lines[start:end]).replace("\r", "")):
+            yield from (number for number in range(start, end) if not _SEPARATOR.fullmatch(lines[number]))
+
+
+def _lines_with_passwords(lines: Sequence[str]) -> Iterator[int]:
+    for number, (previous, line) in enumerate(pairwise(["", *lines])):
         words = _PUNCTUATION.sub(" ", previous + line)  # a flag and its value may be two entries of a list
-        has_password = any(each in line for each in passwords_in(words)) or passwords_in(line)
-        is_named, block = any(map(_is_secret, keys)), _OPENS_BLOCK.match(line)
-        if below is not None or has_password or is_named:
-            found.add(number)
-        if below is None and not line.lstrip().startswith("#") and (is_named or (block and _is_secret(block[1]))):
-            below = indent
-    return found
+        if passwords_in(line) or any(password in line for password in passwords_in(words)):
+            yield number
+
+
+def _lines_under_secret_keys(lines: Sequence[str]) -> Iterator[int]:
+    """The lines that assign to a key whose name suggests a secret, and those that continue its value."""
+    key_indent = None  # of such a key, while its value lasts
+    for number, line in enumerate(lines):
+        indent = len(line) - len(line.lstrip(" -"))
+        is_comment = line.lstrip().startswith("#")
+        if key_indent is not None and (indent > key_indent or is_comment or not line.strip()):
+            yield number
+            continue
+        assigns_secret = any(map(_is_secret, _assigned_names(lines, number)))
+        if assigns_secret:
+            yield number
+        opens_secret = not is_comment and (assigns_secret or _opens_secret_block(line))
+        key_indent = indent if opens_secret else None
+
+
+def _assigned_names(lines: Sequence[str], number: int) -> set[str]:
+    """The keys that get a value on a line; for ``value:`` also the name of its environment variable."""
+    names = set(_ASSIGNED.findall(lines[number]))
+    names.discard("key")  # with a value on its line it only names one, as in a selector
+    if "value" in names:
+        names.update(_VARIABLE.findall(_entry_around(lines, number)))
+    return names
+
+
+def _entry_around(lines: Sequence[str], number: int) -> str:
+    """A line together with the neighbours that may belong to the same list entry."""
+    line = lines[number]
+    if line.lstrip().startswith("- {"):
+        return line
+    previous = lines[number - 1] if number else ""
+    following = lines[number + 1] if number + 1 < len(lines) else ""
+    if following.lstrip().startswith("-"):
+        return previous + line
+    return previous + line + following
+
+
+def _opens_secret_block(line: str) -> bool:
+    block = _OPENS_BLOCK.match(line)
+    return block is not None and _is_secret(block[1])
 
 
 def _is_secret(key: str) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from sim.manifests.discover.dependencies import dependencies
@@ -24,37 +24,70 @@ _ADVICE = (
 
 
 def suggested_policies(inventory: Inventory, failures: Sequence[Result]) -> tuple[Fix, str] | None:
-    """For the servers that no policy selects; for all, if a finding is about who reaches them."""
-    keys = tuple(dict.fromkeys(each.key for each in failures if each.rule.name in _RULES))
-    needs, texts = dependencies(inventory), []
-    for workload in {each.workload.id: each.workload for each in inventory.servers}.values():
-        callers = [each for each in inventory.workloads if workload.id in needs[each.id] and each.labels]
-        if callers and workload.labels and (keys or not _is_selected(workload, inventory)):
-            texts.append(document(_policy(workload, callers, inventory), ""))
-    if not texts:
+    """The advice and the text of the policies' file, or None if there is nothing to suggest.
+
+    A server gets a policy if none selects it yet. If a finding is about who reaches the servers, they all get one.
+    """
+    finding_keys = tuple(dict.fromkeys(failure.key for failure in failures if failure.rule.name in _RULES))
+    documents = [
+        document(_policy(server, callers, inventory), "")
+        for server, callers in _servers_with_callers(inventory)
+        if finding_keys or not _is_selected(server, inventory)
+    ]
+    if not documents:
         return None
-    fix = Fix("Admit only known callers to servers", keys, (POLICIES_FILE,), FixState.ADVICE, why=_ADVICE)
-    return fix, "# Suggested by sim verify --fix.\n# " + _ADVICE.replace(". ", ".\n# ") + "\n" + "---\n".join(texts)
+    fix = Fix("Admit only known callers to servers", finding_keys, (POLICIES_FILE,), FixState.ADVICE, why=_ADVICE)
+    header = "# Suggested by sim verify --fix.\n# " + _ADVICE.replace(". ", ".\n# ") + "\n"
+    return fix, header + "---\n".join(documents)
+
+
+def _servers_with_callers(inventory: Inventory) -> Iterator[tuple[Workload, list[Workload]]]:
+    """Each server's workload with those that call it. A policy cannot select pods without labels."""
+    needs = dependencies(inventory)
+    servers = {server.workload.id: server.workload for server in inventory.servers}
+    for server in servers.values():
+        callers = [caller for caller in inventory.workloads if server.id in needs[caller.id] and caller.labels]
+        if callers and server.labels:
+            yield server, callers
 
 
 def _is_selected(workload: Workload, inventory: Inventory) -> bool:
-    own = (data for known, data in inventory.of("NetworkPolicy") if known.created_in == workload.namespace)
-    return any(selector(value_at(each, ("spec", "podSelector"))).matches(workload.labels) for each in own)
+    """Whether any NetworkPolicy selects the workload's pods."""
+    return any(
+        selector(value_at(policy, ("spec", "podSelector"))).matches(workload.labels)
+        for policy_id, policy in inventory.of("NetworkPolicy")
+        if policy_id.created_in == workload.namespace
+    )
 
 
 def _policy(server: Workload, callers: Sequence[Workload], inventory: Inventory) -> dict[str, Any]:
-    def pods(workload: Workload) -> dict[str, Any]:
-        own = value_at(inventory.objects.get(workload.id), ("spec", "selector", "matchLabels"))
-        found = {"podSelector": {"matchLabels": dict(own or workload.labels)}}
-        if workload.namespace != server.namespace:
-            found["namespaceSelector"] = {"matchLabels": {"kubernetes.io/metadata.name": workload.namespace}}
-        return found
-
-    served = (port for each in inventory.services if server in each.workloads for port in each.ports)
-    numbers = {each.port for each in inventory.servers if each.workload.id == server.id}
-    numbers |= {number for port in served if (number := port.target_in(server))}
-    ingress: list[Any] = [{"from": list(map(pods, callers)), "ports": [{"port": each} for each in sorted(numbers)]}]
-    ingress += [{"from": [pods(server)]}] * (server.replicas > 1)
-    metadata = {"name": f"{server.name}-ingress"} | ({"namespace": server.id.namespace} if server.id.namespace else {})
-    spec = {**pods(server), "policyTypes": ["Ingress"], "ingress": ingress}
+    """A NetworkPolicy that admits the callers to the server's ports, and the server's replicas to one another."""
+    own_pods = _peer(server, server.namespace, inventory)
+    peers = [_peer(caller, server.namespace, inventory) for caller in callers]
+    ports = [{"port": port} for port in _ports(server, inventory)]
+    ingress: list[dict[str, Any]] = [{"from": peers, "ports": ports}]
+    if server.replicas > 1:
+        ingress.append({"from": [own_pods]})
+    metadata = {"name": f"{server.name}-ingress"}
+    if server.id.namespace:
+        metadata["namespace"] = server.id.namespace
+    spec = {**own_pods, "policyTypes": ["Ingress"], "ingress": ingress}
     return {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": spec}
+
+
+def _peer(workload: Workload, policy_namespace: str, inventory: Inventory) -> dict[str, Any]:
+    """The selectors for a workload's pods."""
+    match_labels = value_at(inventory.objects.get(workload.id), ("spec", "selector", "matchLabels"))
+    peer = {"podSelector": {"matchLabels": dict(match_labels or workload.labels)}}
+    if workload.namespace != policy_namespace:
+        peer["namespaceSelector"] = {"matchLabels": {"kubernetes.io/metadata.name": workload.namespace}}
+    return peer
+
+
+def _ports(workload: Workload, inventory: Inventory) -> list[int]:
+    """The ports of the workload's servers, and those that its Services target."""
+    numbers = {server.port for server in inventory.servers if server.workload.id == workload.id}
+    for service in inventory.services:
+        if workload in service.workloads:
+            numbers |= {number for port in service.ports if (number := port.target_in(workload))}
+    return sorted(numbers)

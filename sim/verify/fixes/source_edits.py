@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
@@ -13,6 +13,7 @@ from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import Location, Manifest
 from sim.manifests.units.finding import Unit
 from sim.servers.container import FieldPath
+from sim.topology.object_id import ObjectId
 from sim.verify.fixes import templates
 from sim.verify.fixes.change import OWN_NAME, OWN_SELECTOR, Edit, NoPatchError, Verb, listed_at, value_at
 from sim.verify.fixes.yaml_editor import as_texts, data_of, document, edited
@@ -20,13 +21,18 @@ from sim.verify.fixes.yaml_editor import as_texts, data_of, document, edited
 _BOM = "\ufeff"
 _SEPARATOR = re.compile(r"^(?=---(?:\s|$))", re.MULTILINE)
 _MERGE_KEYS = ("mountPath", "name", "containerPort", "port")
+_MASKED_ACTION = "xxxx"
+"""What ``templates.masked`` leaves of even the shortest action."""
 _ELSEWHERE = "a patch, a generator or a substitution sets that field"
 _data_of = lru_cache(maxsize=256)(data_of)
 
 
 @dataclass(frozen=True, slots=True)
 class SourceEdit:
-    """``document`` counts those of the file from 0. New objects go to its end, so that the count stays."""
+    """An edit of one of the user's files.
+
+    ``document`` is the index of a YAML document in the file. New objects go to the end, so that the indexes stay.
+    """
 
     file: Path
     document: int
@@ -37,153 +43,236 @@ class SourceEdit:
     is_whole_file: bool = False
 
     def applied_to(self, raw: str) -> str:
-        """Keeps a byte order mark and CRLF. Raises NoPatchError."""
-        text = _normal(raw)
-        if "\r" in text or ("\r\n" in raw and raw.count("\r\n") != raw.count("\n")):
+        """The file's text after the edit, with its byte order mark and CRLF kept. Raises NoPatchError."""
+        text = _normalised(raw)
+        has_crlf = "\r\n" in raw
+        if "\r" in text or (has_crlf and raw.count("\r\n") != raw.count("\n")):
             raise NoPatchError("its file has mixed line endings")
+        text = self._edited(text)
+        if has_crlf:
+            text = text.replace("\n", "\r\n")
+        return _BOM + text if raw.startswith(_BOM) else text
+
+    def _edited(self, text: str) -> str:
         if self.is_whole_file:
-            text = _normal(self.value)
-        elif self.verb is Verb.ADD_OBJECT:
-            last = _SEPARATOR.split(text)[-1]
-            if not text.endswith("\n") and _data_of(last) != _data_of(f"{last}\n"):
-                raise NoPatchError("a newline after its file's last line would change that value")
-            text += "\n" * (not text.endswith("\n"))
-            text += "---\n" * (not text.endswith("\n---\n")) + document(self.value, text)
-        else:
-            parts, mask = _SEPARATOR.split(text), templates.masked if self.is_template else str
-            parts[self.document] = edited(parts[self.document], self.verb, self.path, self.value, mask)
-            text = "".join(parts)
-        return _BOM * raw.startswith(_BOM) + (text.replace("\n", "\r\n") if "\r\n" in raw else text)
+            return _normalised(self.value)
+        if self.verb is Verb.ADD_OBJECT:
+            return _with_new_document(text, self.value)
+        documents = _SEPARATOR.split(text)
+        mask = templates.masked if self.is_template else str
+        documents[self.document] = edited(documents[self.document], self.verb, self.path, self.value, mask)
+        return "".join(documents)
 
 
-def _normal(raw: str) -> str:
+def _normalised(raw: str) -> str:
     return raw.removeprefix(_BOM).replace("\r\n", "\n")
+
+
+def _with_new_document(text: str, new_object: dict[str, Any]) -> str:
+    if not text.endswith("\n"):
+        last_document = _SEPARATOR.split(text)[-1]
+        if _data_of(last_document) != _data_of(f"{last_document}\n"):
+            raise NoPatchError("a newline after its file's last line would change that value")
+        text += "\n"
+    separator = "" if text.endswith("\n---\n") else "---\n"
+    return text + separator + document(new_object, text)
 
 
 @dataclass(frozen=True, slots=True)
 class Placer:
-    """``read`` gives a file's text, and refuses one that the patch cannot name."""
+    """Translates edits of a unit's deployed objects into edits of its files.
+
+    ``read`` returns a file's text, and refuses a file that the patch cannot name. ``release`` is Helm's release name.
+    """
 
     unit: Unit
     read: Callable[[Path], str]
     release: str
 
     def place(self, edit: Edit) -> SourceEdit:
-        """Raises NoPatchError."""
+        """The edit of the file that the field comes from. Raises NoPatchError."""
         manifest = self.unit.manifests.manifests[edit.known]
-        location = manifest.locate(*edit.path or ("metadata", "name"))
+        location = manifest.locate(*(edit.path or ("metadata", "name")))
         if (manifest.part / CHART_FILE).is_file() and "templates" in location.file.parts:
             return self._in_chart(edit, manifest, location)
-        number, text = self._document(location)
-        above, written = _object_in(_data_of(text), edit)
+        index, text = self._document_at(location)
+        object_path, written = _object_in(_data_of(text), edit.known)
         if written is None:
-            return self._in_generated(edit, manifest)
-        edit = replace(edit, value=self._with_own(edit, manifest))
+            return self._in_generator_file(edit, manifest)
+        edit = replace(edit, value=self._value_without_placeholders(edit, manifest))
         if edit.verb is Verb.ADD_OBJECT:
-            namespace = value_at(written, ("metadata", "namespace"))
-            metadata = edit.value["metadata"] | ({"namespace": namespace} if namespace else {})
-            return SourceEdit(location.file, 0, edit.verb, (), edit.value | {"metadata": metadata})
-        path, built = _as_written(manifest.data, written, edit.path), as_texts(value_at(manifest.data, edit.path))
-        if built is not None and not isinstance(built, dict) and value_at(written, path) != built:
-            is_merged = edit.verb is Verb.APPEND and all(isinstance(each, dict) for each in edit.value)
-            if not is_merged:
-                raise NoPatchError(_ELSEWHERE)
-        return SourceEdit(location.file, number, edit.verb, (*above, *path), edit.value)
+            new_object = _in_namespace_of(written, edit.value)
+            return SourceEdit(location.file, document=0, verb=edit.verb, path=(), value=new_object)
+        path = _path_as_written(manifest.data, written, edit.path)
+        if _is_set_elsewhere(edit, built=value_at(manifest.data, edit.path), written=value_at(written, path)):
+            raise NoPatchError(_ELSEWHERE)
+        return SourceEdit(location.file, document=index, verb=edit.verb, path=(*object_path, *path), value=edit.value)
 
-    def _document(self, location: Location) -> tuple[int, str]:
+    def _document_at(self, location: Location) -> tuple[int, str]:
+        """The index and the text of the YAML document that has the location's line."""
         if location.file.suffix == ".json":
             raise NoPatchError("sim does not edit JSON")
-        lines = 0
-        for number, text in enumerate(_SEPARATOR.split(_normal(self.read(location.file)))):
-            lines += text.count("\n") + (bool(text) and not text.endswith("\n"))
-            if location.line <= lines:
-                return number, text
+        last_line = 0
+        for index, text in enumerate(_SEPARATOR.split(_normalised(self.read(location.file)))):
+            last_line += text.count("\n")
+            if text and not text.endswith("\n"):
+                last_line += 1
+            if location.line <= last_line:
+                return index, text
         raise NoPatchError(_ELSEWHERE)
 
-    def _with_own(self, edit: Edit, manifest: Manifest) -> Any:
+    def _value_without_placeholders(self, edit: Edit, manifest: Manifest) -> Any:
+        """The edit's value, with the name and the selector that the object has in its source file."""
         if not uses_own(edit):
             return edit.value
-        _, written = _object_in(_data_of(self._document(manifest.locate("metadata", "name"))[1]), edit)
-        name, selector = value_at(written, ("metadata", "name")), value_at(written, ("spec", "selector"))
-        if not name or "$" in name or (OWN_SELECTOR in str(edit.value) and not selector):
+        _, text = self._document_at(manifest.locate("metadata", "name"))
+        _, written = _object_in(_data_of(text), edit.known)
+        name = value_at(written, ("metadata", "name"))
+        selector = value_at(written, ("spec", "selector"))
+        lacks_selector = OWN_SELECTOR in str(edit.value) and not selector
+        if not name or "$" in name or lacks_selector:
             raise NoPatchError(_ELSEWHERE)
         return with_own(edit.value, name, selector)
 
-    def _in_generated(self, edit: Edit, manifest: Manifest) -> SourceEdit:
-        """A file that a ``configMapGenerator`` reads."""
-        old, own = value_at(manifest.data, edit.path), self.unit.manifests
-        if edit.known.kind == "ConfigMap" and edit.verb is Verb.SET:
-            named = [each for each in own.used | own.entries if each.name == edit.path[-1] and each.is_file()]
-            if len(files := [each for each in named if self.read(each) == old]) == 1:
-                return SourceEdit(files[0], 0, edit.verb, (), edit.value, is_whole_file=True)
-        raise NoPatchError(_ELSEWHERE)
+    def _in_generator_file(self, edit: Edit, manifest: Manifest) -> SourceEdit:
+        """Places the edit in the file that a ``configMapGenerator`` reads."""
+        if edit.known.kind != "ConfigMap" or edit.verb is not Verb.SET:
+            raise NoPatchError(_ELSEWHERE)
+        content = value_at(manifest.data, edit.path)
+        files = [
+            file
+            for file in self.unit.manifests.used | self.unit.manifests.entries
+            if file.name == edit.path[-1] and file.is_file() and self.read(file) == content
+        ]
+        if len(files) != 1:
+            raise NoPatchError(_ELSEWHERE)
+        return SourceEdit(files[0], document=0, verb=edit.verb, path=(), value=edit.value, is_whole_file=True)
 
     def _in_chart(self, edit: Edit, manifest: Manifest, location: Location) -> SourceEdit:
+        """Places the edit in a values file if the field comes from a value, and otherwise in the template."""
         if uses_own(edit) or self.release in str(edit.value):
             raise NoPatchError("its names and labels come from a template")
-        number, text = self._document(location)
-        files = [manifest.part / "values.yaml", *(each.resolve() for each in self.unit.values)]
-        values = {file: _data_of(_normal(self.read(file))) for file in files if file.is_file()}
-        merged = _merged(values.values())
-        if behind := templates.value_behind(text, edit.path, merged, edit.known.name):
-            top, below = behind
-            given = value_at(merged, (*top, *below))
-            if not values or given not in (None, as_texts(value_at(manifest.data, edit.path))):
-                raise NoPatchError("a template computes that field")
-            having = [file for file, own in values.items() if value_at(own, top) is not None]
-            return SourceEdit((having or list(values))[-1], 0, edit.verb, (*top, *below), edit.value)
-        others = (each for each in self.unit.manifests.read if each.id.kind == edit.known.kind and each is not manifest)
-        if not edit.suits_all and any(each.locate() == manifest.locate() for each in others):
+        index, template = self._document_at(location)
+        values_by_file = self._values_by_file(manifest)
+        if source := templates.value_behind(template, edit.path, _merged(values_by_file.values()), edit.known.name):
+            return _in_values_file(edit, manifest, values_by_file, source)
+        if not edit.suits_all and self._shares_template(manifest, edit.known.kind):
             raise NoPatchError("its template renders other objects, too")
-        path = _as_written(manifest.data, _data_of(templates.masked(text)), edit.path, by_position=True)
-        return SourceEdit(location.file, number, edit.verb, path, edit.value, is_template=True)
+        path = _path_as_written(manifest.data, _data_of(templates.masked(template)), edit.path, by_position=True)
+        return SourceEdit(location.file, document=index, verb=edit.verb, path=path, value=edit.value, is_template=True)
+
+    def _values_by_file(self, manifest: Manifest) -> dict[Path, Any]:
+        """The chart's values files, each before those that override it."""
+        files = [manifest.part / "values.yaml", *(file.resolve() for file in self.unit.values)]
+        return {file: _data_of(_normalised(self.read(file))) for file in files if file.is_file()}
+
+    def _shares_template(self, manifest: Manifest, kind: str) -> bool:
+        """Whether the same lines of the template render another object of this kind."""
+        return any(
+            sibling.locate() == manifest.locate()
+            for sibling in self.unit.manifests.read
+            if sibling.id.kind == kind and sibling is not manifest
+        )
+
+
+def _in_values_file(
+    edit: Edit, manifest: Manifest, values_by_file: Mapping[Path, Any], source: tuple[FieldPath, FieldPath]
+) -> SourceEdit:
+    """Places the edit in the last file that sets the value, or else in the last one. See ``value_behind``."""
+    value_path, rest = source
+    path = (*value_path, *rest)
+    configured = value_at(_merged(values_by_file.values()), path)
+    rendered = as_texts(value_at(manifest.data, edit.path))
+    if not values_by_file or configured not in (None, rendered):
+        raise NoPatchError("a template computes that field")
+    files_with_value = [file for file, values in values_by_file.items() if value_at(values, value_path) is not None]
+    files = files_with_value or list(values_by_file)
+    return SourceEdit(files[-1], document=0, verb=edit.verb, path=path, value=edit.value)
+
+
+def _in_namespace_of(neighbour: Any, new_object: Any) -> Any:
+    """The new object, with the namespace that its neighbour in the file states, if any."""
+    metadata = dict(new_object["metadata"])
+    if namespace := value_at(neighbour, ("metadata", "namespace")):
+        metadata["namespace"] = namespace
+    return new_object | {"metadata": metadata}
+
+
+def _is_set_elsewhere(edit: Edit, *, built: Any, written: Any) -> bool:
+    """Whether the deployed value is not the file's, so that editing the file would have no effect.
+
+    Mappings are merged, and so are lists of mappings: an addition to them has its effect anyway.
+    """
+    if built is None or isinstance(built, dict) or written == as_texts(built):
+        return False
+    appends_mappings = edit.verb is Verb.APPEND and all(isinstance(entry, dict) for entry in edit.value)
+    return not appends_mappings
 
 
 def uses_own(edit: Edit) -> bool:
+    """Whether the edit's value has a placeholder for the object's own name or selector."""
     return OWN_NAME in str(edit.value) or OWN_SELECTOR in str(edit.value)
 
 
 def with_own(value: Any, name: str, selector: Any) -> Any:
+    """The value with its placeholders replaced by this name and selector."""
     if isinstance(value, dict):
-        return {key: with_own(each, name, selector) for key, each in value.items()}
+        return {key: with_own(child, name, selector) for key, child in value.items()}
     if isinstance(value, list):
-        return [with_own(each, name, selector) for each in value]
+        return [with_own(entry, name, selector) for entry in value]
     if value == OWN_SELECTOR:
         return selector
     return value.replace(OWN_NAME, name) if isinstance(value, str) else value
 
 
-def _merged(values: Iterable[Any]) -> Any:
-    found: Any = None
-    for each in (each for each in values if each is not None):
-        if isinstance(found, dict) and isinstance(each, dict):
-            found = {key: _merged([found.get(key), each.get(key)]) for key in found | each}
-        else:
-            found = each
-    return found
+def _merged(layers: Iterable[Any]) -> Any:
+    """Merges Helm values: mappings key by key, and otherwise the last layer that has a value wins."""
+    merged: Any = None
+    for layer in layers:
+        if isinstance(merged, dict) and isinstance(layer, dict):
+            merged = {key: _merged([merged.get(key), layer.get(key)]) for key in merged | layer}
+        elif layer is not None:
+            merged = layer
+    return merged
 
 
-def _object_in(data: Any, edit: Edit) -> tuple[FieldPath, Any]:
-    """The document itself, or its member if it is a List."""
-    if value_at(data, ("kind",)) == edit.known.kind:
+def _object_in(data: Any, object_id: ObjectId) -> tuple[FieldPath, Any]:
+    """The path and the data of an object in a document: the document itself, or an item if it is a List."""
+    if value_at(data, ("kind",)) == object_id.kind:
         return (), data
-    for path, each in listed_at(data, ("items",)):
-        if (each.get("kind"), value_at(each, ("metadata", "name"))) == (edit.known.kind, edit.known.name):
-            return path, each
+    for path, item in listed_at(data, ("items",)):
+        if item.get("kind") == object_id.kind and value_at(item, ("metadata", "name")) == object_id.name:
+            return path, item
     return (), None
 
 
-def _as_written(built: Any, written: Any, path: FieldPath, *, by_position: bool = False) -> FieldPath:
-    """A patch has its list entries in another order. In a template their names may be computed."""
-    found: list[str | int] = []
+def _path_as_written(built: Any, written: Any, path: FieldPath, *, by_position: bool = False) -> FieldPath:
+    """Translates a path in the built object into the path in its source, whose lists may be in another order."""
+    written_path: list[str | int] = []
     for part in path:
-        built, own = value_at(built, (part,)), part
-        key = next((key for key in _MERGE_KEYS if key in built), None) if isinstance(built, dict) else None
-        if isinstance(part, int) and key:
-            same = [at[0] for at, each in listed_at(written, ()) if each.get(key) == as_texts(built[key])]
-            if not same and not (by_position and "xxxx" in str(value_at(written, (part, key)))):
-                raise NoPatchError(_ELSEWHERE)
-            own = part if part in same or not same else same[0]
-        written = value_at(written, (own,))
-        found.append(own)
-    return tuple(found)
+        built = value_at(built, (part,))
+        written_part = (
+            _index_as_written(built, written, part, by_position=by_position) if isinstance(part, int) else part
+        )
+        written = value_at(written, (written_part,))
+        written_path.append(written_part)
+    return tuple(written_path)
+
+
+def _index_as_written(built_entry: Any, written_list: Any, index: int, *, by_position: bool) -> str | int:
+    """Finds a list entry in the source by its merge key, such as ``name``. Raises NoPatchError.
+
+    A template may compute that key. With ``by_position``, such an entry is taken to be at the same index.
+    """
+    if not isinstance(built_entry, dict):
+        return index
+    merge_key = next((key for key in _MERGE_KEYS if key in built_entry), None)
+    if merge_key is None:
+        return index
+    wanted = as_texts(built_entry[merge_key])
+    matches = [path[0] for path, entry in listed_at(written_list, ()) if entry.get(merge_key) == wanted]
+    if matches:
+        return index if index in matches else matches[0]
+    if by_position and _MASKED_ACTION in str(value_at(written_list, (index, merge_key))):
+        return index
+    raise NoPatchError(_ELSEWHERE)

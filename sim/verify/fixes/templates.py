@@ -1,4 +1,4 @@
-"""Helm templates as YAML, and the value that a field of one comes from."""
+"""Reads a Helm template as YAML, and finds the value that one of its fields comes from."""
 
 from __future__ import annotations
 
@@ -16,42 +16,70 @@ _BLOCK_AFTER_KEY = re.compile(r"\{\{[^\n]*\bnindent\b[^\n]*\}\}")
 _REFERENCE = re.compile(r"(\$?\.Values|\$\w+)((?:\.\w+)+)")
 _PASSED_ON = re.compile(r"\s*\{\{[^\n]*\b(?:toYaml|tplvalues)\b[^\n]*\}\}")
 _WITH = re.compile(r"\{\{-?\s*with\s[^\n]*\}\}\s*\Z")
+_CONDITION = re.compile(r"\{\{-?\s*(?:if|else|end)\b.*?\}\}")
+_BARE_KEY = re.compile(r"[^\s:]+:")
 
 
 def masked(text: str) -> str:
-    """Of the same length: a line of actions is blank, and an action within a line is a word."""
-    hidden = _BLOCK_AFTER_KEY.sub(lambda found: " " * len(found[0]), text)
-    hidden = _ACTION.sub(lambda found: re.sub(r"[^\n]", "\0", found[0]), hidden)
-    return _ONLY_ACTIONS.sub(lambda found: " " * len(found[0]), hidden).replace("\0", "x")
+    """The template as YAML of the same length: a line of actions becomes blank, and an action within a line a word."""
+    text = _BLOCK_AFTER_KEY.sub(_blanked, text)
+    text = _ACTION.sub(lambda action: re.sub(r"[^\n]", "\0", action[0]), text)
+    return _ONLY_ACTIONS.sub(_blanked, text).replace("\0", "x")
+
+
+def _blanked(match: re.Match[str]) -> str:
+    return " " * len(match[0])
 
 
 def value_behind(template: str, path: FieldPath, values: Any, name: str) -> tuple[FieldPath, FieldPath] | None:
     """The value that the field, or a block above it, is rendered from, and the rest of ``path`` below that.
 
     None if the template has it literally. ``name`` is the object's: it picks the entry that a ``range`` is at.
+    Raises NoPatchError unless the field comes from exactly one value.
     """
     yaml = masked(template)
     depth, start, end = written_at(yaml, path)
-    if re.fullmatch(r"[^\s:]+:", yaml[start:end]) and (block := _PASSED_ON.match(template, end)):
-        around = _WITH.search(template, max(0, template.rfind("{{", 0, start)), start)
-        action = block[0] if _REFERENCE.search(block[0]) or not around else around[0]
-    elif depth == len(path) and yaml[start:end] != template[start:end] and "\n" not in template[start:end]:
-        action = re.sub(r"\{\{-?\s*(?:if|else|end)\b.*?\}\}", "", template[start:end])
+    source = template[start:end]
+    has_action = yaml[start:end] != source
+    if _BARE_KEY.fullmatch(yaml[start:end]) and (block := _PASSED_ON.match(template, end)):
+        actions = _action_behind_block(block[0], template, start)
+    elif depth == len(path) and has_action and "\n" not in source:
+        actions = _CONDITION.sub("", source)
     else:
         return None
-    references = set(_REFERENCE.findall(action))
-    if len(references) == 1:
-        ((root, dotted),) = references
-        tail = tuple(dotted.split(".")[1:])
-        found = [tail] if root.endswith(".Values") else [(*each, *tail) for each in _entries_called(values, name)]
-        if len(found) == 1:
-            return found[0], path[depth:]
-    raise NoPatchError("a template computes that field")
+    value_paths = _referenced_values(actions, values, name)
+    if len(value_paths) != 1:
+        raise NoPatchError("a template computes that field")
+    return value_paths[0], path[depth:]
+
+
+def _action_behind_block(block: str, template: str, key_start: int) -> str:
+    """The action that names a block's value: its own, or for ``toYaml .`` the ``with`` just before its key."""
+    if _REFERENCE.search(block):
+        return block
+    previous_action = max(0, template.rfind("{{", 0, key_start))
+    enclosing = _WITH.search(template, previous_action, key_start)
+    return enclosing[0] if enclosing else block
+
+
+def _referenced_values(actions: str, values: Any, name: str) -> list[FieldPath]:
+    """The paths that the actions' one reference may mean; empty if they have none, or several."""
+    references = set(_REFERENCE.findall(actions))
+    if len(references) != 1:
+        return []
+    root, dotted = references.pop()
+    keys = tuple(dotted.split(".")[1:])
+    if root.endswith(".Values"):
+        return [keys]
+    return [(*entry_path, *keys) for entry_path in _entries_called(values, name)]
 
 
 def _entries_called(values: Any, name: str, path: FieldPath = ()) -> Iterator[FieldPath]:
-    for key, each in values.items() if isinstance(values, dict) else ():
-        if key == name and isinstance(each, dict):
+    """The paths of the mappings whose key is ``name``, at any depth."""
+    if not isinstance(values, dict):
+        return
+    for key, value in values.items():
+        if key == name and isinstance(value, dict):
             yield (*path, key)
         else:
-            yield from _entries_called(each, name, (*path, key))
+            yield from _entries_called(value, name, (*path, key))

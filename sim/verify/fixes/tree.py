@@ -19,57 +19,66 @@ _NEVER_READ = frozenset({".git", "node_modules", ".venv"})
 
 
 class Tree:
-    """Each file has its absolute path again below ``scratch``, so that relative names stay the same."""
+    """The copy. Each file keeps its absolute path below ``scratch``, so that relative names stay the same."""
 
     def __init__(self, sources: Sources, units: Sequence[Unit], scratch: Path, reports: Path) -> None:
-        """Raises OSError."""
+        """Copies all that the units may read, but not the folder ``reports``. Raises OSError."""
         repository = Repository.around(sources.paths[0].resolve())
-        self._scratch, self._names = scratch, [each.name for each in units]
+        self._scratch = scratch
+        self._unit_names = [unit.name for unit in units]
         self._originals: dict[Path, str] = {}
-        self.root = self._moved(repository.root)
-        paths, values = (tuple(each.resolve() for each in own) for own in (sources.paths, sources.values))
-        read = {file for unit in units for file in (*unit.manifests.entries, *unit.manifests.used, *unit.values)}
-        charts = [each.parent for each in read if each.name == CHART_FILE]
-        folders = {*paths, *charts, *[repository.root] * (repository.git is not None)}
-        for file in {*read, *values, *paths, *_files(folders, reports.resolve())}:
+        self.root = self._in_scratch(repository.root)
+        for file in _files_to_copy(sources, units, repository, reports):
             self._copy(file.absolute())
-        (self.root / ".git").mkdir(parents=True, exist_ok=True)
-        for name in ("config", "HEAD") if repository.git else ():  # GitOps objects name it by its remotes
-            if repository.git and (repository.git / name).is_file():
-                (self.root / ".git" / name).symlink_to(repository.git / name)
-        moved = tuple(map(self._moved, paths)), tuple(map(self._moved, values))
-        self.sources = replace(sources, paths=moved[0], values=moved[1], base=self._moved(sources.base.resolve()))
+        self._link_git_files(repository)
+        self.sources = replace(
+            sources,
+            paths=tuple(self._in_scratch(path.resolve()) for path in sources.paths),
+            values=tuple(self._in_scratch(file.resolve()) for file in sources.values),
+            base=self._in_scratch(sources.base.resolve()),
+        )
 
-    def _moved(self, path: Path) -> Path:
+    def _in_scratch(self, path: Path) -> Path:
         return self._scratch / path.relative_to(path.anchor)
 
+    def _link_git_files(self, repository: Repository) -> None:
+        """Makes the copy look like the same repository, because GitOps objects name it by its remotes."""
+        (self.root / ".git").mkdir(parents=True, exist_ok=True)
+        if repository.git is None:
+            return
+        for name in ("config", "HEAD"):
+            if (repository.git / name).is_file():
+                (self.root / ".git" / name).symlink_to(repository.git / name)
+
     def _copy(self, file: Path) -> None:
-        """A link leads to the copy of its target, never back into the user's tree."""
-        copy, target = self._moved(file), Path(os.path.realpath(file))
+        """Copies a file, a folder or a link. A link leads to the copy of its target, never into the user's tree."""
+        copy = self._in_scratch(file)
+        target = Path(os.path.realpath(file))
         if os.path.lexists(copy) or not target.exists():
             return
         copy.parent.mkdir(parents=True, exist_ok=True)
         if target != file:
             self._copy(target)
             if not os.path.lexists(copy):
-                copy.symlink_to(self._moved(target))
+                copy.symlink_to(self._in_scratch(target))
         elif file.is_dir():
             copy.mkdir()
         elif file.is_file() and os.access(file, os.R_OK):
             shutil.copyfile(file, copy)
 
     def as_given(self, text: str) -> str:
-        """With the user's paths for those of the copy."""
+        """The text with the user's paths in place of the copy's."""
         return text.replace(str(self._scratch), "")
 
     def units(self) -> list[Unit]:
-        """Those that were verified, as the copy has them now. Raises BadInput."""
-        found = self.sources.all_units()
-        named = {self.as_given(each.name): each for each in found}
-        return [named[name] for name in self._names if name in named] or found
+        """The units that were verified, as the copy has them now. Raises BadInput."""
+        units = self.sources.all_units()
+        by_name = {self.as_given(unit.name): unit for unit in units}
+        verified = [by_name[name] for name in self._unit_names if name in by_name]
+        return verified or units
 
     def read(self, file: Path) -> str:
-        """Raises NoPatchError."""
+        """The file's current text. Raises NoPatchError if a patch could not change the file."""
         if not file.resolve().is_relative_to(self.root):
             raise NoPatchError(f"{file.name} is outside the repository")
         try:
@@ -78,35 +87,51 @@ class Tree:
             raise NoPatchError(f"{file.name} cannot be read as UTF-8") from error
 
     def original(self, file: Path) -> str:
+        """The file's text before any fix."""
         if file not in self._originals:
             self._originals[file] = self.read(file)
         return self._originals[file]
 
     def name_of(self, file: Path) -> str:
+        """The file's path in the repository, as a patch names it."""
         return file.resolve().relative_to(self.root).as_posix()
 
     def texts_with(self, edits: Iterable[SourceEdit], texts: Mapping[Path, str]) -> dict[Path, str]:
-        """``texts`` are the files that are edited already. Raises NoPatchError."""
-        found = dict(texts)
+        """Applies the edits on top of ``texts``, the files that are edited already. Raises NoPatchError."""
+        edited = dict(texts)
         for edit in edits:
             file = edit.file.resolve()
-            found[file] = edit.applied_to(found.get(file) or self.original(file))
-        return found
+            edited[file] = edit.applied_to(edited.get(file) or self.original(file))
+        return edited
 
     def write(self, texts: Mapping[Path, str]) -> None:
-        """All other files are as the user has them again."""
+        """Writes these texts, and restores all other files to what the user has."""
         for file, original in self._originals.items():
             file.write_bytes(texts.get(file, original).encode("utf-8"))
 
 
-def _files(folders: Iterable[Path], reports: Path) -> Iterator[Path]:
-    """What may be a manifest, and all of a chart."""
-    for top in folders:
-        charts: list[Path] = []
-        for name, below, files in os.walk(top):
-            folder = Path(name)
-            below[:] = [each for each in below if each not in _NEVER_READ and folder / each != reports]
-            charts += [folder] * (CHART_FILE in files)
-            is_chart = any(map(folder.is_relative_to, charts))
-            yield from (folder / each for each in below if (folder / each).is_symlink())
-            yield from (folder / each for each in files if is_chart or Path(each).suffix in _SUFFIXES)
+def _files_to_copy(sources: Sources, units: Sequence[Unit], repository: Repository, reports: Path) -> set[Path]:
+    """What the user named, what the units have read, and what they may read after a fix."""
+    paths = {path.resolve() for path in sources.paths}
+    values = {file.resolve() for file in sources.values}
+    read = {file for unit in units for file in (*unit.manifests.entries, *unit.manifests.used, *unit.values)}
+    folders = paths | {file.parent for file in read if file.name == CHART_FILE}
+    if repository.git is not None:
+        folders.add(repository.root)
+    files = paths | values | read
+    for folder in folders:
+        files.update(_possible_sources(folder, reports.resolve()))
+    return files
+
+
+def _possible_sources(top: Path, reports: Path) -> Iterator[Path]:
+    """The files below ``top`` that may be manifests, all files of a chart, and the links to folders."""
+    charts: list[Path] = []
+    for folder_name, subfolders, files in os.walk(top):
+        folder = Path(folder_name)
+        subfolders[:] = [name for name in subfolders if name not in _NEVER_READ and folder / name != reports]
+        if CHART_FILE in files:
+            charts.append(folder)
+        is_in_chart = any(map(folder.is_relative_to, charts))
+        yield from (folder / name for name in subfolders if (folder / name).is_symlink())
+        yield from (folder / name for name in files if is_in_chart or Path(name).suffix in _SUFFIXES)
