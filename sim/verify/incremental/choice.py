@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.result import Result, Step
@@ -23,19 +23,22 @@ _OF_QUEUES = frozenset({"queue-on-one-node", "queue-under-replicated"})
 _ON_DEPENDENCIES = ("outage", "hang", "cold-start")
 _REPLACING = ("delete", "drain", "rollout", "kill")
 """One of these hits a dependency too: only a new pod shows a client that keeps an old address."""
-_RELEASED_SHORTAGE = "of this machine's cores busy"
-"""How the results of release 0.4 say that, which have no field for it."""
 
 
 def is_undecided(result: Result) -> bool:
-    """What a stand-in cannot show, it cannot show next time either. A machine may be less busy."""
-    was_busy = bool(result.shortage) or any(_RELEASED_SHORTAGE in line for line in (result.message, *result.evidence))
-    return result.status is Status.UNKNOWN and (not result.beyond_fidelity or was_busy)
+    """Whether a result is an UNKNOWN that another run might decide.
+
+    What a stand-in cannot show, it cannot show next time either. But a busy machine may be less busy then.
+    """
+    return result.status is Status.UNKNOWN and (not result.beyond_fidelity or bool(result.shortage))
 
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """``results`` and ``repeats`` are those of the earlier run. ``loaded``: the Service that ``--url`` names."""
+    """Computes a run's scope from the inputs of the earlier run (``was``) and of this one (``now``).
+
+    ``results`` and ``repeats`` are those of the earlier run. ``loaded``: the Service that ``--url`` names.
+    """
 
     relations: Relations
     images: Images
@@ -47,104 +50,172 @@ class Choice:
     drills: Collection[str] = ()
     loaded: ObjectId | None = None
     objectives: Collection[str] = ()
-    """The names that have one of their own."""
+    """The names that have an objective of their own."""
 
     def scope(self) -> Scope:
-        relations, everything = self.relations, self.relations.workloads.keys()
-        edited = {each for each in everything if self.was.workloads.get(str(each)) != self.now.workloads[str(each)]}
-        undecided = [each for each in self.results if is_undecided(each)]
-        changed = edited | self._about(each for each in undecided if each.rule.name not in OF_CONNECTIONS)
-        clients = {client for each in edited for client in relations.clients_of(each)}
-        drilled = {mate for each in changed | clients | self._brokers(edited) for mate in relations.mates[each]}
-        rated = self._rated(drilled) if Step.FAST in self.steps else set()
-        behind_url = self._behind(self.loaded) if Step.FAST in self.steps else set()
-        loads_url = not drilled.isdisjoint(self._with_needs(behind_url))
-        probes = Step.ISOLATED in self.steps and self._must_probe(changed, undecided)
-        named = {one for each in drilled for one in relations.named[each]} if Step.ISOLATED in self.steps else set()
-        started = self._startable(
-            everything if probes else drilled | named | rated | (behind_url if loads_url else set())
-        )
-        failed = [each for each in self.results if each.status is Status.FAIL and each.rule.name in OF_CLIENTS]
-        watched = (changed | (self._about(failed) & drilled)) & relations.programs
+        """What this run must start, drill, probe and measure. All other results are carried over."""
+        edited = self._edited()
+        undecided = [result for result in self.results if is_undecided(result)]
+        changed = edited | self._workloads_of(result for result in undecided if result.rule.name not in OF_CONNECTIONS)
+        drilled = self._drilled(edited, changed)
+        rated = self._rated(drilled)
+        behind_url = self._behind_url()
+        loads_url = not drilled.isdisjoint(self._with_dependencies(behind_url))
+        probes = self._must_probe(changed, undecided)
+
+        wanted = drilled | rated | self._hosts_to_resolve(drilled)
+        if loads_url:
+            wanted |= behind_url
+        started = self._with_prerequisites(self.relations.workloads if probes else wanted)
+        watched = self._watched_clients(changed, drilled)
         return Scope(
             needs_cluster=bool(started or undecided or probes) or self.was.applied != self.now.applied,
             changed=frozenset(changed),
             drilled=frozenset(drilled),
             started=frozenset(started),
-            dependencies=frozenset(self._with_needs(watched) - drilled),
+            dependencies=frozenset(self._with_dependencies(watched) - drilled),
             dependency_drills=frozenset(self._dependency_drills(watched)),
-            resolving=frozenset(each for each in started if started.issuperset(relations.named[each])),
+            resolving=frozenset(workload for workload in started if started.issuperset(self.relations.named[workload])),
             probes_connections=probes,
             rated=frozenset(rated),
             loads_url=loads_url,
         )
 
-    def _runs(self, known: ObjectId) -> bool:
-        """Whether any image of it runs. A stand-in connects to nothing, so it needs nothing."""
-        return bool(self.relations.workloads[known].replicas) and any(self.images[known].values())
-
-    def _with_needs(self, workloads: Iterable[ObjectId]) -> set[ObjectId]:
-        found, waiting = set[ObjectId](), list(workloads)
-        while waiting:
-            if (known := waiting.pop()) not in found:
-                found.add(known)
-                waiting += self.relations.needs[known] if self._runs(known) else ()
-        return found
-
-    def _startable(self, workloads: Iterable[ObjectId]) -> set[ObjectId]:
-        """With all that they need in order to start as they do among all others."""
-        relations, found, waiting = self.relations, set[ObjectId](), list(workloads)
-        while waiting:
-            if (known := waiting.pop()) not in found:
-                found.add(known)
-                waiting += (*relations.mates[known], *relations.neighbours(known))
-                if self._runs(known):
-                    waiting += (*relations.needs[known], *filter(self._runs, relations.jobs_for(known)))
-        return found
-
-    def _behind(self, service: ObjectId | None) -> set[ObjectId]:
-        own = (each for each in self.relations.inventory.services if each.id == service)
-        return {one.id for each in own for one in each.workloads} & self.relations.workloads.keys()
-
-    def _about(self, results: Iterable[Result]) -> set[ObjectId]:
-        """The workloads that they are about, themselves or by an object of theirs."""
-        subjects = {each.subject for each in results}
+    def _edited(self) -> set[ObjectId]:
+        """The workloads that are new, or whose inputs differ."""
         return {
-            known
-            for known, objects in self.relations.objects.items()
-            if any(str(each) in subjects for each in (*objects, *(one.id for one in self.relations.services_of(known))))
+            workload
+            for workload in self.relations.workloads
+            if self.was.workloads.get(str(workload)) != self.now.workloads[str(workload)]
         }
 
-    def _brokers(self, edited: Collection[ObjectId]) -> set[ObjectId]:
-        """Those with a finding about queues, which a client declares that has changed or is gone."""
-        same = {str(each) for each in self.relations.workloads if each not in edited}
-        used = {one for name, each in self.was.workloads.items() if name not in same for one in each.needs}
-        failed = (each for each in self.results if each.status is Status.FAIL and each.subject in used)
-        return self._about(each for each in failed if each.rule.name in _OF_QUEUES)
+    def _drilled(self, edited: set[ObjectId], changed: set[ObjectId]) -> set[ObjectId]:
+        """The changed workloads, those that an edit may affect, and all that cannot be drilled apart from them."""
+        clients = {client for workload in edited for client in self.relations.clients_of(workload)}
+        affected = changed | clients | self._affected_brokers(edited)
+        return {mate for workload in affected for mate in self.relations.mates[workload]}
+
+    def _affected_brokers(self, edited: Collection[ObjectId]) -> set[ObjectId]:
+        """The brokers with a finding about queues, if a client has changed or is gone: clients declare the queues."""
+        unchanged = {str(workload) for workload in self.relations.workloads if workload not in edited}
+        used = {
+            server for name, inputs in self.was.workloads.items() if name not in unchanged for server in inputs.needs
+        }
+        return self._workloads_of(failure for failure in self._failures(_OF_QUEUES) if failure.subject in used)
+
+    def _watched_clients(self, changed: set[ObjectId], drilled: set[ObjectId]) -> set[ObjectId]:
+        """The programs that are watched while their dependencies are disrupted."""
+        failed_as_clients = self._workloads_of(self._failures(OF_CLIENTS))
+        return (changed | (failed_as_clients & drilled)) & self.relations.programs
+
+    def _hosts_to_resolve(self, drilled: set[ObjectId]) -> set[ObjectId]:
+        """The workloads that must run for the host names of the drilled ones to be checked."""
+        if Step.ISOLATED not in self.steps:
+            return set()
+        return {host for workload in drilled for host in self.relations.named[workload]}
+
+    def _behind_url(self) -> set[ObjectId]:
+        """The workloads behind the Service that ``--url`` names."""
+        if Step.FAST not in self.steps:
+            return set()
+        services = [service for service in self.relations.inventory.services if service.id == self.loaded]
+        return {workload.id for service in services for workload in service.workloads} & self.relations.workloads.keys()
 
     def _must_probe(self, changed: set[ObjectId], undecided: Sequence[Result]) -> bool:
-        """A workload that did not start may have had no pod to probe."""
-        of_starts = (each for each in self.results if each.rule.name in {NOT_STARTED.name, NOT_APPLIED.name})
-        absent = self._about(each for each in of_starts if each.status is Status.FAIL or is_undecided(each))
-        return (
-            self.was.network != self.now.network
-            or any(each.rule.name in OF_CONNECTIONS for each in undecided)
-            or any(not self.relations.workloads[each].runs_to_completion for each in absent & changed)
+        """Whether the connections between pods must be probed again."""
+        if Step.ISOLATED not in self.steps:
+            return False
+        if self.was.network != self.now.network or any(result.rule.name in OF_CONNECTIONS for result in undecided):
+            return True
+        unprobed = self._not_started() & changed  # they may have had no pod to probe
+        return any(not self.relations.workloads[workload].runs_to_completion for workload in unprobed)
+
+    def _not_started(self) -> set[ObjectId]:
+        """The workloads that the earlier run did not see start."""
+        of_starts = [result for result in self.results if result.rule.name in {NOT_STARTED.name, NOT_APPLIED.name}]
+        return self._workloads_of(
+            result for result in of_starts if result.status is Status.FAIL or is_undecided(result)
         )
 
     def _rated(self, drilled: set[ObjectId]) -> set[ObjectId]:
-        """Of servers with the same settings only one has a result. If that one has changed, another takes over."""
-        have = {each.subject for each in self.results if each.rule.name == SLOW_SERVER.name}
-        alike: dict[tuple[str, str], list[ObjectId]] = {}
+        """The servers whose rate is measured.
+
+        Of servers with the same settings only one has a result. If that one has changed, another takes over.
+        """
+        if Step.FAST not in self.steps or not drilled:
+            return set()
+        with_result = {result.subject for result in self.results if result.rule.name == SLOW_SERVER.name}
+        rated = drilled & self.relations.servers
+        for servers in self._servers_with_same_settings():
+            if not any(server in drilled or str(server) in with_result for server in servers):
+                rated.add(servers[0])
+        return rated
+
+    def _servers_with_same_settings(self) -> list[list[ObjectId]]:
+        """The running servers, grouped by their settings and objectives."""
+        groups: dict[tuple[str, frozenset[str]], list[ObjectId]] = {}
         for server in self.relations.inventory.servers:
-            if (known := server.workload.id) in self.relations.workloads and self._runs(known):
-                own = set(keys_for(known.name, known.created_in)).intersection(self.objectives)
-                alike.setdefault((rate_settings(server), str(sorted(own))), []).append(known)
-        lacking = (own for own in alike.values() if not any(each in drilled or str(each) in have for each in own))
-        return (drilled & self.relations.servers) | {own[0] for own in lacking if drilled}
+            workload = server.workload.id
+            if workload in self.relations.workloads and self._runs(workload):
+                objectives = frozenset(keys_for(workload.name, workload.created_in)).intersection(self.objectives)
+                groups.setdefault((rate_settings(server), objectives), []).append(workload)
+        return list(groups.values())
 
     def _dependency_drills(self, watched: Collection[ObjectId]) -> Iterator[str]:
+        """The drills that hit the dependencies of the watched clients."""
         yield from _ON_DEPENDENCIES
-        yield from [each for each in _REPLACING if not self.drills or each in self.drills][:1]
+        replacing = [drill for drill in _REPLACING if not self.drills or drill in self.drills]
+        if replacing:
+            yield replacing[0]
         subjects = set(map(str, watched))
-        yield from (each.drill for each in self.repeats if each.key[0] in OF_CLIENTS and each.key[1] in subjects)
+        for repeat in self.repeats:
+            rule_name, subject = repeat.key[:2]
+            if rule_name in OF_CLIENTS and subject in subjects:
+                yield repeat.drill
+
+    def _runs(self, workload: ObjectId) -> bool:
+        """Whether any image of it runs. A stand-in connects to nothing, so it needs nothing."""
+        return bool(self.relations.workloads[workload].replicas) and any(self.images[workload].values())
+
+    def _with_dependencies(self, workloads: Iterable[ObjectId]) -> set[ObjectId]:
+        """The workloads and all that they call, directly or not."""
+        return _closure(workloads, self._dependencies)
+
+    def _dependencies(self, workload: ObjectId) -> Collection[ObjectId]:
+        return self.relations.needs[workload] if self._runs(workload) else ()
+
+    def _with_prerequisites(self, workloads: Iterable[ObjectId]) -> set[ObjectId]:
+        """The workloads and all that they need in order to start as they do in a full run."""
+        return _closure(workloads, self._prerequisites)
+
+    def _prerequisites(self, workload: ObjectId) -> Iterator[ObjectId]:
+        yield from self.relations.mates[workload]
+        yield from self.relations.neighbours(workload)
+        if self._runs(workload):
+            yield from self.relations.needs[workload]
+            yield from filter(self._runs, self.relations.jobs_for(workload))
+
+    def _failures(self, rule_names: Collection[str]) -> list[Result]:
+        return [result for result in self.results if result.status is Status.FAIL and result.rule.name in rule_names]
+
+    def _workloads_of(self, results: Iterable[Result]) -> set[ObjectId]:
+        """The workloads that the results are about, directly or through one of their objects or Services."""
+        subjects = {result.subject for result in results}
+        workloads = set()
+        for workload, objects in self.relations.objects.items():
+            services = [service.id for service in self.relations.services_of(workload)]
+            if any(str(object_id) in subjects for object_id in (*objects, *services)):
+                workloads.add(workload)
+        return workloads
+
+
+def _closure(start: Iterable[ObjectId], successors: Callable[[ObjectId], Iterable[ObjectId]]) -> set[ObjectId]:
+    """The workloads of ``start``, and all that are reachable from them."""
+    reached: set[ObjectId] = set()
+    waiting = list(start)
+    while waiting:
+        workload = waiting.pop()
+        if workload not in reached:
+            reached.add(workload)
+            waiting += successors(workload)
+    return reached

@@ -7,7 +7,7 @@ import hmac
 import json
 import os
 import secrets
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache
@@ -20,6 +20,7 @@ from sim.manifests.discover.clusters import writers_to
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.objects import Objects, generated_keys
+from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.kinds import decides_elsewhere
 from sim.verify.deployment.adaptations import Supply, adapt
@@ -36,29 +37,35 @@ Images = Mapping[ObjectId, Mapping[str, str]]
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Signer:
+    """Computes HMACs of values with one key."""
+
     key: bytes
 
     @classmethod
     def of_variable(cls) -> Signer | None:
-        """For several machines. Raises BadInput."""
-        given = os.environ.get(KEY_VARIABLE, "")
-        if 0 < len(given) < _SHORTEST_KEY:
+        """The signer with the key in SIM_REPORT_KEY, which machines can share; None if unset. Raises BadInput."""
+        key = os.environ.get(KEY_VARIABLE)
+        if not key:
+            return None
+        if len(key) < _SHORTEST_KEY:
             raise BadInput(
                 f"{KEY_VARIABLE} has fewer than {_SHORTEST_KEY} characters.", next_step="openssl rand -hex 32"
             )
-        return cls(os.fsencode(given)) if given else None
+        return cls(os.fsencode(key))
 
     @classmethod
     def of_user(cls) -> Signer:
-        """The first run generates the key."""
-        file, key = state_root().parent / _KEY_FILE, secrets.token_hex(_SHORTEST_KEY).encode()
+        """The signer with the key in the user's key file, which the first run generates."""
+        file = state_root().parent / _KEY_FILE
+        key = secrets.token_hex(_SHORTEST_KEY).encode()
         with suppress(OSError):  # it is there; or it cannot be kept, and the next run carries nothing over
             file.parent.mkdir(parents=True, exist_ok=True)
             with os.fdopen(os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as new:
                 new.write(key)
         with suppress(OSError):
-            kept = file.read_bytes().strip()
-            key = kept if len(kept) >= _SHORTEST_KEY else key
+            stored_key = file.read_bytes().strip()
+            if len(stored_key) >= _SHORTEST_KEY:
+                return cls(stored_key)
         return cls(key)
 
     def __call__(self, *values: object) -> str:
@@ -66,7 +73,7 @@ class Signer:
 
 
 def _ordered(value: object) -> object:
-    """YAML's keys need not be strings, and their order means nothing."""
+    """The value in a canonical form for JSON. YAML's keys need not be strings, and their order means nothing."""
     if isinstance(value, Mapping):
         return {str(key): _ordered(value[key]) for key in sorted(value, key=str)}
     if isinstance(value, set | frozenset):
@@ -76,12 +83,12 @@ def _ordered(value: object) -> object:
 
 @cache
 def code_digest() -> str:
-    """Of every file of sim, its images' recipes too: a checkout changes without a new version number."""
+    """The digest of sim's files, with the image recipes: a checkout changes without a new version number."""
     return package_digest(Path(sim.__file__).parent)
 
 
 def package_digest(package: Path) -> str:
-    """Of the names and contents of a package's files, without bytecode."""
+    """The digest of the names and contents of a package's files, without bytecode."""
     digest = hashlib.sha256()
     for folder, folders, files in os.walk(package):
         folders[:] = sorted(set(folders) - {"__pycache__"})
@@ -92,30 +99,43 @@ def package_digest(package: Path) -> str:
 
 
 def stable_objects(objects: Objects, again: Objects) -> dict[ObjectId, object]:
-    """Without the values that sim generates, and those that differ in another reading, as a chart's random ones do."""
+    """The objects without the values that change from run to run.
 
-    def common(one: object, other: object) -> object:
-        if isinstance(one, Mapping) and isinstance(other, Mapping):
-            return {key: common(each, other.get(key, each)) for key, each in one.items()}
-        if isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
-            return list(map(common, one, other))
-        return one if one == other else None
+    Those are the ones that sim generates, and the ones that differ in a second reading, as a chart's random ones do.
+    """
+    return {
+        object_id: _common_part(_without_generated(object_id, data), again.get(object_id, data))
+        for object_id, data in objects.items()
+    }
 
-    def without_generated(known: ObjectId) -> object:
-        data = objects[known]
-        keys = generated_keys(data) if known.kind == "Secret" else ()
-        return data | {
-            part: {key: each for key, each in values.items() if key not in keys}
-            for part in ("data", "stringData")
-            if isinstance(values := data.get(part), dict)
-        }
 
-    return {known: common(without_generated(known), again.get(known, data)) for known, data in objects.items()}
+def _common_part(first: object, second: object) -> object:
+    """The first value, with None wherever the second differs."""
+    if isinstance(first, Mapping) and isinstance(second, Mapping):
+        return {key: _common_part(value, second.get(key, value)) for key, value in first.items()}
+    if isinstance(first, list) and isinstance(second, list) and len(first) == len(second):
+        return list(map(_common_part, first, second))
+    return first if first == second else None
+
+
+def _without_generated(object_id: ObjectId, data: dict[str, Plain]) -> object:
+    """The object without the entries of a Secret that sim has generated."""
+    if object_id.kind != "Secret":
+        return data
+    generated = generated_keys(data)
+    secret = dict(data)
+    for section in ("data", "stringData"):
+        if isinstance(values := data.get(section), dict):
+            secret[section] = {key: value for key, value in values.items() if key not in generated}
+    return secret
 
 
 @dataclass(frozen=True, slots=True)
 class Digests:
-    """``objects``: see :func:`stable_objects`. ``parts``: the part of the topology that each workload plays."""
+    """Computes the digests of the workloads, of the network and of all that is applied.
+
+    ``objects``: see :func:`stable_objects`. ``parts``: the part of the topology that each workload plays.
+    """
 
     sign: Signer
     relations: Relations
@@ -127,63 +147,81 @@ class Digests:
         applied = adapt(self.relations.inventory, Supply({})).objects
         return replace(
             inputs,
-            workloads={str(known): self._workload(known) for known in self.relations.workloads},
-            network=self._network(),
-            applied=self.sign({known: self.objects[known] for known in applied}),
+            workloads={str(workload): self._workload_inputs(workload) for workload in self.relations.workloads},
+            network=self._network_digest(),
+            applied=self.sign({object_id: self.objects[object_id] for object_id in applied}),
         )
 
-    def _workload(self, known: ObjectId) -> WorkloadInputs:
-        """A server changes with its replicas and with the Jobs that prepare it."""
+    def _workload_inputs(self, workload: ObjectId) -> WorkloadInputs:
+        """The digests of a workload, which cover its mates and the Jobs that prepare them: it changes with those."""
         relations = self.relations
-        mates = relations.mates[known]
-        group = {*mates, *(job for each in mates for job in relations.jobs_for(each))}
-        used = {one: self.objects.get(one) for each in group for one in relations.objects[each]}
-        policies = {one: used.pop(one) for one in list(used) if _is_policy(one)}
-        surroundings = {each: self._surroundings(relations.workloads[each]) for each in group}
+        mates = relations.mates[workload]
+        group = {*mates, *(job for mate in mates for job in relations.jobs_for(mate))}
+        used = {object_id for member in group for object_id in relations.objects[member]}
+        policies = set(filter(_is_policy, used))
+        surroundings = {member: self._surroundings(relations.workloads[member]) for member in group}
         return WorkloadInputs(
-            self.sign(used, surroundings),
-            self.sign(policies),
-            self.sign({each: self.images.get(each) for each in group}),
-            tuple(sorted(map(str, relations.needs[known]))),
+            objects=self.sign(self._data_of(used - policies), surroundings),
+            policies=self.sign(self._data_of(policies)),
+            images=self.sign({member: self.images.get(member) for member in group}),
+            needs=tuple(sorted(map(str, relations.needs[workload]))),
         )
+
+    def _data_of(self, object_ids: Iterable[ObjectId]) -> dict[ObjectId, object]:
+        return {object_id: self.objects.get(object_id) for object_id in object_ids}
 
     def _surroundings(self, workload: Workload) -> object:
-        """What other objects decide about it: where its host names lead, and who writes to its replicas."""
-        relations, inventory = self.relations, self.relations.inventory
-        hosts = [each for each in inventory.hosts if each.workload.id == workload.id]
-        is_dangling = any(each.in_cluster and not each.targets for each in hosts)
-        own = (each.server for each in relations.clusters if each.server.workload.id == workload.id)
+        """What other objects decide about a workload: where its host names lead, and who writes to its replicas."""
+        inventory = self.relations.inventory
+        hosts = [host for host in inventory.hosts if host.workload.id == workload.id]
+        destinations = [(host.variable, host.in_cluster, host.service.id if host.service else None) for host in hosts]
+        perhaps_meant: set[ObjectId] = set()
+        if any(host.in_cluster and not host.targets for host in hosts):  # its finding suggests a similar Service
+            perhaps_meant = {service.id for service in inventory.services}
+        return self.relations.needs[workload.id], destinations, perhaps_meant, self._writers(workload)
+
+    def _writers(self, workload: Workload) -> object:
+        """The Services and clients that write to a replicated server."""
+        return [
+            (writer.service.id, writer.clients)
+            for cluster in self.relations.clusters
+            if cluster.server.workload.id == workload.id
+            for writer in writers_to(cluster.server, self.relations.inventory)
+        ]
+
+    def _network_digest(self) -> str:
+        """The digest of all that decides which pod reaches which."""
+        inventory = self.relations.inventory
+        policies = {object_id: data for object_id, data in self.objects.items() if _is_policy(object_id)}
+        mentioned = set(strings_in(list(policies.values())))
+        namespaces = {namespace: self.objects[namespace] for namespace, _ in inventory.of("Namespace")}
+        pods = {
+            workload.id: self._network_identity(workload, mentioned)
+            for workload in self.relations.workloads.values()
+            if workload.replicas and not workload.runs_to_completion
+        }
+        clients: object = _clients_of_servers(inventory) if self.parts else {}
+        return self.sign(policies, namespaces, pods, self.parts, clients)
+
+    def _network_identity(self, workload: Workload, mentioned: set[str]) -> object:
+        """A pod's labels and ports. A label that no policy mentions, such as a version, opens and closes nothing."""
+        services = self.relations.services_of(workload.id)
+        servers = [server for server in self.relations.inventory.servers if server.workload.id == workload.id]
         return (
-            relations.needs[workload.id],
-            [(each.variable, each.in_cluster, each.service and each.service.id) for each in hosts],
-            {each.id for each in inventory.services if is_dangling},  # the finding names one that was perhaps meant
-            [(each.service.id, each.clients) for server in own for each in writers_to(server, inventory)],
+            {key: value for key, value in workload.labels.items() if key in mentioned},
+            [workload.spec.get("hostNetwork"), *(container.spec.get("ports") for container in workload.containers)],
+            {(port.protocol, port.target) for service in services for port in service.ports},
+            [(server.software, server.port) for server in servers],
         )
 
-    def _network(self) -> str:
-        """A label that no policy mentions, such as a version, opens and closes nothing."""
-        inventory = self.relations.inventory
-        policies = {known: data for known, data in self.objects.items() if _is_policy(known)}
-        mentioned = set(strings_in(list(policies.values())))
-        namespaces = {known: self.objects[known] for known, _ in inventory.of("Namespace")}
-        lasting = (each for each in self.relations.workloads.values() if each.replicas and not each.runs_to_completion)
-        pods = {
-            each.id: (
-                {key: value for key, value in each.labels.items() if key in mentioned},
-                [each.spec.get("hostNetwork"), *(one.spec.get("ports") for one in each.containers)],
-                {(port.protocol, port.target) for one in self.relations.services_of(each.id) for port in one.ports},
-                [(one.software, one.port) for one in inventory.servers if one.workload.id == each.id],
-            )
-            for each in lasting
-        }
-        return self.sign(policies, namespaces, pods, self.parts, self.parts and _clients_of_servers(inventory))
 
-
-def _is_policy(known: ObjectId) -> bool:
-    return known.kind == "NetworkPolicy" or decides_elsewhere(known.kind, known.group)
+def _is_policy(object_id: ObjectId) -> bool:
+    return object_id.kind == "NetworkPolicy" or decides_elsewhere(object_id.kind, object_id.group)
 
 
 def _clients_of_servers(inventory: Inventory) -> set[tuple[ObjectId, ObjectId]]:
-    """With a topology, they tell whose a database is."""
-    servers = {each.workload.id for each in inventory.servers}
-    return {(each.workload.id, one.id) for each in inventory.hosts for one in each.targets if one.id in servers}
+    """The pairs of client and server. With a topology, they tell which service a database belongs to."""
+    servers = {server.workload.id for server in inventory.servers}
+    return {
+        (host.workload.id, target.id) for host in inventory.hosts for target in host.targets if target.id in servers
+    }

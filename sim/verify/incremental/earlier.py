@@ -8,7 +8,8 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory
-from sim.result import NOWHERE, Replacement, Result, Step
+from sim.result import NOWHERE, Replacement, Result, Step, StepRun
+from sim.servers.container import FieldPath
 from sim.topology.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.coverage import Covered
@@ -26,12 +27,15 @@ from sim.verify.scope import Scope
 
 
 class DoubtError(Exception):
-    """Nothing is carried over. Its text says why."""
+    """The earlier report cannot be built on, so nothing is carried over. The message says why."""
 
 
 @dataclass(frozen=True, slots=True)
 class Earlier:
-    """``results`` are those of the live steps, before predictions and acceptances were applied to them."""
+    """What an incremental run reads from the earlier report.
+
+    ``results`` are those of the live steps, before predictions and acceptances were applied to them.
+    """
 
     inputs: Inputs
     results: Sequence[Result]
@@ -42,7 +46,7 @@ class Earlier:
 
     @classmethod
     def read(cls, folder: Path, now: Inputs) -> Earlier:
-        """Raises DoubtError."""
+        """Reads the report. Raises DoubtError unless a run with the inputs ``now`` can build on it."""
         if not (folder / EVIDENCE_FILE).is_file():
             raise DoubtError(f"that report has no {EVIDENCE_FILE}")
         try:
@@ -54,106 +58,149 @@ class Earlier:
         if saved.inputs is None:
             raise DoubtError(saved.why_no_inputs or "that report is of an older sim, and does not say what it verified")
         _require_the_same(saved.inputs, now)
-        live = (each for run in saved.joined(runs, evidence) if run.step in LIVE_STEPS for each in run.results)
-        results = [each for each in live if not each.rule.name.startswith(OF_AN_UPGRADE)]
-        for each in (each for each in results if is_undecided(each) and not each.subject):
-            if each.rule.name not in OF_CONNECTIONS:
-                raise DoubtError(f"step {each.rule.step.number} of that run did not finish or had no evidence")
-        places = evidence.inventory.locator if evidence else None
-        anchors = [(*key, place) for key, place in places.known.items()] if isinstance(places, Places) else []
+        results = _live_results(saved.joined(runs, evidence))
+        _require_finished_steps(results)
+        anchors = _anchors_of(evidence.inventory) if evidence else []
+        if saved.carried:
+            anchors += saved.carried.anchors
         return cls(
-            saved.inputs,
-            results,
-            (*anchors, *(saved.carried.anchors if saved.carried else ())),
-            saved.covered(evidence),
-            saved.repeats(evidence, results),
-            saved.heading.replacements,
+            inputs=saved.inputs,
+            results=results,
+            anchors=tuple(anchors),
+            covered=saved.covered(evidence),
+            repeats=saved.repeats(evidence, results),
+            replacements=saved.heading.replacements,
         )
 
     def carried(self, scope: Scope, relations: Relations, loaded: ObjectId | None) -> Carried:
-        """``loaded``: the Service that ``--url`` names."""
-        kept = _kept(scope, relations, loaded)
-        unchanged = {str(each) for each in relations.workloads if each not in scope.changed}
-
-        def holds(result: Result) -> bool:
-            if not scope.needs_cluster:
-                return True
-            if result.rule.name in OF_CONNECTIONS:
-                return not scope.probes_connections
-            if result.rule.name in OF_CLIENTS and result.status is Status.PASS and result.subject in unchanged:
-                return True  # unless this run decides it again
-            return result.subject in kept[result.rule.step] and not is_undecided(result)
-
-        moving = _Moving(self.anchors, relations.inventory)
+        """What a run of this scope takes over. ``loaded``: the Service that ``--url`` names."""
+        kept = _kept_subjects(scope, relations, loaded)
+        unchanged = {str(workload) for workload in relations.workloads if workload not in scope.changed}
+        relocator = _Relocator(self.anchors, relations.inventory)
         results = tuple(
-            replace(moving.moved(storable(each)), carried_from=each.carried_from or self.inputs.run)
-            for each in filter(holds, self.results)
+            replace(relocator.relocated(storable(result)), carried_from=result.carried_from or self.inputs.run)
+            for result in self.results
+            if _still_holds(result, scope, kept, unchanged)
         )
-        keys = {each.key for each in results}
+        keys = {result.key for result in results}
+        watched = [server for server in scope.dependencies if relations.clients_of(server) <= scope.started]
         return Carried(
-            results,
-            {step: tuple(sorted(subjects)) for step, subjects in kept.items()},
-            not scope.probes_connections,
-            tuple(sorted(str(each) for each in scope.dependencies if relations.clients_of(each) <= scope.started)),
-            tuple(moving.anchors),
-            {
-                name: each
-                for name, each in (self.covered or {}).items()
-                if name in kept[Step.SURVIVES] or not scope.needs_cluster
-            },
-            tuple(each for each in self.repeats if each.key in keys),
+            results=results,
+            kept={step: tuple(sorted(subjects)) for step, subjects in kept.items()},
+            keeps_connections=not scope.probes_connections,
+            watched=tuple(sorted(map(str, watched))),
+            anchors=tuple(relocator.anchors),
+            covered=self._still_covered(scope, kept[Step.SURVIVES]),
+            repeats=tuple(repeat for repeat in self.repeats if repeat.key in keys),
         )
+
+    def _still_covered(self, scope: Scope, not_drilled: Collection[str]) -> dict[str, Covered]:
+        """The earlier coverage of the workloads that this run does not drill."""
+        covered = self.covered or {}
+        return {name: covered[name] for name in covered if name in not_drilled or not scope.needs_cluster}
 
 
 def storable(result: Result) -> Result:
-    """Checks may give kinds of strings that JSON does not have, and numbers that were not measured."""
-    numbers = {name: each for name, each in result.numbers.items() if isinstance(each, int | float)}
+    """The result as JSON can hold it. Checks may give subclasses of str, and numbers that were not measured."""
+    numbers = {name: number for name, number in result.numbers.items() if isinstance(number, int | float)}
     return replace(result, message=str(result.message), evidence=tuple(map(str, result.evidence)), numbers=numbers)
 
 
 def _require_the_same(was: Inputs, now: Inputs) -> None:
+    """Raises DoubtError unless both runs have the same code, key and settings."""
     if was.sim != now.sim:
         raise DoubtError("sim itself has changed")
     if was.key != now.key:
         raise DoubtError(f"that report was made with another key; give both machines the same {KEY_VARIABLE}")
-    if other := [name for name, each in now.settings.items() if was.settings.get(name) != each]:
-        raise DoubtError(f"that run differs in {', '.join(other)}")
+    if differing := [name for name, value in now.settings.items() if was.settings.get(name) != value]:
+        raise DoubtError(f"that run differs in {', '.join(differing)}")
 
 
-def _kept(scope: Scope, relations: Relations, loaded: ObjectId | None) -> dict[Step, set[str]]:
-    def but(tried: Collection[ObjectId]) -> list[ObjectId]:
-        return [each for each in relations.workloads if each not in tried]
+def _live_results(runs: Iterable[StepRun]) -> list[Result]:
+    """The results of the steps on a cluster, without those about an upgrade."""
+    results = (result for run in runs if run.step in LIVE_STEPS for result in run.results)
+    return [result for result in results if not result.rule.name.startswith(OF_AN_UPGRADE)]
 
-    def with_services(workloads: Sequence[ObjectId]) -> set[str]:
-        return set(map(str, (*workloads, *(one.id for each in workloads for one in relations.services_of(each)))))
 
-    unresolved = but(scope.resolving)
-    sources = (each.source for each in relations.inventory.hosts if each.source and each.workload.id in unresolved)
-    return {
-        Step.STARTS: with_services(but(scope.started)),
-        Step.ISOLATED: set(map(str, (*unresolved, *sources))),
-        Step.SURVIVES: with_services(but(scope.drilled)),
-        Step.FAST: set(map(str, (*but(scope.rated), *([loaded] if loaded and not scope.loads_url else ())))),
+def _require_finished_steps(results: Iterable[Result]) -> None:
+    """Raises DoubtError if a whole step is UNKNOWN. Connections are an exception: they can be probed again."""
+    for result in results:
+        if is_undecided(result) and not result.subject and result.rule.name not in OF_CONNECTIONS:
+            raise DoubtError(f"step {result.rule.step.number} of that run did not finish or had no evidence")
+
+
+def _anchors_of(inventory: Inventory) -> list[Anchor]:
+    """The fields whose places a stored inventory remembers."""
+    if not isinstance(inventory.locator, Places):
+        return []
+    return [(object_id, path, place) for (object_id, path), place in inventory.locator.known.items()]
+
+
+def _still_holds(result: Result, scope: Scope, kept: Mapping[Step, set[str]], unchanged: Collection[str]) -> bool:
+    if not scope.needs_cluster:
+        return True
+    if result.rule.name in OF_CONNECTIONS:
+        return not scope.probes_connections
+    if result.rule.name in OF_CLIENTS and result.status is Status.PASS and result.subject in unchanged:
+        return True  # unless this run decides it again
+    return result.subject in kept[result.rule.step] and not is_undecided(result)
+
+
+def _kept_subjects(scope: Scope, relations: Relations, loaded: ObjectId | None) -> dict[Step, set[str]]:
+    """For each live step, the subjects that this run leaves out."""
+
+    def all_but(workloads: Collection[ObjectId]) -> set[ObjectId]:
+        return {workload for workload in relations.workloads if workload not in workloads}
+
+    def with_services(workloads: set[ObjectId]) -> set[ObjectId]:
+        return workloads | {service.id for workload in workloads for service in relations.services_of(workload)}
+
+    unresolved = all_but(scope.resolving)
+    host_sources = {host.source for host in relations.inventory.hosts if host.source and host.workload.id in unresolved}
+    unmeasured = all_but(scope.rated)
+    if loaded and not scope.loads_url:
+        unmeasured.add(loaded)
+    kept = {
+        Step.STARTS: with_services(all_but(scope.started)),
+        Step.ISOLATED: unresolved | host_sources,
+        Step.SURVIVES: with_services(all_but(scope.drilled)),
+        Step.FAST: unmeasured,
     }
+    return {step: set(map(str, object_ids)) for step, object_ids in kept.items()}
 
 
-class _Moving:
-    """An object that has not changed may be at another line, or in another file."""
+class _Relocator:
+    """Gives earlier results today's places: an unchanged object may be at another line, or in another file.
+
+    ``anchors`` collects the fields at the new places, in order, for the next incremental run.
+    """
 
     def __init__(self, earlier: Iterable[Anchor], inventory: Inventory) -> None:
         self.anchors: dict[Anchor, None] = {}
-        self._earlier = [each for each in earlier if each[0] in inventory.objects]
+        self._earlier = [
+            (object_id, path, place) for object_id, path, place in earlier if object_id in inventory.objects
+        ]
         self._inventory = inventory
 
-    def moved(self, result: Result) -> Result:
+    def relocated(self, result: Result) -> Result:
         if result.place == NOWHERE:
             return result
-        fields = [(known, path) for known, path, place in self._earlier if place == result.place]
-        fields.sort(key=lambda each: str(each[0]) != result.subject)  # a template's line makes many objects
-        fields += ((known, ()) for known in self._inventory.objects if not fields and str(known) == result.subject)
-        if not fields:
+        field = self._field_of(result)
+        if field is None:
             return replace(result, place=NOWHERE)
-        known, path = fields[0]
-        place = self._inventory.locate(known, *path)
-        self.anchors[known, path, place] = None
+        object_id, path = field
+        place = self._inventory.locate(object_id, *path)
+        self.anchors[object_id, path, place] = None
         return replace(result, place=place)
+
+    def _field_of(self, result: Result) -> tuple[ObjectId, FieldPath] | None:
+        """The field that was at the result's place, or else the result's subject as a whole."""
+        fields = [(object_id, path) for object_id, path, place in self._earlier if place == result.place]
+        for object_id, path in fields:
+            if str(object_id) == result.subject:  # one line of a template may render many objects
+                return object_id, path
+        if fields:
+            return fields[0]
+        return next(
+            ((object_id, ()) for object_id in self._inventory.objects if str(object_id) == result.subject), None
+        )

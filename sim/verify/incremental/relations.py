@@ -32,41 +32,48 @@ Edges = Mapping[ObjectId, Collection[ObjectId]]
 
 
 def strings_in(value: object) -> Iterator[str]:
-    """Keys too."""
+    """All strings in nested data, keys included."""
     if isinstance(value, Mapping):
         yield from map(str, value)
-        value = list(value.values())
-    if isinstance(value, list):
-        for each in value:
-            yield from strings_in(each)
+        yield from strings_in(list(value.values()))
+    elif isinstance(value, list):
+        for entry in value:
+            yield from strings_in(entry)
     elif isinstance(value, str):
         yield value
 
 
 class Relations:
-    """A CronJob is never applied, so it is none of ``workloads``."""
+    """How an inventory's workloads depend on one another and on other objects.
+
+    A CronJob is never applied, so it is not among ``workloads``.
+    """
 
     def __init__(self, inventory: Inventory) -> None:
         self.inventory = inventory
-        self.workloads = {each.id: each for each in inventory.workloads if each.id.kind != "CronJob"}
-        self.servers = {each.workload.id for each in inventory.servers} & self.workloads.keys()
-        self.programs = {known for known, each in self.workloads.items() if is_program(each, inventory)}
-        self._with_pods = {each.id for each in (*inventory.workloads, *(one.workload for one in inventory.operated))}
+        self.workloads = {workload.id: workload for workload in inventory.workloads if workload.id.kind != "CronJob"}
+        self.servers = {server.workload.id for server in inventory.servers} & self.workloads.keys()
+        self.programs = {workload.id for workload in self.workloads.values() if is_program(workload, inventory)}
+        operated = [server.workload for server in inventory.operated]
+        self._with_pods = {workload.id for workload in (*inventory.workloads, *operated)}
 
     @cached_property
     def named(self) -> Edges:
-        """The workloads whose Services each one names."""
-        found = dependencies(self.inventory)
-        return {known: found[known] & self.workloads.keys() for known in self.workloads}
+        """For each workload, the workloads whose Services it names."""
+        named = dependencies(self.inventory)
+        return {workload: named[workload] & self.workloads.keys() for workload in self.workloads}
 
     @cached_property
     def needs(self) -> Edges:
-        """A server that no program names is taken to serve its namespace, as in the drills."""
-        named = {one for each in self.programs for one in self.named[each]}
-        unnamed = {each for each in self.servers - named if self.services_of(each)}
+        """For each workload, the workloads that it may call.
+
+        A server that no program names is taken to serve its namespace, as in the drills.
+        """
+        named = {dependency for program in self.programs for dependency in self.named[program]}
+        unnamed = {server for server in self.servers - named if self.services_of(server)}
         return {
-            known: {*self.named[known], *(one for one in unnamed if self._may_serve(one, known))}
-            for known in self.workloads
+            client: {*self.named[client], *(server for server in unnamed if self._may_serve(server, client))}
+            for client in self.workloads
         }
 
     def _may_serve(self, server: ObjectId, client: ObjectId) -> bool:
@@ -78,114 +85,163 @@ class Relations:
 
     @cached_property
     def objects(self) -> Edges:
-        """With the workload's own."""
-        return {known: set(self._objects_of(each)) for known, each in self.workloads.items()}
+        """For each workload, the objects that decide how it behaves, its own included."""
+        return {workload.id: set(self._objects_of(workload)) for workload in self.workloads.values()}
 
     @cached_property
     def mates(self) -> Edges:
-        """Each with itself, and with those of the same replicated server, Service, PDB or PVC."""
-        groups: dict[object, set[ObjectId]] = defaultdict(set)
-        for number, cluster in enumerate(self.clusters):
-            groups[number] = {each.workload.id for each in cluster.members}
-            groups[number] |= {each.workload.id for each in cluster.watchers}
-        for known, workload in self.workloads.items():
-            shared = [each.id for each in self.services_of(known)]
-            shared += (each for each in self.objects[known] if each.kind == "PodDisruptionBudget")
-            claims = {(known.created_in, one.claim) for each in workload.containers for one in each.mounts if one.claim}
-            for each in (*shared, *(claims & self._pvcs)):
-                groups[each].add(known)
+        """For each workload, itself and those that share a replicated server, Service, PDB or PVC, directly or not."""
         edges: dict[str, set[str]] = defaultdict(set)
-        for group in groups.values():
-            for known in group:
-                edges[str(known)] |= set(map(str, group))
-        ids = {str(known): known for known in self.workloads}
-        return {known: {known, *(ids[e] for e in reachable(name, edges) if e in ids)} for name, known in ids.items()}
+        for group in (*self._cluster_groups(), *self._sharing_groups()):
+            for member in group:
+                edges[str(member)].update(map(str, group))
+        by_name = {str(workload): workload for workload in self.workloads}
+        return {
+            workload: {workload, *(by_name[mate] for mate in reachable(name, edges) if mate in by_name)}
+            for name, workload in by_name.items()
+        }
+
+    def _cluster_groups(self) -> Iterator[set[ObjectId]]:
+        """The workloads of each replicated server."""
+        for cluster in self.clusters:
+            members = {member.workload.id for member in cluster.members}
+            yield members | {watcher.workload.id for watcher in cluster.watchers}
+
+    def _sharing_groups(self) -> Iterable[set[ObjectId]]:
+        """The workloads of each Service, PDB and PVC."""
+        users: dict[object, set[ObjectId]] = defaultdict(set)
+        for workload in self.workloads.values():
+            services = [service.id for service in self.services_of(workload.id)]
+            pdbs = [object_id for object_id in self.objects[workload.id] if object_id.kind == "PodDisruptionBudget"]
+            for shared in (*services, *pdbs, *self._pvcs_of(workload)):
+                users[shared].add(workload.id)
+        return users.values()
+
+    def _pvcs_of(self, workload: Workload) -> set[tuple[str, str]]:
+        """The namespace and name of each PVC of the manifests that the workload mounts."""
+        mounts = [mount for container in workload.containers for mount in container.mounts]
+        return {(workload.id.created_in, mount.claim) for mount in mounts if mount.claim} & self._pvcs
 
     @cached_property
     def _pvcs(self) -> set[tuple[str, str]]:
-        return {(known.created_in, known.name) for known, _ in self.inventory.of("PersistentVolumeClaim")}
+        return {(pvc.created_in, pvc.name) for pvc, _ in self.inventory.of("PersistentVolumeClaim")}
 
-    def services_of(self, known: ObjectId) -> list[Service]:
-        return [each for each in self.inventory.services if any(one.id == known for one in each.workloads)]
+    def services_of(self, workload: ObjectId) -> list[Service]:
+        """The Services that select the workload's pods."""
+        return [
+            service
+            for service in self.inventory.services
+            if any(selected.id == workload for selected in service.workloads)
+        ]
 
-    def clients_of(self, known: ObjectId) -> set[ObjectId]:
-        return {client for client, needed in self.needs.items() if known in needed}
+    def clients_of(self, workload: ObjectId) -> set[ObjectId]:
+        return {client for client, needed in self.needs.items() if workload in needed}
 
-    def jobs_for(self, known: ObjectId) -> set[ObjectId]:
-        """Those that may prepare it, such as a migration."""
-        return {each for each in self.clients_of(known) if self.workloads[each].runs_to_completion}
+    def jobs_for(self, workload: ObjectId) -> set[ObjectId]:
+        """The Jobs that may prepare the workload, such as a migration."""
+        return {client for client in self.clients_of(workload) if self.workloads[client].runs_to_completion}
 
-    def neighbours(self, known: ObjectId) -> set[ObjectId]:
-        """Those that decide whether its pods start: by affinity, by a quota, or as a Job that it waits for."""
-        workload = self.workloads[known]
-        words = set(strings_in(workload.spec.get("affinity")))
-        found = {other for other, each in self.workloads.items() if _is_selected(each, words)}
-        if any(each.kind == "ResourceQuota" for each in self.objects[known]):
-            found |= {other for other in self.workloads if other.created_in == known.created_in}
-        said = set(re.findall(r"[a-z0-9.-]+", " ".join(strings_in(workload.spec))))
-        return found | {other for other in self.workloads if other.kind == "Job" and other.name in said}
+    def neighbours(self, workload: ObjectId) -> set[ObjectId]:
+        """The workloads that decide whether its pods start: by affinity, by a quota, or as a Job that it waits for."""
+        return self._in_affinity_of(workload) | self._under_same_quota(workload) | self._jobs_named_by(workload)
+
+    def _in_affinity_of(self, workload: ObjectId) -> set[ObjectId]:
+        words = set(strings_in(self.workloads[workload].spec.get("affinity")))
+        return {neighbour.id for neighbour in self.workloads.values() if _may_be_selected(neighbour, words)}
+
+    def _under_same_quota(self, workload: ObjectId) -> set[ObjectId]:
+        if not any(object_id.kind == "ResourceQuota" for object_id in self.objects[workload]):
+            return set()
+        return {neighbour for neighbour in self.workloads if neighbour.created_in == workload.created_in}
+
+    def _jobs_named_by(self, workload: ObjectId) -> set[ObjectId]:
+        words = set(re.findall(r"[a-z0-9.-]+", " ".join(strings_in(self.workloads[workload].spec))))
+        return {job for job in self.workloads if job.kind == "Job" and job.name in words}
 
     def _objects_of(self, workload: Workload) -> Iterator[ObjectId]:
-        objects = self.inventory.objects
-        near = {known: data for known, data in objects.items() if _is_in_reach(known, workload)}
-        names = {"default", *strings_in(objects[workload.id])}
-        account = workload.spec.get("serviceAccountName") or workload.spec.get("serviceAccount") or "default"
-        accounts = {str(account), "Group"}
-        bindings = {
-            known: data
-            for known, data in self.inventory.of(*_BINDINGS)
-            if not accounts.isdisjoint(strings_in(data.get("subjects")))
-        }
-        names |= {each for k in near if k.kind == "ServiceAccount" and k.name in names for each in strings_in(near[k])}
-        roles = {each for data in bindings.values() for each in strings_in(data.get("roleRef"))}
-        yield from (workload.id, *bindings)
-        yield from (known for known in objects if known.kind in _ROLES and known.name in roles)
+        yield workload.id
+        yield from self._rbac_objects(workload)
         yield from self._services_without_pods(workload)
-        services = {each.id.name for each in self.services_of(workload.id)}
+        objects = self.inventory.objects
+        in_reach = {object_id: data for object_id, data in objects.items() if _is_in_reach(object_id, workload)}
+        names = _names_used(objects[workload.id], in_reach)
+        services = {service.id.name for service in self.services_of(workload.id)}
         services.add(str(at(objects[workload.id], "spec", "serviceName")))
-        for known, data in near.items():
-            if known not in self._with_pods and _concerns(known, data, workload, names, services):
-                yield known
+        for object_id, data in in_reach.items():
+            if object_id not in self._with_pods and _concerns(object_id, data, workload, names, services):
+                yield object_id
 
-    def _services_without_pods(self, workload: Workload) -> Iterable[ObjectId]:
-        """Such as an ExternalName: no server of the manifests changes with it."""
-        texts = (
-            text
-            for each in workload.containers
-            for text in (each.command_line, *(one.text for one in (*each.variables.values(), *each.files.values())))
-        )
-        words = set(re.findall(r"[a-z0-9-]+", " ".join(filter(None, texts))))
-        return (each.id for each in self.inventory.services if not each.workloads and each.id.name in words)
+    def _rbac_objects(self, workload: Workload) -> Iterator[ObjectId]:
+        """The bindings that name the workload's ServiceAccount or any group, and their roles."""
+        account = workload.spec.get("serviceAccountName") or workload.spec.get("serviceAccount") or "default"
+        subjects = {str(account), "Group"}
+        role_names: set[str] = set()
+        for binding, data in self.inventory.of(*_BINDINGS):
+            if not subjects.isdisjoint(strings_in(data.get("subjects"))):
+                yield binding
+                role_names.update(strings_in(data.get("roleRef")))
+        yield from (role for role in self.inventory.objects if role.kind in _ROLES and role.name in role_names)
+
+    def _services_without_pods(self, workload: Workload) -> list[ObjectId]:
+        """The Services without pods that the workload names, such as an ExternalName. No server changes with them."""
+        words = set(re.findall(r"[a-z0-9-]+", " ".join(_configuration_texts(workload))))
+        return [service.id for service in self.inventory.services if not service.workloads and service.id.name in words]
 
 
-def _is_in_reach(known: ObjectId, workload: Workload) -> bool:
-    if known.kind == "Namespace":
-        return known.name == workload.namespace
-    may_be_cluster_wide = is_cluster_wide(known.kind) or (is_custom(known) and not known.namespace)
-    return may_be_cluster_wide or known.created_in == workload.namespace
+def _configuration_texts(workload: Workload) -> Iterator[str]:
+    """The command lines, environment variables and mounted files of the workload's containers."""
+    for container in workload.containers:
+        yield container.command_line
+        for value in (*container.variables.values(), *container.files.values()):
+            if value.text:
+                yield value.text
+
+
+def _names_used(manifest: Mapping[str, Plain], in_reach: Mapping[ObjectId, Mapping[str, Plain]]) -> set[str]:
+    """The strings by which a workload may name an object: its own, and those of its ServiceAccount."""
+    names = {"default", *strings_in(manifest)}
+    accounts = [
+        data for object_id, data in in_reach.items() if object_id.kind == "ServiceAccount" and object_id.name in names
+    ]
+    return names | set(strings_in(accounts))
+
+
+def _is_in_reach(object_id: ObjectId, workload: Workload) -> bool:
+    """Whether the object is the workload's Namespace, is in it, or may be cluster-wide."""
+    if object_id.kind == "Namespace":
+        return object_id.name == workload.namespace
+    may_be_cluster_wide = is_cluster_wide(object_id.kind) or (is_custom(object_id) and not object_id.namespace)
+    return may_be_cluster_wide or object_id.created_in == workload.namespace
 
 
 def _concerns(
-    known: ObjectId, data: Mapping[str, Plain], workload: Workload, names: Collection[str], services: set[str]
+    object_id: ObjectId, data: Mapping[str, Plain], workload: Workload, names: Collection[str], services: set[str]
 ) -> bool:
-    """An object in its reach does, unless sim knows how objects of that kind choose their pods."""
-    if is_custom(known):
-        return known.group not in _WITHOUT_EFFECT
-    if known.kind in _BY_NAME:
-        return known.name in names or bool(re.search(rf"-{re.escape(workload.name)}-\d+$", known.name))
-    if known.kind in _SELECTORS:
-        written = at(data, "spec", _SELECTORS[known.kind])
+    """Whether an object in the workload's reach affects it. It does, unless sim knows how its kind chooses pods."""
+    kind = object_id.kind
+    if is_custom(object_id):
+        return object_id.group not in _WITHOUT_EFFECT
+    if kind in _BY_NAME:
+        is_of_a_replica = re.search(rf"-{re.escape(workload.name)}-\d+$", object_id.name) is not None
+        return object_id.name in names or is_of_a_replica
+    if kind in _SELECTORS:
+        written = at(data, "spec", _SELECTORS[kind])
         return selector(written).matches(workload.labels) or any(map(_BY_CONTROLLERS.search, strings_in(written)))
-    has_pvc = any(mount.kind == "persistentVolumeClaim" for each in workload.containers for mount in each.mounts)
+    if kind == "Ingress":
+        return not services.isdisjoint(strings_in(data.get("spec")))
     by_kind = {
-        "Service": known.name in services,
-        "Ingress": known.kind == "Ingress" and not services.isdisjoint(strings_in(data.get("spec"))),
+        "Service": object_id.name in services,
         "HorizontalPodAutoscaler": at(data, "spec", "scaleTargetRef", "name") == workload.name,
-        "PersistentVolume": has_pvc,
-        "StorageClass": has_pvc,
+        "PersistentVolume": _mounts_a_pvc(workload),
+        "StorageClass": _mounts_a_pvc(workload),
     }
-    return by_kind.get(known.kind, known.kind not in _BINDINGS | _ROLES)
+    return by_kind.get(kind, kind not in _BINDINGS | _ROLES)
 
 
-def _is_selected(workload: Workload, words: Collection[str]) -> bool:
+def _mounts_a_pvc(workload: Workload) -> bool:
+    return any(mount.kind == "persistentVolumeClaim" for container in workload.containers for mount in container.mounts)
+
+
+def _may_be_selected(workload: Workload, words: Collection[str]) -> bool:
+    """Whether a selector that has these words may match one of the workload's labels."""
     return any(key in words and (value in words or "Exists" in words) for key, value in workload.labels.items())

@@ -17,24 +17,29 @@ from sim.verify.checks.repeats import Repeat
 from sim.verify.checks.survives.cascades import BLAST_RADIUS
 
 OF_CONNECTIONS = frozenset(
-    each.name
-    for each in (
-        *(connections.AS_WRITTEN, connections.OWN_DATABASE, connections.SERVICE_TO_SERVICE),
-        *(connections.GATEWAY, connections.OPEN_SERVER),
-    )
+    {
+        connections.AS_WRITTEN.name,
+        connections.OWN_DATABASE.name,
+        connections.SERVICE_TO_SERVICE.name,
+        connections.GATEWAY.name,
+        connections.OPEN_SERVER.name,
+    }
 )
+"""Rules that probing the connections between pods decides."""
 OF_CLIENTS = frozenset({"liveness-cascades", "does-not-reconnect", "start-up-deadlock", "job-gives-up"})
 """Rules about a program that a fault of its dependency measures."""
 _IF_NOTHING_RAN = frozenset({"does-not-start", "does-not-recover", "server-too-slow"})
 """Without a subject, their result says that a step had no workload."""
 
 Anchor = tuple[ObjectId, FieldPath, Place]
+"""A field of an object, and where it is written."""
 
 
 @dataclass(frozen=True, slots=True)
 class Carried:
-    """``results`` are marked with their run, and have today's places. ``anchors``: the fields at those places.
+    """What an incremental run takes over from the earlier one.
 
+    ``results`` are marked with their run, and have today's places. ``anchors``: the fields at those places.
     ``kept``: by step, the subjects that this run has not tried in full. ``covered``: what was seen of such workloads.
     """
 
@@ -48,29 +53,46 @@ class Carried:
     repeats: tuple[Repeat, ...] = ()
 
     def joined(self, runs: Sequence[StepRun], coverage: Coverage | None) -> list[StepRun]:
-        """``coverage`` is that of both runs."""
-        return [replace(run, results=self._step(run, coverage)) if run.step in LIVE_STEPS else run for run in runs]
+        """This run's steps with the carried results added. ``coverage`` is that of both runs."""
+        return [
+            replace(run, results=self._joined_results(run, coverage)) if run.step in LIVE_STEPS else run for run in runs
+        ]
 
-    def _step(self, run: StepRun, coverage: Coverage | None) -> tuple[Result, ...]:
-        earlier = [each for each in self.results if each.rule.step is run.step]
-        kept = set(self.kept.get(run.step, ()))
-        failed = {each.key[:2] for each in earlier if each.status is Status.FAIL}
+    def _joined_results(self, run: StepRun, coverage: Coverage | None) -> tuple[Result, ...]:
+        """The step's new results that count, and then the earlier ones that they do not replace."""
+        earlier = [result for result in self.results if result.rule.step is run.step]
+        passed_earlier = {result.key for result in earlier if result.status is Status.PASS}
+        new = []
+        for result in run.results:
+            # A drill that did not hit its other servers takes nothing from what was shown of an unchanged client.
+            shows_less = result.beyond_fidelity and result.key in passed_earlier
+            if not shows_less and self._counts(result, run.step, earlier, coverage):
+                new.append(result)
+        replaced = {result.key for result in new}
+        return (*new, *(result for result in earlier if result.key not in replaced))
 
-        def counts(result: Result) -> bool:
-            """Of a workload that was only a dependency, a new failure does."""
-            if result.rule.name in OF_CONNECTIONS and self.keeps_connections:
-                return not result.subject and result.status is Status.UNKNOWN and not result.beyond_fidelity
-            if result.rule == no_evidence(run.step):
-                return not coverage or not (coverage.disrupted if run.step is Step.SURVIVES else coverage.own_programs)
-            if result.rule.name == BLAST_RADIUS.name and result.subject in self.watched:
-                return True
-            if not result.subject:
-                return result.rule.name not in _IF_NOTHING_RAN or not earlier
-            return result.subject not in kept or (result.status is Status.FAIL and result.key[:2] not in failed)
+    def _counts(self, result: Result, step: Step, earlier: Sequence[Result], coverage: Coverage | None) -> bool:
+        """Whether a new result belongs in the report, although this run has tried only a part of the platform."""
+        if result.rule.name in OF_CONNECTIONS and self.keeps_connections:
+            return not result.subject and result.status is Status.UNKNOWN and not result.beyond_fidelity
+        if result.rule == no_evidence(step):
+            return not _has_evidence(step, coverage)
+        if result.rule.name == BLAST_RADIUS.name and result.subject in self.watched:
+            return True
+        if not result.subject:
+            return result.rule.name not in _IF_NOTHING_RAN or not earlier
+        if result.subject in self.kept.get(step, ()):  # it ran only as a dependency
+            return _is_new_failure(result, earlier)
+        return True
 
-        own = list(filter(counts, run.results))
-        # A drill that did not hit its other servers takes nothing from what was shown of an unchanged client.
-        shown = {each.key for each in earlier if each.status is Status.PASS}
-        own = [each for each in own if not (each.beyond_fidelity and each.key in shown)]
-        again = {each.key for each in own}
-        return (*own, *(each for each in earlier if each.key not in again))
+
+def _has_evidence(step: Step, coverage: Coverage | None) -> bool:
+    if not coverage:
+        return False
+    return bool(coverage.disrupted if step is Step.SURVIVES else coverage.own_programs)
+
+
+def _is_new_failure(result: Result, earlier: Sequence[Result]) -> bool:
+    """Whether the result fails a rule that its subject has not failed before, in whichever aspect."""
+    failed_earlier = {(failure.rule.name, failure.subject) for failure in earlier if failure.status is Status.FAIL}
+    return result.status is Status.FAIL and (result.rule.name, result.subject) not in failed_earlier

@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True, slots=True)
 class WorkloadInputs:
+    """The digests of a workload's objects, network policies and images, and the names of the workloads it calls."""
+
     objects: str
     policies: str
     images: str
@@ -16,8 +18,10 @@ class WorkloadInputs:
 
 @dataclass(frozen=True, slots=True)
 class Inputs:
-    """``run``: the name of the report's folder when it was written. ``settings``: by what a user calls them.
+    """The digests that ``--since`` compares between two runs.
 
+    ``run``: the name of the report's folder when it was written. ``sim``: the digest of sim's code.
+    ``key``: tells whether two runs had the same key. ``settings``: by what a user calls them.
     ``network``: all that decides which pod reaches which. ``applied``: all objects that step 3 applies.
     """
 

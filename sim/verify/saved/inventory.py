@@ -38,132 +38,158 @@ class Places:
     ask: Locator | None = None
     known: dict[tuple[ObjectId, FieldPath], Place] = field(default_factory=dict)
 
-    def __call__(self, which: ObjectId, path: FieldPath) -> Place:
-        if self.ask is not None and (which, path) not in self.known:
-            self.known[which, path] = self.ask(which, path)
-        above = ((which, path[:length]) for length in range(len(path), -1, -1))
-        return next((self.known[each] for each in above if each in self.known), NOWHERE)
+    def __call__(self, object_id: ObjectId, path: FieldPath) -> Place:
+        if self.ask is not None and (object_id, path) not in self.known:
+            self.known[object_id, path] = self.ask(object_id, path)
+        for length in range(len(path), -1, -1):
+            if (object_id, path[:length]) in self.known:
+                return self.known[object_id, path[:length]]
+        return NOWHERE
 
 
 def reduced(inventory: Inventory, places: Places) -> Inventory:
+    """The inventory as it would be read back from a report, with ``places`` as its locator."""
     return replace(from_document(to_document(inventory, Places())), locator=places)
 
 
 def to_document(inventory: Inventory, places: Places) -> _Document:
-    """Workloads and Services are written once, and named by their position elsewhere."""
-    workloads = [*inventory.workloads, *(each.workload for each in inventory.operated)]
-    workload_at = {each.id: index for index, each in enumerate(workloads)}
-    service_at = {each.id: index for index, each in enumerate(inventory.services)}
+    """The inventory as data for JSON. Workloads and Services are written once, and named by their index elsewhere."""
+    workloads = [*inventory.workloads, *(server.workload for server in inventory.operated)]
+    workload_index = {workload.id: index for index, workload in enumerate(workloads)}
+    service_index = {service.id: index for index, service in enumerate(inventory.services)}
 
-    def server(found: Server) -> _Document:
-        services = [service_at[each.id] for each in found.services]
-        container = found.workload.containers.index(found.container)
-        return _own(
-            found, workload=workload_at[found.workload.id], container=container, services=services, credentials={}
+    def write_service(service: Service) -> _Document:
+        return _write_fields(service, workloads=[workload_index[workload.id] for workload in service.workloads])
+
+    def write_server(server: Server) -> _Document:
+        return _write_fields(
+            server,
+            workload=workload_index[server.workload.id],
+            container=server.workload.containers.index(server.container),
+            services=[service_index[service.id] for service in server.services],
+            credentials={},
         )
 
-    def host(found: HostReference) -> _Document:
-        service = service_at[found.service.id] if found.service else None
-        return _own(found, workload=workload_at[found.workload.id], service=service, host=_shown(found, inventory))
+    def write_host(host: HostReference) -> _Document:
+        return _write_fields(
+            host,
+            workload=workload_index[host.workload.id],
+            service=service_index[host.service.id] if host.service else None,
+            host=_redacted_host(host, inventory),
+        )
 
     return {
         "objects": [
-            [msgspec.to_builtins(known), _part(data, _OF_OBJECTS)] for known, data in inventory.objects.items()
+            [msgspec.to_builtins(object_id), _only_paths(data, _OF_OBJECTS)]
+            for object_id, data in inventory.objects.items()
         ],
-        "workloads": list(map(_workload, workloads)),
-        "services": [
-            _own(each, workloads=[workload_at[one.id] for one in each.workloads]) for each in inventory.services
-        ],
-        "servers": list(map(server, inventory.servers)),
-        "operated": list(map(server, inventory.operated)),
-        "hosts": list(map(host, inventory.hosts)),
-        "places": msgspec.to_builtins([[*key, place] for key, place in places.known.items()]),
+        "workloads": list(map(_write_workload, workloads)),
+        "services": list(map(write_service, inventory.services)),
+        "servers": list(map(write_server, inventory.servers)),
+        "operated": list(map(write_server, inventory.operated)),
+        "hosts": list(map(write_host, inventory.hosts)),
+        "places": msgspec.to_builtins([[object_id, path, place] for (object_id, path), place in places.known.items()]),
     }
 
 
 def from_document(document: _Document) -> Inventory:
-    """Raises what a wrong document causes: LookupError, TypeError or msgspec.ValidationError."""
-    workloads = [
-        _made(Workload, each, spec=each["spec"], containers=tuple(map(_container, each["containers"])))
-        for each in document["workloads"]
-    ]
-    services = tuple(
-        _made(Service, each, workloads=tuple(workloads[index] for index in each["workloads"]))
-        for each in document["services"]
-    )
+    """Reads what ``to_document`` wrote. A wrong document raises LookupError, TypeError or msgspec.ValidationError."""
+    workloads = list(map(_read_workload, document["workloads"]))
 
-    def server(written: _Document) -> Server:
-        workload, leading = workloads[written["workload"]], tuple(services[index] for index in written["services"])
-        container = workload.containers[written["container"]]
-        return _made(
-            Server, written, workload=workload, container=container, services=leading, credentials=Credentials()
+    def read_service(written: _Document) -> Service:
+        return _read_fields(Service, written, workloads=tuple(workloads[index] for index in written["workloads"]))
+
+    services = tuple(map(read_service, document["services"]))
+
+    def read_server(written: _Document) -> Server:
+        workload = workloads[written["workload"]]
+        return _read_fields(
+            Server,
+            written,
+            workload=workload,
+            container=workload.containers[written["container"]],
+            services=tuple(services[index] for index in written["services"]),
+            credentials=Credentials(),
         )
 
-    def host(written: _Document) -> HostReference:
+    def read_host(written: _Document) -> HostReference:
         service = None if written["service"] is None else services[written["service"]]
-        return _made(HostReference, written, workload=workloads[written["workload"]], service=service)
+        return _read_fields(HostReference, written, workload=workloads[written["workload"]], service=service)
 
     places = msgspec.convert(document["places"], list[tuple[ObjectId, FieldPath, Place]])
     return Inventory(
-        objects={msgspec.convert(known, ObjectId): data for known, data in document["objects"]},
+        objects={msgspec.convert(object_id, ObjectId): data for object_id, data in document["objects"]},
         workloads=tuple(workloads[: len(workloads) - len(document["operated"])]),
         services=services,
-        servers=tuple(map(server, document["servers"])),
-        hosts=tuple(map(host, document["hosts"])),
+        servers=tuple(map(read_server, document["servers"])),
+        hosts=tuple(map(read_host, document["hosts"])),
         secrets=frozenset(),
-        locator=Places(known={(known, path): place for known, path, place in places}),
-        operated=tuple(map(server, document["operated"])),
+        locator=Places(known={(object_id, path): place for object_id, path, place in places}),
+        operated=tuple(map(read_server, document["operated"])),
     )
 
 
-def _workload(workload: Workload) -> _Document:
-    def container(found: Container) -> _Document:
-        spec = _part(found.spec, _OF_CONTAINERS) | {"env": _names(found.spec.get("env"))}
-        return _own(found, spec=spec, ports=list(found.ports.items()), variables={}, words=[], files={})
-
-    spec = _part(workload.spec, [("restartPolicy",)]) | {"volumes": _names(workload.spec.get("volumes"))}
-    return _own(workload, spec=spec, labels={}, containers=list(map(container, workload.containers)))
+def _write_workload(workload: Workload) -> _Document:
+    spec = _only_paths(workload.spec, [("restartPolicy",)]) | {"volumes": _only_names(workload.spec.get("volumes"))}
+    return _write_fields(workload, spec=spec, labels={}, containers=list(map(_write_container, workload.containers)))
 
 
-def _container(written: _Document) -> Container:
-    return _made(Container, written, spec=written["spec"], ports=dict(written["ports"]))
+def _read_workload(written: _Document) -> Workload:
+    containers = tuple(map(_read_container, written["containers"]))
+    return _read_fields(Workload, written, spec=written["spec"], containers=containers)
 
 
-def _shown(host: HostReference, inventory: Inventory) -> str:
-    """Of a name from a Secret, only the labels that the manifests show anyway, and which Service it resembles."""
+def _write_container(container: Container) -> _Document:
+    spec = _only_paths(container.spec, _OF_CONTAINERS) | {"env": _only_names(container.spec.get("env"))}
+    return _write_fields(container, spec=spec, ports=list(container.ports.items()), variables={}, words=[], files={})
+
+
+def _read_container(written: _Document) -> Container:
+    return _read_fields(Container, written, spec=written["spec"], ports=dict(written["ports"]))
+
+
+def _redacted_host(host: HostReference, inventory: Inventory) -> str:
+    """The host name to store.
+
+    Of a name from a Secret, only the labels stay that the manifests show anyway, and which Service it resembles.
+    """
     if host.source is None or host.source.kind != "Secret":
         return host.host
-    public = {"svc", "cluster", "local", *(name for each in inventory.objects for name in (each.name, each.created_in))}
+    public = {"svc", "cluster", "local"}
+    for object_id in inventory.objects:
+        public |= {object_id.name, object_id.created_in}
 
     def masked(label: str) -> str:
-        return "-".join(filter(None, (similar_service(label, inventory), _MASK)))
+        similar = similar_service(label, inventory)
+        return f"{similar}-{_MASK}" if similar else _MASK
 
     return ".".join(label if label in public else masked(label) for label in host.host.split("."))
 
 
-def _part(data: Mapping[str, Plain], paths: Iterable[tuple[str, ...]]) -> _Document:
+def _only_paths(data: Mapping[str, Plain], paths: Iterable[tuple[str, ...]]) -> _Document:
+    """A copy of the data that has only the values at these paths."""
     kept: _Document = {}
-    for *above, key in paths:
-        if (value := at(data, *above, key)) is not None:
-            inner = kept
-            for each in above:
-                inner = inner.setdefault(each, {})
-            inner[key] = value
+    for *parents, key in paths:
+        if (value := at(data, *parents, key)) is not None:
+            holder = kept
+            for parent in parents:
+                holder = holder.setdefault(parent, {})
+            holder[key] = value
     return kept
 
 
-def _names(listed: Plain) -> list[Plain]:
-    return [{"name": at(each, "name")} for each in entries(listed)]
+def _only_names(listed: Plain) -> list[Plain]:
+    return [{"name": at(entry, "name")} for entry in entries(listed)]
 
 
-def _own(found: Any, **instead: object) -> _Document:
-    """Every field of a dataclass, so that a new one is stored without being named here."""
-    plain = {each.name: getattr(found, each.name) for each in fields(found) if each.name not in instead}
-    return {**msgspec.to_builtins(plain), **instead}
+def _write_fields(instance: Any, **overrides: object) -> _Document:
+    """Writes every field of a dataclass, so that a new one is stored without being named here."""
+    names = [declared.name for declared in fields(instance) if declared.name not in overrides]
+    return {**msgspec.to_builtins({name: getattr(instance, name) for name in names}), **overrides}
 
 
-def _made(kind: type[_T], written: _Document, **instead: Any) -> _T:
-    """A field that an earlier version did not write has its default."""
+def _read_fields(kind: type[_T], written: _Document, **overrides: Any) -> _T:
+    """Builds a dataclass from its written fields. One that an earlier version did not write has its default."""
     types = _types_of(kind)
-    names = (types.keys() & written.keys()) - instead.keys()
-    return kind(**{name: msgspec.convert(written[name], types[name]) for name in names}, **instead)
+    names = (types.keys() & written.keys()) - overrides.keys()
+    return kind(**{name: msgspec.convert(written[name], types[name]) for name in names}, **overrides)

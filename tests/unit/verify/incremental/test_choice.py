@@ -115,10 +115,7 @@ def test_a_changed_job_changes_the_server_that_it_prepares() -> None:
 def test_what_was_undecided_runs_again_but_not_what_a_stand_in_hides() -> None:
     web = subject(_shop()["web"])
     busy = NO_RECONNECT.unknown(web, "", shortage="the CPU", beyond_fidelity=True)
-    released = NO_RECONNECT.unknown(
-        web, "", "other processes kept 99% of this machine's cores busy", beyond_fidelity=True
-    )
-    for undecided in (NO_RECONNECT.unknown(web, ""), busy, released):
+    for undecided in (NO_RECONNECT.unknown(web, ""), busy):
         assert _names(_after_editing("", [undecided]).drilled) == {"web"}
     assert not _after_editing("", [NOT_STARTED.unknown(web, "", beyond_fidelity=True)]).needs_cluster
     assert _after_editing("", [AS_WRITTEN.unknown("", "")]).probes_connections
