@@ -16,8 +16,10 @@ from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.context import Verification, has_live_step
 from sim.verify.redaction import Redactor
 from sim.verify.report.causes import cause_keys
-from sim.verify.report.model import Command, Report, server_rows, unit_rows
+from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import workload_rows
+from sim.verify.report.repeat_command import Command
+from sim.verify.report.rows import server_rows, unit_rows
 from sim.verify.saved.folder import OldSide, Saved, save
 from sim.verify.sources import Sources
 from sim.verify.steps.results import not_run

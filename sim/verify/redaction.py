@@ -24,10 +24,10 @@ _INTRODUCTION = (
 
 @dataclass(frozen=True, slots=True)
 class Redactor:
-    """``unique`` values are removed wherever they stand.
+    """Removes secrets from texts, results and files.
 
-    ``everyday`` ones, such as a password ``mysql``, are removed only where they stand as a password: removing every
-    "mysql" would ruin the report and give the password away.
+    ``unique`` values are removed wherever they stand. ``everyday`` ones, such as a password ``mysql``, are removed only
+    where they stand as a password: removing every "mysql" would ruin the report and give the password away.
     """
 
     unique: frozenset[str]
@@ -35,22 +35,13 @@ class Redactor:
 
     @classmethod
     def of(cls, inventories: Sequence[Inventory], more: Collection[str] = ()) -> Redactor:
-        secrets = {secret for each in inventories for secret in each.secrets} | set(more)
-        # A log or an error message may quote one line of a key or of a configuration file.
-        lines = (line.strip() for secret in secrets if "\n" in secret for line in secret.splitlines())
-        secrets |= {line for line in lines if len(line) >= _SHORTEST_SECRET_LINE and not _is_a_quoted_setting(line)}
-        names = {_EVERYDAY}
-        for inventory in inventories:
-            names |= {str(known) for known in inventory.objects}
-            names |= {f"{each.host}:{port.number}" for each in inventory.services for port in each.ports}
-            names |= {each.image for workload in inventory.workloads for each in workload.containers}
-        public = "\n".join(names)
-        everyday = {each for each in secrets if each and (len(each) < MIN_LENGTH or each in public)}
-        everyday |= secrets.intersection(_EVERYDAY.upper().split())  # parts of variables' names
-        words = "|".join(map(re.escape, sorted(everyday, key=len, reverse=True)))
-        pattern = re.compile(rf"({_INTRODUCTION})(?:{words})(?![\w-])") if everyday else None
+        """The redactor for the secrets of these manifests, and for ``more``."""
+        secrets = {secret for inventory in inventories for secret in inventory.secrets} | set(more)
+        secrets |= _quotable_lines(secrets)
+        everyday = _everyday_words(secrets, inventories)
         unique = secrets - everyday
-        return cls(frozenset(unique.union(*map(inside_base64, unique))), pattern)
+        encoded = {form for secret in unique for form in inside_base64(secret)}
+        return cls(unique=frozenset(unique | encoded), everyday=_as_password(everyday))
 
     def text(self, text: str) -> str:
         return self._in_context(redact(text, self.unique))
@@ -73,7 +64,7 @@ class Redactor:
         ]
 
     def clean_folder(self, folder: Path) -> None:
-        """Rewrites what the steps have written there, such as the history."""
+        """Removes the unique secrets from what the steps have written there, such as the history."""
         for path in _files(folder):
             redact_file(path, self.unique)
 
@@ -85,9 +76,42 @@ def _texts_of(result: Result) -> tuple[str, ...]:
     return result.message, result.aspect, result.mend, result.found, *result.evidence, *result.facts.texts
 
 
+def _quotable_lines(secrets: Collection[str]) -> set[str]:
+    """The long lines of multi-line secrets. A log or an error may quote one line of a key or a configuration file."""
+    lines = (line.strip() for secret in secrets if "\n" in secret for line in secret.splitlines())
+    return {line for line in lines if len(line) >= _SHORTEST_SECRET_LINE and not _is_a_quoted_setting(line)}
+
+
 def _is_a_quoted_setting(line: str) -> bool:
-    found = _SETTING.fullmatch(line)
-    return bool(found and any(found[1] in each.tuning.names for each in STORES.values() if each.tuning))
+    """Whether the line sets one of the servers' settings that findings quote."""
+    setting = _SETTING.fullmatch(line)
+    if not setting:
+        return False
+    return any(setting[1] in store.tuning.names for store in STORES.values() if store.tuning)
+
+
+def _everyday_words(secrets: set[str], inventories: Sequence[Inventory]) -> set[str]:
+    """The secrets that are short, or that a report has anyway: in a common word, a name, an address or an image."""
+    public = "\n".join([_EVERYDAY, *(name for inventory in inventories for name in _public_names(inventory))])
+    short_or_public = {secret for secret in secrets if secret and (len(secret) < MIN_LENGTH or secret in public)}
+    parts_of_variable_names = secrets.intersection(_EVERYDAY.upper().split())
+    return short_or_public | parts_of_variable_names
+
+
+def _public_names(inventory: Inventory) -> set[str]:
+    objects = {str(object_id) for object_id in inventory.objects}
+    addresses = {f"{service.host}:{port.number}" for service in inventory.services for port in service.ports}
+    images = {container.image for workload in inventory.workloads for container in workload.containers}
+    return objects | addresses | images
+
+
+def _as_password(words: Collection[str]) -> re.Pattern[str] | None:
+    """Matches any of the words where it stands as a password. Its group is what stands before the word."""
+    if not words:
+        return None
+    longest_first = sorted(words, key=len, reverse=True)
+    alternatives = "|".join(map(re.escape, longest_first))
+    return re.compile(rf"({_INTRODUCTION})(?:{alternatives})(?![\w-])")
 
 
 def _files(folder: Path) -> Iterable[Path]:

@@ -8,7 +8,7 @@ import click
 
 from sim.cli.options import split_names
 from sim.cli.verify.options import VerifyOptions
-from sim.verify.report.model import Command
+from sim.verify.report.repeat_command import Command
 from sim.verify.sources import Sources
 
 _DEPLOYING = (

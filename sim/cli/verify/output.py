@@ -22,7 +22,8 @@ from sim.support.wrapping import wrapped
 from sim.verify.context import has_live_step
 from sim.verify.report.causes import causes_of
 from sim.verify.report.causes_text import News
-from sim.verify.report.model import Report, unit_rows
+from sim.verify.report.model import Report
+from sim.verify.report.rows import unit_rows
 from sim.verify.report.terminal import View
 
 _LISTED_UNITS = 25

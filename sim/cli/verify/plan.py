@@ -27,7 +27,7 @@ from sim.support.project import Project, find_project
 from sim.verify.checks import acceptance
 from sim.verify.context import has_live_step
 from sim.verify.options import LiveOptions
-from sim.verify.report.model import Command
+from sim.verify.report.repeat_command import Command
 from sim.verify.sources import Sources
 
 

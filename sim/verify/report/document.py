@@ -11,27 +11,26 @@ import msgspec
 
 from sim import __version__
 from sim.errors import BadInput
+from sim.report.groups import Alike
 from sim.result import Result, Step, StepRun
 from sim.verdict import Status
 from sim.verify.earlier_releases import with_facts
 from sim.verify.report.causes import Cause, cause_keys, causes_of, summary_of
-from sim.verify.report.model import Report
-from sim.verify.report.summary import step_lines, verdict_sentence
+from sim.verify.report.model import Against, Report
+from sim.verify.report.summary import StepLine, step_lines, verdict_sentence
 
 SCHEMA = 1
 FORMAT = "sim-verify"
 
 
 def render_json(report: Report, folder: Path) -> str:
-    changes = report.against.changes if report.against else None
-    cause_of, repeats = cause_keys(report), report.repeat_commands()
     document = {
         "format": FORMAT,
         "schema": SCHEMA,
         "version": __version__,
         "verdict": report.status,
         "summary": verdict_sentence(report),
-        "coverage": report.coverage and asdict(report.coverage),
+        "coverage": asdict(report.coverage) if report.coverage else None,
         "report": str(folder),
         "paths": report.paths,
         "started_at": report.started_at,
@@ -41,39 +40,39 @@ def render_json(report: Report, folder: Path) -> str:
         "strict": report.strict,
         "objects": report.objects,
         "workloads": report.workloads,
-        "units": [asdict(each) for each in report.units],
-        "servers": [asdict(each) for each in report.servers],
-        "steps": [
-            {"step": line.step, "outcome": line.word, "summary": line.text, "duration_s": round(line.duration_s, 2)}
-            for line in step_lines(report)
-        ],
-        "against": report.against
-        and changes
-        and {
-            "name": report.against.name,
-            "worse": [_result(each) for each in changes.worse],
-            "better": [_result(each) for each in changes.better],
-            "undecided": [_result(each) for each in changes.undecided],
-            "unchanged": changes.unchanged,
-        },
-        "since": report.since and asdict(report.since),
-        "causes": [_cause(each) for each in causes_of(report)],
-        "fixes": [asdict(each) for each in report.fixes],
-        "results": [
-            _result(each)
-            | {"cause": cause_of(each) if each.status is Status.FAIL else None, "repeat": repeats.get(each.key)}
-            for each in report.results
-        ],
-        "replacements": [asdict(each) for each in report.replacements],
+        "units": [asdict(unit) for unit in report.units],
+        "servers": [asdict(server) for server in report.servers],
+        "steps": [_step(line) for line in step_lines(report)],
+        "against": _against(report.against) if report.against else None,
+        "since": asdict(report.since) if report.since else None,
+        "causes": [_cause(cause) for cause in causes_of(report)],
+        "fixes": [asdict(fix) for fix in report.fixes],
+        "results": _results_with_causes(report),
+        "replacements": [asdict(replacement) for replacement in report.replacements],
         "notes": report.notes,
     }
     return msgspec.json.format(msgspec.json.encode(_encodable(document)), indent=2).decode() + "\n"
 
 
 def _encodable(document: dict[str, Any]) -> Any:
-    """Without halves of surrogate pairs, which YAML can spell, and without NaN."""
+    """The document without halves of surrogate pairs, which YAML can spell, and without NaN."""
     text = json.dumps(document, ensure_ascii=False).encode("utf-8", "replace")
     return json.loads(text, parse_constant=lambda _: None)
+
+
+def _step(line: StepLine) -> dict[str, Any]:
+    return {"step": line.step, "outcome": line.word, "summary": line.text, "duration_s": round(line.duration_s, 2)}
+
+
+def _against(against: Against) -> dict[str, Any]:
+    changes = against.changes
+    return {
+        "name": against.name,
+        "worse": [_result(result) for result in changes.worse],
+        "better": [_result(result) for result in changes.better],
+        "undecided": [_result(result) for result in changes.undecided],
+        "unchanged": changes.unchanged,
+    }
 
 
 def _cause(cause: Cause) -> dict[str, Any]:
@@ -83,28 +82,45 @@ def _cause(cause: Cause) -> dict[str, Any]:
         "severity": cause.severity,
         "fix": cause.fix,
         "repeat": cause.repeat or None,
-        "places": [asdict(each) for each in cause.places],
+        "places": [asdict(place) for place in cause.places],
         "subjects": cause.subjects,
         "measured": cause.is_measured,
         "hygiene": cause.is_hygiene,
-        "consequences": [
-            {
-                "rule": each.first.rule.name,
-                "step": each.first.rule.step,
-                "severity": each.first.severity,
-                "measured": each.first.was_measured,
-                "findings": len(each.results),
-                "summary": summary_of(each),
-            }
-            for each in cause.consequences
-        ],
+        "consequences": [_consequence(consequence) for consequence in cause.consequences],
     }
+
+
+def _consequence(consequence: Alike) -> dict[str, Any]:
+    first = consequence.first
+    return {
+        "rule": first.rule.name,
+        "step": first.rule.step,
+        "severity": first.severity,
+        "measured": first.was_measured,
+        "findings": len(consequence.results),
+        "summary": summary_of(consequence),
+    }
+
+
+def _results_with_causes(report: Report) -> list[dict[str, Any]]:
+    """Each result, with the key of its cause and the command that repeats it."""
+    cause_of = cause_keys(report)
+    repeats = report.repeat_commands()
+    return [
+        {
+            **_result(result),
+            "cause": cause_of(result) if result.status is Status.FAIL else None,
+            "repeat": repeats.get(result.key),
+        }
+        for result in report.results
+    ]
 
 
 def _result(result: Result) -> dict[str, Any]:
     fields = asdict(result)
     fields["facts"] = result.facts.as_dict()
-    rule, place = fields.pop("rule"), fields.pop("place")
+    rule = fields.pop("rule")
+    place = fields.pop("place")
     return {"rule": rule["name"], "step": rule["step"], "title": rule["title"], **place, **fields}
 
 
@@ -116,19 +132,20 @@ def stored_steps(file: Path) -> list[StepRun]:
             raise BadInput(
                 f"{file} is not a report of this version of 'sim verify'.", next_step="name the old manifests"
             )
-        results = [_stored(each) for each in document["results"]]
+        results = [_stored_result(entry) for entry in document["results"]]
     except (OSError, ValueError, KeyError, TypeError, msgspec.ValidationError) as error:
         raise BadInput(
             f"{file} cannot be read as a report of 'sim verify'.",
             evidence=str(error),
             next_step="name the old manifests",
         ) from error
-    steps = {step: tuple(each for each in results if each.rule.step is step) for step in Step}
-    return [StepRun(step, own) for step, own in steps.items() if own]
+    runs = [StepRun(step, tuple(result for result in results if result.rule.step is step)) for step in Step]
+    return [run for run in runs if run.results]
 
 
-def _stored(written: dict[str, Any]) -> Result:
-    rule = {"name": written["rule"], **{key: written[key] for key in ("step", "severity", "title")}}
-    place = {"file": written["file"], "line": written["line"]}
-    result = msgspec.convert({**written, "rule": rule, "place": place, "numbers": {}}, Result)
-    return result if "facts" in written else with_facts(result)
+def _stored_result(entry: dict[str, Any]) -> Result:
+    """Reads a result again, without its numbers. One from an earlier release gets its facts from its sentences."""
+    rule = {"name": entry["rule"], "step": entry["step"], "severity": entry["severity"], "title": entry["title"]}
+    place = {"file": entry["file"], "line": entry["line"]}
+    result = msgspec.convert({**entry, "rule": rule, "place": place, "numbers": {}}, Result)
+    return result if "facts" in entry else with_facts(result)

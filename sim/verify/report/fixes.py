@@ -10,7 +10,7 @@ POLICIES_FILE = "suggested-network-policies.yaml"
 
 
 class FixState(StrEnum):
-    """Only fixes that are proved or not drilled are in the patch."""
+    """What became of a fix. Only those that are proved or not drilled are in the patch."""
 
     PROVED = "proved"
     NOT_DRILLED = "not drilled"
@@ -20,8 +20,9 @@ class FixState(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Fix:
-    """``keys``: the ``Result.key`` of each finding that it removes. ``files``: as the patch names them.
+    """A proposed change to the manifests.
 
+    ``keys``: the ``Result.key`` of each finding that it removes. ``files``: as the patch names them.
     ``cost``: the data or downtime that deploying it costs, if any. ``before`` and ``after``: what the proof saw.
     ``why``: the advice, the reason for withdrawing it, or what the proof left out.
     """

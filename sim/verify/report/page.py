@@ -13,7 +13,7 @@ from sim.result import Severity, Step
 from sim.verdict import Status
 from sim.verify.checks.acceptance import FILE
 from sim.verify.report.causes import Cause, causes_of, summary_of
-from sim.verify.report.differences import split_findings, what_differs
+from sim.verify.report.differences import difference_rows, what_differs
 from sim.verify.report.figures import Figures
 from sim.verify.report.fixes import PATCH_FILE, Fix
 from sim.verify.report.model import Report
@@ -22,13 +22,13 @@ from sim.verify.report.words import replacement_rows, single_points
 
 
 def render_page(report: Report) -> str:
-    causes, (_, differences) = causes_of(report), split_findings(report.failures)
+    causes = causes_of(report)
     figures = Figures(report)
-    passed = [each for each in report.results if each.status is Status.PASS]
+    passed = [result for result in report.results if result.status is Status.PASS]
 
     def fixes_of(cause: Cause) -> list[Fix]:
-        keys = {each.key for each in cause.results}
-        return [each for each in report.fixes if not keys.isdisjoint(each.keys)]
+        keys = {result.key for result in cause.results}
+        return [fix for fix in report.fixes if not keys.isdisjoint(fix.keys)]
 
     return write_page(
         "verify.html.j2",
@@ -36,23 +36,23 @@ def render_page(report: Report) -> str:
         labels=LABELS,
         symbols=SYMBOLS,
         what_differs=what_differs,
-        entry=_entry,
+        entry=_acceptance_entry,
         docs_command=docs_command,
         names=lambda cause: list(dict.fromkeys(map(figures.name, cause.subjects))),
         report=report,
         sentence=verdict_sentence(report),
         step_lines=step_lines(report),
-        causes=[each for each in causes if not _is_folded(each)],
-        folded=[each for each in causes if _is_folded(each)],
+        causes=[cause for cause in causes if not _is_folded(cause)],
+        folded=[cause for cause in causes if _is_folded(cause)],
         group_of=Group,
         summary_of=summary_of,
         fixes_of=fixes_of,
         figures=figures,
-        is_partial=any(each.carried_from for each in report.results),
-        ran={each.step.value for each in report.steps},
-        differences=differences,
+        is_partial=any(result.carried_from for result in report.results),
+        ran={run.step.value for run in report.steps},
+        differences=difference_rows(report.failures),
         undecided=grouped(report.undecided),
-        better=grouped(report.against.changes.better if report.against else ()),
+        better=grouped(report.better),
         accepted=grouped(report.accepted),
         beyond=grouped(report.beyond),
         passed=grouped(passed),
@@ -65,11 +65,11 @@ def render_page(report: Report) -> str:
 
 
 def _is_folded(cause: Cause) -> bool:
-    """Small differences from the topology have their table."""
-    only_differs = all(each.rule.step is Step.DOCUMENTED for each in cause.results)
+    """Whether the page folds it away: hygiene, and small differences from the topology, which have their table."""
+    only_differs = all(result.rule.step is Step.DOCUMENTED for result in cause.results)
     return cause.is_hygiene or (only_differs and cause.severity is Severity.WARNING)
 
 
-def _entry(cause: Cause) -> str:
-    """What accepts it with all its consequences."""
+def _acceptance_entry(cause: Cause) -> str:
+    """The entry for ``sim-accepted.yaml`` that accepts the cause with all its consequences."""
     return f"- cause: {json.dumps(cause.key, ensure_ascii=False)}\n  reason: why this is acceptable"

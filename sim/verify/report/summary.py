@@ -54,11 +54,11 @@ def step_lines(report: Report) -> list[StepLine]:
 
 def by_severity(counts: Mapping[Severity, int]) -> list[str]:
     """The counts that are not 0, worst first: ``1 critical``, ``2 errors``."""
-    return [
-        f"{counts[severity]} critical" if severity is Severity.CRITICAL else counted(counts[severity], severity)
-        for severity in Severity
-        if counts.get(severity)
-    ]
+    return [_severity_count(counts[severity], severity) for severity in Severity if counts.get(severity)]
+
+
+def _severity_count(count: int, severity: Severity) -> str:
+    return f"{count} critical" if severity is Severity.CRITICAL else counted(count, severity)
 
 
 def _changes_sentence(old_side: str, changes: Changes, cause_of: _CauseOf) -> str:
@@ -81,7 +81,8 @@ def _step_line(report: Report, run: StepRun, cause_of: _CauseOf) -> StepLine:
     if report.against:
         status, text = _step_changes(run.step, report.against.changes, cause_of)
     else:
-        status, text = step_status(run.results, strict=report.strict), _tally(run.results, cause_of)
+        status = step_status(run.results, strict=report.strict)
+        text = _tally(run.results, cause_of)
     if carried := sum(bool(result.carried_from) for result in run.results):
         text += f"; {carried} carried over"
     if status is None:
@@ -100,7 +101,9 @@ def _step_changes(step: Step, changes: Changes, cause_of: _CauseOf) -> tuple[Sta
     text = ", ".join(parts) or "no change"
     if worse:
         return Status.FAIL, text
-    return (Status.UNKNOWN if unknown else Status.PASS), text
+    if unknown:
+        return Status.UNKNOWN, text
+    return Status.PASS, text
 
 
 def _of_step(step: Step, results: Iterable[Result]) -> list[Result]:
@@ -109,9 +112,6 @@ def _of_step(step: Step, results: Iterable[Result]) -> list[Result]:
 
 def _tally(results: Sequence[Result], cause_of: _CauseOf) -> str:
     """The causes of the failures by their worst severity, and the other results by their outcome."""
-    failures = [result for result in results if result.status is Status.FAIL and not result.accepted]
-    failures.sort(key=lambda failure: failure.severity.rank, reverse=True)
-    worst_of_cause = {cause_of(failure): failure.severity for failure in failures}
     unknown = [result for result in results if result.status is Status.UNKNOWN]
     others = {
         "UNKNOWN": sum(not result.beyond_fidelity for result in unknown),
@@ -119,7 +119,16 @@ def _tally(results: Sequence[Result], cause_of: _CauseOf) -> str:
         "accepted": sum(bool(result.accepted) for result in results),
         "passed": sum(result.status is Status.PASS for result in results),
     }
-    return ", ".join([*by_severity(Counter(worst_of_cause.values())), *_nonzero(others)]) or "no results"
+    return ", ".join([*by_severity(_causes_by_severity(results, cause_of)), *_nonzero(others)]) or "no results"
+
+
+def _causes_by_severity(results: Sequence[Result], cause_of: _CauseOf) -> Counter[Severity]:
+    """Counts each cause once, under the worst severity of its failures."""
+    failures = [result for result in results if result.status is Status.FAIL and not result.accepted]
+    worst_of_cause: dict[str, Severity] = {}
+    for failure in sorted(failures, key=lambda failure: failure.severity.rank):
+        worst_of_cause.setdefault(cause_of(failure), failure.severity)
+    return Counter(worst_of_cause.values())
 
 
 def _nonzero(counts: Mapping[str, int]) -> list[str]:

@@ -6,11 +6,12 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from sim.errors import RigError
-from sim.verify.report.ci import render_junit, render_sarif
 from sim.verify.report.document import render_json
+from sim.verify.report.junit import render_junit
 from sim.verify.report.markdown import render_markdown
 from sim.verify.report.model import Report
 from sim.verify.report.page import render_page
+from sim.verify.report.sarif import render_sarif
 
 PAGE_FILE = "index.html"
 JSON_FILE = "verify.json"
@@ -27,7 +28,7 @@ WRITERS: Mapping[str, tuple[str, Callable[[Report], str]]] = {
 
 
 def write_report(report: Report, folder: Path) -> dict[str, str]:
-    """Returns the text of each file by its name. Raises RigError."""
+    """Writes each format into the folder, and returns the text of each file by its name. Raises RigError."""
     files = {JSON_FILE: render_json(report, folder), **{file: write(report) for file, write in WRITERS.values()}}
     try:
         for name, text in files.items():

@@ -53,9 +53,10 @@ class OldSide:
 
 @dataclass(frozen=True, slots=True)
 class Saved:
-    """``heading`` has no steps. ``steps`` have the results that do not follow from the history.
+    """What a verification stores beside its history, so that its report can be made again.
 
-    Those are all of steps 1 and 2, which read the manifests themselves, and why a later step did not finish.
+    ``heading`` is the report without steps. ``steps`` have the results that do not follow from the history:
+    all of steps 1 and 2, which read the manifests themselves, and why a later step did not finish.
     ``inputs`` let a later run build on this one, and ``carried`` is what this one has taken from an earlier one.
     """
 
@@ -69,55 +70,83 @@ class Saved:
     carried: Carried | None = None
 
     def joined(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Sequence[StepRun]:
-        """With the results that are carried over."""
+        """The steps, with the results that are carried over."""
         return self.carried.joined(runs, self._coverage(evidence)) if self.carried else runs
 
     def covered(self, evidence: Evidence | None) -> dict[str, Covered]:
-        own = covered_in(evidence.observations, evidence.inventory) if evidence else {}
-        return own | dict(self.carried.covered if self.carried else {})
+        """How far each workload was tested, in this run or in the one that its results are carried over from."""
+        covered: dict[str, Covered] = {}
+        if evidence:
+            covered.update(covered_in(evidence.observations, evidence.inventory))
+        if self.carried:
+            covered.update(self.carried.covered)
+        return covered
 
     def repeats(self, evidence: Evidence | None, results: Sequence[Result]) -> tuple[Repeat, ...]:
-        own = repeats_in(evidence, [each for each in results if not each.carried_from]) if evidence else ()
-        return (*(self.carried.repeats if self.carried else ()), *own)
+        """How to repeat each measured finding, also those that are carried over."""
+        repeats: list[Repeat] = []
+        if self.carried:
+            repeats += self.carried.repeats
+        if evidence:
+            repeats += repeats_in(evidence, _of_this_run(results))
+        return tuple(repeats)
+
+    def report(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Report:
+        """The report of these steps, with accepted findings, the comparison, the coverage and the pictures' data."""
+        steps = self._with_acceptances(settled(self.joined(runs, evidence)))
+        results = [result for run in steps for result in run.results]
+        measured = measured_in(evidence.observations, evidence.inventory, _of_this_run(results)) if evidence else None
+        return replace(
+            self.heading,
+            steps=steps,
+            against=self._against(results),
+            measured=measured,
+            coverage=self._coverage(evidence),
+            repeats=self.repeats(evidence, results),
+        )
+
+    def _with_acceptances(self, runs: Sequence[StepRun]) -> tuple[StepRun, ...]:
+        cause_of = cause_keys(replace(self.heading, steps=tuple(runs)))
+        return tuple(
+            replace(run, results=with_acceptances(run.results, self.acceptances, self.today, cause_of)) for run in runs
+        )
+
+    def _against(self, results: Sequence[Result]) -> Against | None:
+        if not self.old:
+            return None
+        return Against(self.old.name, compare_results(self.old.results, results, new_is_whole=self.old.new_is_whole))
 
     def _coverage(self, evidence: Evidence | None) -> Coverage | None:
         if self.carried:
             return summed(self.covered(evidence))
         return coverage_of(evidence.observations, evidence.inventory) if evidence else None
 
-    def report(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Report:
-        """With accepted findings, the comparison, the coverage and what the pictures show."""
-        runs = settled(self.joined(runs, evidence))
-        cause_of = cause_keys(replace(self.heading, steps=tuple(runs)))
-        runs = [
-            replace(run, results=with_acceptances(run.results, self.acceptances, self.today, cause_of)) for run in runs
-        ]
-        against, results = None, [each for run in runs for each in run.results]
-        if old := self.old:
-            against = Against(old.name, compare_results(old.results, results, new_is_whole=old.new_is_whole))
-        own = [each for each in results if not each.carried_from]
-        measured = measured_in(evidence.observations, evidence.inventory, own) if evidence else None
-        coverage, repeats = self._coverage(evidence), self.repeats(evidence, results)
-        return replace(
-            self.heading, steps=tuple(runs), against=against, measured=measured, coverage=coverage, repeats=repeats
-        )
+
+def _of_this_run(results: Sequence[Result]) -> list[Result]:
+    return [result for result in results if not result.carried_from]
 
 
 def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str, redact: Callable[[str], str]) -> None:
-    """The history is written again, value by value: a Secret's ``8080`` must not be cut out of a time."""
-    redact, inventory = cache(redact), None
+    """Writes the files that ``judge_folder`` reads, without secrets."""
+    redact = cache(redact)
+    inventory = None
     if evidence is not None:
-        with (folder / HISTORY_FILE).open("wb") as file:
-            clean = (replace(each, detail=_redacted(dict(each.detail), redact)) for each in evidence.observations)
-            file.writelines(each.line() + b"\n" for each in clean)
-        places = evidence.inventory.locator
-        inventory = _redacted(
-            to_document(evidence.inventory, places if isinstance(places, Places) else Places()), redact
-        )
+        _write_history(folder / HISTORY_FILE, evidence, redact)
+        locator = evidence.inventory.locator
+        places = locator if isinstance(locator, Places) else Places()
+        inventory = _redacted(to_document(evidence.inventory, places), redact)
         if topology:
             (folder / TOPOLOGY_FILE).write_text(topology, encoding="utf-8")
     document = {"schema": _SCHEMA, "has_facts": True, "saved": msgspec.to_builtins(saved), "inventory": inventory}
     (folder / EVIDENCE_FILE).write_text(json.dumps(document) + "\n", encoding="utf-8")
+
+
+def _write_history(path: Path, evidence: Evidence, redact: Callable[[str], str]) -> None:
+    """Writes the history again, redacted value by value: a Secret's ``8080`` must not be cut out of a time."""
+    with path.open("wb") as file:
+        for observation in evidence.observations:
+            detail = _redacted(dict(observation.detail), redact)
+            file.write(replace(observation, detail=detail).line() + b"\n")
 
 
 def save_fixes(folder: Path, report: Report) -> None:
@@ -130,14 +159,14 @@ def save_fixes(folder: Path, report: Report) -> None:
 
 def _redacted(value: Any, redact: Callable[[str], str]) -> Any:
     if isinstance(value, dict):
-        return {key: each if key in _SIMS_OWN_WORDS else _redacted(each, redact) for key, each in value.items()}
+        return {key: item if key in _SIMS_OWN_WORDS else _redacted(item, redact) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return [_redacted(each, redact) for each in value]
+        return [_redacted(item, redact) for item in value]
     return redact(value) if isinstance(value, str) else value
 
 
 def judge_folder(folder: Path, *, strict: bool = False) -> Report:
-    """Changes nothing there. Raises BadInput."""
+    """Judges a saved verification again, and changes nothing in its folder. Raises BadInput."""
     saved, runs, evidence = read_folder(folder)
     with _unless_damaged(folder):
         saved = replace(saved, heading=replace(saved.heading, strict=strict or saved.heading.strict))
@@ -145,7 +174,7 @@ def judge_folder(folder: Path, *, strict: bool = False) -> Report:
 
 
 def read_folder(folder: Path) -> tuple[Saved, list[StepRun], Evidence | None]:
-    """With the steps' own results, judged again. Raises BadInput."""
+    """What was saved, the steps judged again without what they carried over, and the evidence. Raises BadInput."""
     file = folder / EVIDENCE_FILE
     if not file.is_file():
         raise BadInput(
@@ -178,6 +207,7 @@ def _with_facts(saved: Saved) -> Saved:
 
 @contextmanager
 def _unless_damaged(folder: Path) -> Iterator[None]:
+    """Turns the errors that a damaged file causes into BadInput."""
     try:
         yield
     except (OSError, ValueError, LookupError, TypeError, AttributeError, StopIteration, RuntimeError) as error:
@@ -195,7 +225,9 @@ def _evidence(folder: Path, inventory: dict[str, Any], saved: Saved) -> Evidence
 
 
 def _judged(run: StepRun, saved: Saved, evidence: Evidence | None) -> StepRun:
+    """The step with the results that follow from the history. A live step has saved ones only if it did not finish."""
     if evidence is None or run.step not in LIVE_STEPS:
         return run
-    steps = [each.step for each in saved.steps]
-    return replace(run, results=(*judge_step(run.step, steps, evidence, finished=not run.results), *run.results))
+    steps = [saved_run.step for saved_run in saved.steps]
+    from_history = judge_step(run.step, steps, evidence, finished=not run.results)
+    return replace(run, results=(*from_history, *run.results))

@@ -22,7 +22,7 @@ from sim.report.run_junit import render_junit
 from sim.result import Origin, Place, Rule, Severity, Step, StepRun
 from sim.verdict import Status
 from sim.verify.checks.against import compare_results
-from sim.verify.report import ci
+from sim.verify.report import junit, sarif
 from sim.verify.report.markdown import render_markdown
 from sim.verify.report.model import Against, Report
 from sim.verify.report.terminal import View
@@ -97,12 +97,12 @@ _REPORTS: dict[str, Callable[[], str]] = {
     "audit.sarif": lambda: WRITERS["sarif"](_audit()),
     "audit.txt": lambda: WRITERS["terminal"](_audit()),
     "audit.json": lambda: WRITERS["json"](_audit()),
-    "verify.xml": lambda: ci.render_junit(_verification()),
-    "verify.sarif": lambda: ci.render_sarif(_verification()),
+    "verify.xml": lambda: junit.render_junit(_verification()),
+    "verify.sarif": lambda: sarif.render_sarif(_verification()),
     "verify.md.txt": lambda: render_markdown(_verification()),
     "verify.txt": lambda: View(100, everything=False).text(_verification(), Path("index.html")),
-    "against.xml": lambda: ci.render_junit(_against()),
-    "against.sarif": lambda: ci.render_sarif(_against()),
+    "against.xml": lambda: junit.render_junit(_against()),
+    "against.sarif": lambda: sarif.render_sarif(_against()),
 }
 
 

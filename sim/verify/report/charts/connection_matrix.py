@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from markupsafe import Markup
 
@@ -16,11 +16,12 @@ from sim.verify.report.pictures.connections import Connection
 _MOST_UNMERGED = 12
 _MOST_LISTED = 3
 _Profile = dict[tuple[str, int], State]
+"""The outcomes of one workload's probes, by the workload at the other end and the port."""
 
 
 @dataclass(frozen=True, slots=True)
 class Matrix:
-    """``rows`` and ``columns``: the workloads behind each heading that stands for several."""
+    """The drawn matrix. ``rows`` and ``columns``: the workloads behind each heading that stands for several."""
 
     picture: Markup
     caption: str
@@ -29,45 +30,103 @@ class Matrix:
 
 
 def connection_matrix(connections: Sequence[Connection], names: Mapping[str, str]) -> Matrix:
-    states = [state_of(documented=each.expected_open, let_in=each.is_open) for each in connections]
+    """Draws the connections. ``names``: the short name of each workload."""
+    connections = [_with_short_names(connection, names) for connection in connections]
     sources: dict[str, _Profile] = defaultdict(dict)
     targets: dict[str, _Profile] = defaultdict(dict)
-    for each, state in zip(connections, states, strict=True):
-        source, target = names.get(each.source, each.source), names.get(each.target, each.target)
-        sources[source][target, each.port] = targets[target][source, each.port] = state
-    rows, columns = _merged(sources), _merged(targets)
-    row_of, column_of = ({one: label for label, own in each.items() for one in own} for each in (rows, columns))
-    cells: dict[tuple[str, str, int, State], dict[str, None]] = defaultdict(dict)
-    for each, state in zip(connections, states, strict=True):
-        ends = row_of[names.get(each.source, each.source)], column_of[names.get(each.target, each.target)]
-        cells[*ends, each.port, state][each.why] = None
-    questions = [
-        AccessResult(source, target, "", f"port {port}", state, "", "; ".join(list(whys)[:_MOST_LISTED]), "expected")
-        for (source, target, port, state), whys in cells.items()
+    for connection in connections:
+        sources[connection.source][connection.target, connection.port] = _state(connection)
+        targets[connection.target][connection.source, connection.port] = _state(connection)
+    rows = _headings(sources)
+    columns = _headings(targets)
+    return Matrix(
+        picture=isolation_matrix(_cells(connections, rows, columns), most_differences=_MOST_LISTED, flat=True),
+        caption=_caption(Counter(map(_state, connections))),
+        rows=_shared(rows),
+        columns=_shared(columns),
+    )
+
+
+def _with_short_names(connection: Connection, names: Mapping[str, str]) -> Connection:
+    return replace(
+        connection,
+        source=names.get(connection.source, connection.source),
+        target=names.get(connection.target, connection.target),
+    )
+
+
+def _state(connection: Connection) -> State:
+    return state_of(documented=connection.expected_open, let_in=connection.is_open)
+
+
+def _cells(
+    connections: Sequence[Connection], rows: Mapping[str, Sequence[str]], columns: Mapping[str, Sequence[str]]
+) -> list[AccessResult]:
+    """One for each row, column, port and outcome. The unexpected ones come first, and so do their rows."""
+    row_of = {name: heading for heading, names in rows.items() for name in names}
+    column_of = {name: heading for heading, names in columns.items() for name in names}
+    reasons_by_cell: dict[tuple[str, str, int, State], list[str]] = defaultdict(list)
+    for connection in connections:
+        cell = (row_of[connection.source], column_of[connection.target], connection.port, _state(connection))
+        reasons_by_cell[cell].append(connection.why)
+    cells = [
+        AccessResult(
+            source=row,
+            target=column,
+            group="",
+            what=f"port {port}",
+            state=state,
+            code="",
+            note="; ".join(list(dict.fromkeys(reasons))[:_MOST_LISTED]),
+            basis="expected",
+        )
+        for (row, column, port, state), reasons in reasons_by_cell.items()
     ]
-    questions.sort(key=lambda each: (each.state not in DIFFERENCES, each.source))  # their rows come first
-    picture = isolation_matrix(questions, most_differences=_MOST_LISTED, flat=True)
-    several = ({label: own for label, own in each.items() if len(own) > 1} for each in (rows, columns))
-    return Matrix(picture, _caption(Counter(states)), *several)
+    return sorted(cells, key=lambda cell: (cell.state not in DIFFERENCES, cell.source))
 
 
-def _merged(profiles: Mapping[str, _Profile]) -> dict[str, list[str]]:
-    groups: list[tuple[_Profile, list[str]]] = []
-    for name in sorted(profiles, key=lambda each: (each == STRANGER, each)):
-        own, may_merge = profiles[name], len(profiles) > _MOST_UNMERGED and name != STRANGER
-        if alike := next((each for each in groups if may_merge and _agree(name, own, *each)), None):
-            alike[0].update(own)
-            alike[1].append(name)
+def _shared(headings: Mapping[str, Sequence[str]]) -> dict[str, Sequence[str]]:
+    return {heading: names for heading, names in headings.items() if len(names) > 1}
+
+
+@dataclass(slots=True)
+class _Group:
+    """Workloads that share a row or a column, and all their probes."""
+
+    names: list[str]
+    profile: _Profile
+
+    @property
+    def heading(self) -> str:
+        first, *others = self.names
+        return f"{first} +{len(others)}" if others else first
+
+    def agrees_with(self, name: str, profile: _Profile) -> bool:
+        """Whether a workload has the same probes and outcomes, but for those that one would send to itself."""
+        for (peer, port), state in profile.items():
+            if (peer, port) in self.profile:
+                if self.profile[peer, port] is not state:
+                    return False
+            elif peer not in self.names:
+                return False
+        return all(peer == name for peer, _ in self.profile.keys() - profile.keys())
+
+
+def _headings(profiles: Mapping[str, _Profile]) -> dict[str, list[str]]:
+    """The workloads under each heading of one axis. On a long axis, those that agree share a heading."""
+    is_long = len(profiles) > _MOST_UNMERGED
+    groups: list[_Group] = []
+    for name in sorted(profiles, key=lambda name: (name == STRANGER, name)):
+        profile = profiles[name]
+        group = None
+        if is_long and name != STRANGER:
+            group = next((group for group in groups if group.agrees_with(name, profile)), None)
+        if group:
+            group.names.append(name)
+            group.profile.update(profile)
         else:
-            groups.append((dict(own), [name]))
-    return {f"{own[0]} +{len(own) - 1}" if own[1:] else own[0]: own for _, own in groups}
-
-
-def _agree(name: str, own: _Profile, others: _Profile, members: Sequence[str]) -> bool:
-    """The same probes with the same outcomes, but for those that one would have had to send to itself."""
-    if any(others.get(key, state if key[0] in members else None) is not state for key, state in own.items()):
-        return False
-    return all(other == name for other, _ in others.keys() - own.keys())
+            groups.append(_Group([name], dict(profile)))
+    return {group.heading: group.names for group in groups}
 
 
 def _caption(counts: Counter[State]) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import groupby
 
 from markupsafe import Markup
@@ -13,48 +13,64 @@ from sim.report.charts.operations import STACK, Band, Operations
 from sim.report.charts.svg import box, element, path
 from sim.verify.report.pictures.timelines import Lane
 
-_WIDTH, _HEIGHT = 1000.0, 30.0
-_TOP, _BAR = 9.0, 14.0
-_MOST_SLICES, _SHORTEST_SLICE_S = 150, 0.5
+_WIDTH = 1000.0
+_HEIGHT = 30.0
+_BAR_TOP = 9.0
+_BAR_HEIGHT = 14.0
+_NARROWEST_FAULT = 3
+_MOST_SLICES = 150
+_SHORTEST_SLICE_S = 0.5
 _LOST = "lost"
-_WORST_LAST = (*(f"op {each.value.lower()}" for each in STACK), _LOST)
+_WORST_LAST = (*(f"op {outcome.value.lower()}" for outcome in STACK), _LOST)
+"""The CSS classes of a slice of time."""
 
 
 def strip(lane: Lane, span_s: float) -> Markup:
-    """Each slice of time has the colour of its worst operation, so that a single failure shows."""
+    """Draws the lane. Each slice of time has the colour of its worst operation, so that a single failure shows."""
 
     def x(t_s: float) -> float:
         return _WIDTH * min(t_s, span_s) / span_s
 
-    from_s, to_s = lane.fault_s
-    parts = [box(x(from_s), 0, max(x(to_s) - x(from_s), 3), _HEIGHT, "fault-band")]
-    parts += (box(x(a), _TOP, x(b) - x(a), _BAR, class_) for a, b, class_ in _runs(lane, span_s))
-    recovered_s = () if lane.recovered_s is None else (lane.recovered_s,)
-    for class_, times_s, rows in (
-        ("new-pod", lane.new_pods_s, "2v4"),
-        ("restart", lane.restarts_s, "1v7"),
-        ("recovered", recovered_s, f"0v{_HEIGHT:g}"),
-    ):
-        if times_s:
-            parts.append(path("".join(f"M{x(each):.0f} {rows}" for each in times_s), class_))
+    fault_from_s, fault_to_s = lane.fault_s
+    fault_width = max(x(fault_to_s) - x(fault_from_s), _NARROWEST_FAULT)
+    parts = [box(x(fault_from_s), 0, fault_width, _HEIGHT, "fault-band")]
+    for from_s, to_s, css_class in _stretches(lane, span_s):
+        parts.append(box(x(from_s), _BAR_TOP, x(to_s) - x(from_s), _BAR_HEIGHT, css_class))
+    if lane.new_pods_s:
+        parts.append(_ticks(map(x, lane.new_pods_s), top=2, length=4, css_class="new-pod"))
+    if lane.restarts_s:
+        parts.append(_ticks(map(x, lane.restarts_s), top=1, length=7, css_class="restart"))
+    if lane.recovered_s is not None:
+        parts.append(_ticks([x(lane.recovered_s)], top=0, length=_HEIGHT, css_class="recovered"))
     return element("svg", *parts, viewBox=f"0 0 {_WIDTH:g} {_HEIGHT:g}", preserveAspectRatio="none", aria_hidden="true")
 
 
-def _runs(lane: Lane, span_s: float) -> Iterator[tuple[float, float, str]]:
+def _ticks(xs: Iterable[float], *, top: float, length: float, css_class: str) -> Markup:
+    """A vertical line at each x."""
+    return path("".join(f"M{x:.0f} {top:g}v{length:g}" for x in xs), css_class)
+
+
+def _stretches(lane: Lane, span_s: float) -> Iterator[tuple[float, float, str]]:
+    """Start, end and CSS class of each stretch of slices that have the same worst outcome."""
     slice_s = max(span_s / _MOST_SLICES, _SHORTEST_SLICE_S)
-    worst: dict[int, int] = defaultdict(int)
+    worst_of_slice: dict[int, int] = defaultdict(int)
     for t_s, outcome in lane.done:
-        worst[int(t_s / slice_s)] = max(worst[int(t_s / slice_s)], STACK.index(outcome))
-    worst |= {int(t_s / slice_s): _WORST_LAST.index(_LOST) for t_s in (lane.writes.lost_s if lane.writes else ())}
-    for rank, run in groupby(range(max(worst, default=-1) + 1), worst.get):
+        index = int(t_s / slice_s)
+        worst_of_slice[index] = max(worst_of_slice[index], STACK.index(outcome))
+    if lane.writes:
+        for t_s in lane.writes.lost_s:
+            worst_of_slice[int(t_s / slice_s)] = _WORST_LAST.index(_LOST)
+    slice_count = max(worst_of_slice, default=-1) + 1
+    for rank, stretch in groupby(range(slice_count), worst_of_slice.get):
         if rank is not None:
-            slices = list(run)
-            yield slices[0] * slice_s, (slices[-1] + 1) * slice_s, _WORST_LAST[rank]
+            indexes = list(stretch)
+            yield indexes[0] * slice_s, (indexes[-1] + 1) * slice_s, _WORST_LAST[rank]
 
 
 def as_operations(lane: Lane, drill: str) -> Operations | None:
-    """For the timeline of ``sim run``. None if nothing was confirmed."""
+    """The lane as the timeline of ``sim run`` takes it; None if no operation succeeded."""
     if all(outcome is not Outcome.OK for _, outcome in lane.done):
         return None
     end_s = max(lane.end_s, lane.done[-1][0])
-    return Operations(0.0, end_s, lane.done, (Band(drill, *lane.fault_s, healed=True),), ())
+    fault = Band(drill, *lane.fault_s, healed=True)
+    return Operations(origin_s=0.0, end_s=end_s, done=lane.done, bands=(fault,), leaders=())

@@ -1,0 +1,129 @@
+"""The title and the fix of a cause."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from sim.facts import Problem
+from sim.report.groups import Alike
+from sim.result import Result
+from sim.support.wording import counted
+from sim.verify.causes import edits
+from sim.verify.causes.edits import Edit
+
+_ONE_OBJECT_TITLES = {
+    edits.OPEN_POLICY: "NetworkPolicy {} allows too much",
+    edits.INGRESS_BLOCKED: "No NetworkPolicy admits the clients of {}",
+    edits.PUBLIC_BUCKET: "The bucket {} is open without credentials",
+}
+_TITLES = {
+    edits.NO_POLICY: "No NetworkPolicy isolates pods in namespace {}",
+    edits.EGRESS_BLOCKED: "NetworkPolicies block egress that pods in namespace {} need",
+    edits.OLD_API: "{} is no longer served",
+    "reference-missing": "{} does not exist",
+    "key-missing": "{} lacks a key that pods need",
+    "manifest-refused": "The API server rejects {}",
+    "build-failed": "{} does not build",
+    "does-not-start": "A workload does not start: {}",
+    "does-not-recover": "A workload does not recover: {}",
+    "host-unreachable": "A pod cannot reach a host: {}",
+    "writes-lost": "{} loses acknowledged writes",
+    "unsafe-flush": "{} acknowledges writes before they are on disk",
+    "service-interrupted": "Downtime despite several pods: {}",
+}
+"""By the kind of an edit. Its target goes into the title, so no two causes share one."""
+_SPECIAL_TITLES = {
+    Edit("single-point-of-failure"): "An application with one pod is a single point of failure",
+    Edit("single-point-of-failure", "servers"): "A server with one pod is a single point of failure",
+    Edit("dns-blocked"): "NetworkPolicies block DNS",
+}
+
+
+def is_edit_of_one_object(edit: Edit) -> bool:
+    """Whether the edit changes a single object, however many workloads it affects."""
+    return edit.kind in _ONE_OBJECT_TITLES
+
+
+def title_of(edit: Edit, edited: Alike) -> str:
+    """Names the problem and where it is. ``edited``: the findings at the places to edit."""
+    if edit.target and is_edit_of_one_object(edit):
+        return _ONE_OBJECT_TITLES[edit.kind].format(edit.target)
+    if edit.kind == edits.NO_PVC:
+        return _storage_title(edit.target, edited)
+    problem = _problem_in_words(edit, edited)
+    if all(result.subject for result in edited.results):
+        return f"{problem} ({edited.subjects})"
+    return problem
+
+
+def _problem_in_words(edit: Edit, edited: Alike) -> str:
+    if edit in _SPECIAL_TITLES:
+        return _SPECIAL_TITLES[edit]
+    if all(result.facts.problem is Problem.ALL_PODS_DOWN for result in edited.results):
+        return f"All pods are down at once: {edit.target}"
+    if edit.target and edit.kind in _TITLES:
+        return _TITLES[edit.kind].format(edit.target)
+    return edited.first.rule.title
+
+
+def _storage_title(software: str, edited: Alike) -> str:
+    server = f"{software} server".strip()
+    count = len({result.subject for result in edited.results})
+    is_on_empty_dir = all(result.facts.volume_type == "emptyDir" for result in edited.results)
+    where = "on emptyDir" if is_on_empty_dir else "without a PVC"
+    if count > 1:
+        return f"{counted(count, server)} keep their data {where}"
+    if _directory_beside_its_pvc(edited.results):
+        return f"The PVC of the {server} {edited.names[0]} is not at its data directory"
+    return f"The {server} {edited.names[0]} keeps its data {where}"
+
+
+def fix_of(edit: Edit, roots: Sequence[Result], failures: Sequence[Result]) -> str:
+    """What to change: the edit's own fix, or else the first advice of the ``roots`` or of the failures they explain."""
+    if fix := _fix_of_edit(edit, roots):
+        return fix
+    return next((result.mend for result in (*roots, *failures) if result.mend), "")
+
+
+def _fix_of_edit(edit: Edit, roots: Sequence[Result]) -> str:
+    """A fix that is more exact than any one rule's advice; empty if there is none."""
+    subject_kind = roots[0].subject.partition(" ")[0]
+    if edit.kind == edits.OPEN_POLICY and subject_kind != "NetworkPolicy":
+        return "Remove the rule at that line, or limit it to the pods and ports that need it."
+    if edit.kind == edits.NO_PVC and (directory := _directory_beside_its_pvc(roots)):
+        return f"Set that mountPath to {directory}."
+    if edit.kind == edits.EGRESS_BLOCKED:
+        return _egress_fix(edit, roots)
+    if edit.kind == edits.INGRESS_BLOCKED:
+        return _ingress_fix(edit, roots)
+    return ""
+
+
+def _egress_fix(edit: Edit, roots: Sequence[Result]) -> str:
+    namespace = edit.target.partition("/")[0]
+    on_ports = _on_ports(roots)
+    return f"Add a NetworkPolicy in namespace {namespace} that allows this egress{on_ports}. Its target must admit it."
+
+
+def _ingress_fix(edit: Edit, roots: Sequence[Result]) -> str:
+    namespace, _, name = edit.target.partition("/")
+    fix = f"Add a NetworkPolicy in namespace {namespace} that selects {name} and admits its clients{_on_ports(roots)}."
+    if any("egress" in root.facts.denied for root in roots):
+        fix += " Allow their egress to it, too."
+    return fix
+
+
+def _on_ports(roots: Sequence[Result]) -> str:
+    """Names the ports in the findings of the first root's rule; empty unless each of them has some."""
+    port_lists = [", ".join(map(str, root.facts.ports)) for root in roots if root.rule == roots[0].rule]
+    if not all(port_lists):
+        return ""
+    return f" on port {', '.join(dict.fromkeys(port_lists))}"
+
+
+def _directory_beside_its_pvc(results: Sequence[Result]) -> str:
+    """The servers' common data directory, if each of them has a PVC that is only mounted elsewhere; else empty."""
+    misplaced = [result for result in results if result.facts.problem is Problem.PVC_MOUNTED_ELSEWHERE]
+    directory_of = {result.subject: result.facts.data_directory for result in misplaced}
+    directories = {directory_of.get(result.subject, "") for result in results}
+    return directories.pop() if len(directories) == 1 else ""

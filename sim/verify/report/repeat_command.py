@@ -1,0 +1,44 @@
+"""The command line that measures a finding again."""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import dataclass
+
+from sim.result import Step
+from sim.verify.checks.repeats import Repeat
+from sim.verify.events.operations import UPGRADE
+
+
+@dataclass(frozen=True, slots=True)
+class Command:
+    """The parts of a run's command line that a repetition may need."""
+
+    text: str = ""
+    """The command that deploys the same manifests."""
+    url: str = ""
+    """The options that say where steps 5 and 6 send requests."""
+    load: str = ""
+    """The options of step 6's load test."""
+    old_side: str = ""
+    """The option that names what the upgrade drill starts from."""
+    keeps: bool = False
+    """Whether the cluster can be kept and reused."""
+
+    def repeating(self, repeat: Repeat, seed: int) -> str:
+        """The command that runs only that step, drill and workloads."""
+        parts = [self.text, f"--only {repeat.step.number}"]
+        if repeat.step in {Step.SURVIVES, Step.FAST}:
+            parts.append(self.url)
+        if repeat.step is Step.FAST:
+            parts.append(self.load)
+        if repeat.drill:
+            parts.append(f"--drills {repeat.drill}")
+        if repeat.workloads:
+            parts.append(f"--workload {shlex.quote(','.join(repeat.workloads))}")
+        parts.append(f"--seed {seed}")
+        if repeat.drill == UPGRADE:
+            parts.append(self.old_side)
+        elif self.keeps:
+            parts.append("--keep --reuse")
+        return " ".join(part for part in parts if part)

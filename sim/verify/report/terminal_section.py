@@ -1,0 +1,172 @@
+"""A section of the report on the terminal, such as its causes, its steps or its verdict."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+
+import click
+
+from sim.report.findings_text import styled
+from sim.report.groups import Alike, Group, alike, carried_from, grouped, short_name
+from sim.report.labels import LABELS, with_place
+from sim.report.printable import printable
+from sim.result import Result, Severity, Step
+from sim.support.wording import counted, some
+from sim.verdict import Status
+from sim.verify.report.causes import Cause
+from sim.verify.report.causes_text import CausesText
+from sim.verify.report.fixes import Fix
+from sim.verify.report.last_screen import Detail
+from sim.verify.report.model import Report
+from sim.verify.report.summary import NOT_RUN, step_lines, verdict_sentence
+from sim.verify.report.words import replacement_rows, single_points
+
+_MOST_RULES_NAMED = 3
+"""If more rules were not checked for one reason, they are only counted."""
+
+
+class Section(CausesText):
+    """Each method adds lines. The view chooses the sections that fit by their ``height``."""
+
+    @property
+    def height(self) -> int:
+        """The rows that it takes on the terminal, which breaks a long path or command."""
+        return sum(max(1, math.ceil(len(click.unstyle(line)) / self._columns)) for line in self._lines)
+
+    def gap(self) -> None:
+        """Adds an empty line, unless the section is empty."""
+        if self._lines:
+            self._lines.append("")
+
+    def cause(self, cause: Cause, detail: Detail, *, is_first: bool, with_evidence: bool) -> None:
+        """Adds a cause in that detail. The first one names its page in the manual even if that takes a line."""
+        self.title(cause)
+        if detail >= Detail.PLACE and cause.where:
+            self.place(cause.where)
+        self.explain(cause.rule, beside_place=True, only_if_free=not is_first)
+        if detail >= Detail.FIX:
+            self.worst_consequence(cause, with_evidence=with_evidence)
+            self.fix(cause.fix)
+        if detail >= Detail.REPEAT:
+            self.repeat(cause.repeat)
+
+    def for_copying(self, label: str, text: str) -> None:
+        """Adds a path or a command, unwrapped."""
+        self._lines.append(f"{label} {printable(text)}")
+
+    def groups(self, results: Sequence[Result], word: str) -> None:
+        """Adds the results by rule. ``word`` is their outcome."""
+        for group in grouped(results):
+            self.group(group, word)
+
+    def first_unknown(self, groups: Sequence[Group]) -> None:
+        """Adds the first UNKNOWN result, and counts the others."""
+        if not groups:
+            return
+        group = groups[0]
+        first = group.results[0]
+        self.add(group.title, styled(LABELS["unknown"], "unknown") + "  ", "  ")
+        self.add(": ".join(text for text in (first.subject, first.message) if text), "  ", "    ")
+        if first.evidence:
+            self.evidence(first.evidence[0])
+        if first.mend:
+            self.add(first.mend, f"  {styled('Try:', 'pass')} ", "    ")
+        self.explain(group.rule.name)
+        if more := sum(len(group.results) for group in groups) - 1:
+            self.add(f"and {more} more UNKNOWN", dim=True)
+        self.gap()
+
+    def circumstances(self, report: Report) -> None:
+        """Adds what was not checked, what step 6 measured, and which images were replaced."""
+        if not report.against:
+            self.listing("Not checked", _not_checked_lines(report.beyond))
+            self.measurements(report)
+        self.listing("Replaced", [f"{wanted} by {used} ({why})" for wanted, used, why in replacement_rows(report)])
+
+    def measurements(self, report: Report) -> None:
+        passed = [result for result in report.results if result.rule.step is Step.FAST and result.status is Status.PASS]
+        self.listing("Measured", [_measurement_line(result) for result in passed])
+
+    def steps_in_one_line(self, report: Report) -> None:
+        numbers_by_outcome: dict[str, list[str]] = defaultdict(list)
+        for line in step_lines(report):
+            numbers_by_outcome[LABELS[line.word].lower()].append(str(line.step.number))
+        outcomes = [f"{outcome}: {', '.join(numbers)}" for outcome, numbers in numbers_by_outcome.items()]
+        self.add("; ".join(outcomes), "Steps  ")
+
+    def steps_as_table(self, report: Report) -> None:
+        """Adds a line for each step, and the single points of failure."""
+        lines = step_lines(report)
+        widest = max(len(LABELS[line.word]) for line in lines)
+        for line in lines:
+            outcome = styled(LABELS[line.word].ljust(widest), line.word)
+            text = "" if line.text == NOT_RUN else line.text
+            if line.duration_s >= 1:
+                text += f" ({line.duration_s:.0f} s)"
+            self.add(text, f"{line.step.number} {line.step.question:<16}{outcome}  ", dim=line.word == "skipped")
+        self.gap()
+        if names := single_points(report):
+            self.add(f"Single points of failure: {some(names, 6)}", following="  ")
+
+    def verdict(self, report: Report, *, with_scope: bool) -> None:
+        indent = " " * (len(report.status) + 2)
+        self.add(verdict_sentence(report), styled(report.status, report.status.lower()) + "  ")
+        if with_scope:
+            self.add(report.scope, indent, dim=True)
+        if report.on_units:
+            self.add(report.on_units, indent, dim=True)
+        if report.since:
+            self.add(report.on_carried, indent, dim=True)
+
+    def outcome_of_fixes(self, report: Report, causes: Sequence[Cause]) -> None:
+        """Sums up the fixes: they have scrolled away, and the next line invites the user to apply them."""
+        if not report.fixes:
+            return
+        states = Counter(fix.state for fix in report.fixes)
+        sentences = [", ".join(f"{count} {state}" for state, count in states.items()) + "."]
+        patched = [fix for fix in report.fixes if fix.is_in_patch]
+        if any(fix.cost for fix in patched):
+            sentences.append("Read the costs above.")
+        remaining = _still_failing(causes, patched)
+        if patched and remaining:
+            sentences.append(f"The patch leaves {counted(len(remaining), 'failing cause')}.")
+        self.add(" ".join(sentences), "Fixes: ")
+
+
+def _still_failing(causes: Sequence[Cause], fixes: Sequence[Fix]) -> list[Cause]:
+    """The causes with a critical finding or an error that none of the fixes removes."""
+    fixed = {key for fix in fixes for key in fix.keys}
+    return [
+        cause
+        for cause in causes
+        if any(result.key not in fixed and result.severity is not Severity.WARNING for result in cause.results)
+    ]
+
+
+def _measurement_line(result: Result) -> str:
+    line = f"{short_name(result.subject)}: {result.message}"
+    return f"{line} ({carried_from(result)})" if result.carried_from else line
+
+
+def _not_checked_lines(results: Sequence[Result]) -> list[str]:
+    """A line for each thing that was not checked. Many whole rules with the same reason share one."""
+    only_counted = _many_rules_with_one_reason(results)
+    counted_ids = {id(result) for rules in only_counted for result in rules.results}
+    named = [result for result in results if id(result) not in counted_ids]
+    lines = [_not_checked_line(row) for group in grouped(named) for row in group.rows]
+    lines += [f"{len(rules.results)} rules: {rules.first.message}" for rules in only_counted]
+    return lines
+
+
+def _many_rules_with_one_reason(results: Sequence[Result]) -> list[Alike]:
+    whole_rules = [result for result in results if not result.subject and not result.place.file]
+    by_reason = alike(whole_rules, lambda result: result.message)
+    return [rules for rules in by_reason if len(rules.results) > _MOST_RULES_NAMED]
+
+
+def _not_checked_line(row: Alike) -> str:
+    if row.first.place.file and not row.first.subject:
+        return with_place(row.first)
+    return f"{row.subjects or row.first.rule.name}: {row.first.message}"
