@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from fnmatch import fnmatchcase
@@ -25,9 +25,9 @@ CauseOf = Callable[[Result], str]
 
 @dataclass(frozen=True, slots=True)
 class Acceptance:
-    """``subject`` and ``aspect`` are shell patterns. ``until`` is the last day on which it applies.
+    """One entry of the file. ``subject`` and ``aspect`` are shell patterns.
 
-    It names a ``rule``, or the key of a ``cause`` with all its consequences.
+    It names a ``rule``, or the key of a ``cause`` with all its consequences. ``until`` is its last day.
     """
 
     rule: str
@@ -39,50 +39,59 @@ class Acceptance:
     cause: str = ""
 
     def covers(self, result: Result, cause_of: CauseOf) -> bool:
-        return (
-            result.status is Status.FAIL
-            and (cause_of(result) == self.cause if self.cause else result.rule.name == self.rule)
-            and (result.subject == self.subject or fnmatchcase(result.subject, self.subject))
-            and (result.aspect == self.aspect or fnmatchcase(result.aspect, self.aspect))
-        )
+        if result.status is not Status.FAIL:
+            return False
+        is_named = cause_of(result) == self.cause if self.cause else result.rule.name == self.rule
+        return is_named and _matches(result.subject, self.subject) and _matches(result.aspect, self.aspect)
 
     def expired(self, today: date) -> bool:
         return self.until is not None and self.until < today
 
 
+def _matches(text: str, pattern: str) -> bool:
+    return text == pattern or fnmatchcase(text, pattern)
+
+
 def parse_acceptances(text: str, file: str) -> list[Acceptance]:
-    """Raises BadInput with the line of each mistake."""
-    found, problems = [], []
+    """Reads the entries of the file. Raises BadInput with the line of each mistake."""
+    acceptances, mistakes = [], []
     for document in read_marked_documents(text, max_values=100_000, max_depth=10):
         if document.data is not None and not document.problems:
-            found += [_entry(each, file) for each in Field(document, (), document.data).items()]
-        problems += document.problems
-    if problems:
-        lines = (
-            f"\n  {file}:{each.mark.line}: {'.'.join(map(str, each.path[1:]))}: {each.message}" for each in problems
-        )
-        raise BadInput(f"{file} cannot be read:{''.join(lines).replace(': : ', ': ')}", next_step=_EXAMPLE)
-    return found
+            acceptances += [_acceptance(entry, file) for entry in Field(document, (), document.data).items()]
+        for problem in document.problems:
+            field = ".".join(map(str, problem.path[1:]))
+            where = f"{file}:{problem.mark.line}: {field}" if field else f"{file}:{problem.mark.line}"
+            mistakes.append(f"\n  {where}: {problem.message}")
+    if mistakes:
+        raise BadInput(f"{file} cannot be read:{''.join(mistakes)}", next_step=_EXAMPLE)
+    return acceptances
 
 
-def _entry(entry: Field, file: str) -> Acceptance:
+def _acceptance(entry: Field, file: str) -> Acceptance:
+    """Reads one entry, and adds its mistakes to the problems of its document."""
     entry.mapping(ENTRY_KEYS)
     texts = {key: (entry.child(key).text() or "").strip() for key in ENTRY_KEYS if key != "until"}
     if isinstance(entry.data, dict):
-        if bool(texts["rule"]) == bool(texts["cause"]):
-            entry.child("rule").refuse("name a rule or a cause, not both" if texts["rule"] else "required, or a cause")
-        if not texts["reason"]:
-            entry.child("reason").refuse("required")
+        _require_keys(entry, texts)
     until = entry.child("until").text(_date_fault)
     return Acceptance(
-        texts["rule"],
-        texts["subject"] or "*",
-        texts["aspect"] or "*",
-        texts["reason"],
-        date.fromisoformat(until) if until else None,
-        f"{file}:{entry.document.position(entry.path).value.line}",
-        texts["cause"],
+        rule=texts["rule"],
+        subject=texts["subject"] or "*",
+        aspect=texts["aspect"] or "*",
+        reason=texts["reason"],
+        until=date.fromisoformat(until) if until else None,
+        where=f"{file}:{entry.document.position(entry.path).value.line}",
+        cause=texts["cause"],
     )
+
+
+def _require_keys(entry: Field, texts: Mapping[str, str]) -> None:
+    if texts["rule"] and texts["cause"]:
+        entry.child("rule").refuse("name a rule or a cause, not both")
+    elif not texts["rule"] and not texts["cause"]:
+        entry.child("rule").refuse("required, or a cause")
+    if not texts["reason"]:
+        entry.child("reason").refuse("required")
 
 
 def _date_fault(text: str) -> str | None:
@@ -96,8 +105,10 @@ def _date_fault(text: str) -> str | None:
 def with_acceptances(
     results: Iterable[Result], entries: Sequence[Acceptance], today: date, cause_of: CauseOf = lambda _: ""
 ) -> tuple[Result, ...]:
+    """The results, with the reason in each failure that an entry covers today."""
+
     def marked(result: Result) -> Result:
-        entry = next((each for each in entries if not each.expired(today) and each.covers(result, cause_of)), None)
+        entry = next((entry for entry in entries if not entry.expired(today) and entry.covers(result, cause_of)), None)
         return result if entry is None else replace(result, accepted=entry.reason)
 
     return tuple(map(marked, results))
@@ -111,13 +122,16 @@ def notes_on(
     all_steps: bool,
     cause_of: CauseOf = lambda _: "",
 ) -> list[str]:
-    """Entries that have expired or accept nothing. The rule of one may belong to a step that did not run."""
-    checked = {each.rule.name for each in results}
+    """A note for each entry that has expired or accepts nothing.
+
+    Without ``all_steps``, the rule of one that accepts nothing may belong to a step that did not run.
+    """
+    checked = {result.rule.name for result in results}
     notes = []
     for entry in entries:
         name = entry.cause or entry.rule
         if entry.expired(today):
             notes.append(f"{entry.where}: the acceptance of {name} ended on {entry.until}")
-        elif (all_steps or entry.rule in checked) and not any(entry.covers(each, cause_of) for each in results):
+        elif (all_steps or entry.rule in checked) and not any(entry.covers(result, cause_of) for result in results):
             notes.append(f"{entry.where}: no finding of {name} matches this entry; remove it")
     return notes

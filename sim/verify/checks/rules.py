@@ -18,12 +18,12 @@ _FIRST_LIVE_STEP = Step.STARTS.number
 
 @cache
 def rule_groups() -> Mapping[str, tuple[Rule, ...]]:
-    """By heading. A rule that several steps report is listed once, with the first of them."""
+    """All rules, by heading. A rule that several steps report is listed once, with the first of them."""
     groups: dict[str, list[Rule]] = {f"Audit: {heading}": list(rules) for heading, rules in table.GROUPS.items()}
-    known = {rule.name for rule in table.RULES}
-    for rule in sorted((*_beside_the_checks(), reading.UNAVAILABLE), key=lambda each: each.step.number):
-        if rule.name not in known:
-            known.add(rule.name)
+    listed_names = {rule.name for rule in table.RULES}
+    for rule in sorted((*_beside_the_checks(), reading.UNAVAILABLE), key=lambda rule: rule.step.number):
+        if rule.name not in listed_names:
+            listed_names.add(rule.name)
             groups.setdefault(f"Step {rule.step.number}: {rule.step.question}", []).append(rule)
     groups["Any step"] = [
         *map(unfinished, Step),
@@ -38,5 +38,6 @@ def rules_by_name() -> dict[str, Rule]:
 
 
 def _beside_the_checks() -> Iterator[Rule]:
+    """The rules that the modules of this package define or import."""
     for module in pkgutil.walk_packages(checks.__path__, f"{checks.__name__}."):
-        yield from (each for each in vars(import_module(module.name)).values() if isinstance(each, Rule))
+        yield from (value for value in vars(import_module(module.name)).values() if isinstance(value, Rule))

@@ -22,126 +22,144 @@ _ENDS_WITH_ECHO = re.compile(
 _NO_PROGRAM = frozenset({"echo", "printf", "wait", "done", "fi", "esac", "exit", "cd", "export", "set"})
 
 
-def startup_probe(found: Finding) -> Change:
-    """Five minutes."""
+def startup_probe(finding: Finding) -> Change:
+    """Gives the container five minutes to start, in a new or an existing startupProbe."""
     edits = []
-    for container in found.workload.containers:
-        if container.name == found.result.facts.container:
-            path, patience = (*container.path, "startupProbe"), {"periodSeconds": 5, "failureThreshold": 60}
+    for container in finding.workload.containers:
+        if container.name == finding.result.facts.container:
+            path = (*container.path, "startupProbe")
+            patience = {"periodSeconds": 5, "failureThreshold": 60}
             if container.spec.get("startupProbe"):
-                edits += [found.set((*path, key), value, suits_all=True) for key, value in patience.items()]
+                edits += [finding.set((*path, key), value, suits_all=True) for key, value in patience.items()]
             else:
-                edits.append(found.set(path, _check_of(container, "livenessProbe") | patience))
+                edits.append(finding.set(path, _check_of(container, "livenessProbe") | patience))
     return Change("Add a startupProbe to containers that start slowly", tuple(edits))
 
 
-def readiness_probe(found: Finding) -> Change:
-    container = _main(found)
+def readiness_probe(finding: Finding) -> Change:
+    container = _main(finding)
     if container.spec.get("readinessProbe"):
         raise NoPatchError(
             "Its readinessProbe passes too early: let it request a path that needs the started application."
         )
-    check = _check_of(container, "livenessProbe") or _port_check(found, container)
-    edit = found.set((*container.path, "readinessProbe"), check | {"periodSeconds": 5})
+    check = _check_of(container, "livenessProbe") or _port_check(finding, container)
+    edit = finding.set((*container.path, "readinessProbe"), check | {"periodSeconds": 5})
     return Change("Add a readinessProbe", (edit,))
 
 
-def own_liveness(found: Finding) -> Change:
-    """Which path checks only the process, its author knows. That it accepts connections is true of any."""
-    probed = [each for each in found.workload.containers if each.spec.get("livenessProbe")]
-    probed = [each for each in probed if each.name == found.result.aspect] or probed
-    if len(probed) != 1:
-        raise NoPatchError(found.result.mend)
-    path = (*probed[0].path, "livenessProbe")
-    timing = {key: value for key, value in value_at(found.data, path).items() if key not in _ACTIONS}
-    edits = found.turn_into(path, _port_check(found, probed[0]) | timing)
+def own_liveness(finding: Finding) -> Change:
+    """Makes the livenessProbe a TCP check. Only its author knows a path that checks nothing but the process."""
+    probed = [container for container in finding.workload.containers if container.spec.get("livenessProbe")]
+    candidates = [container for container in probed if container.name == finding.result.aspect] or probed
+    if len(candidates) != 1:
+        raise NoPatchError(finding.result.mend)
+    path = (*candidates[0].path, "livenessProbe")
+    timing = {key: value for key, value in value_at(finding.data, path).items() if key not in _ACTIONS}
+    edits = finding.turn_into(path, _port_check(finding, candidates[0]) | timing)
     return Change("Let the livenessProbe check only the application's own port", tuple(edits))
 
 
-def expand_in_shell(found: Finding) -> Change:
-    """Only in the images of known servers, which have a shell."""
-    edits = [edit for each in found.servers if each.known_image for edit in _probes_in_shell(found, each.container)]
+def expand_in_shell(finding: Finding) -> Change:
+    """Runs probes' commands in a shell. Only the images of known servers surely have one."""
+    edits = [
+        edit for server in finding.servers if server.known_image for edit in _probes_in_shell(finding, server.container)
+    ]
     if not edits:
-        raise NoPatchError(found.result.mend)
+        raise NoPatchError(finding.result.mend)
     return Change("Let a shell expand the variables in probes", tuple(edits))
 
 
-def pause_before_stop(found: Finding) -> Change:
-    container = _main(found)
-    if found.servers or value_at(container.spec, ("lifecycle", "preStop")):
-        raise NoPatchError(found.result.mend)
-    grace_s = value_at(found.workload.spec, ("terminationGracePeriodSeconds",))
-    edits = [found.set((*container.path, "lifecycle", "preStop"), {"sleep": {"seconds": _PAUSE_S}}, suits_all=True)]
+def pause_before_stop(finding: Finding) -> Change:
+    container = _main(finding)
+    if finding.servers or value_at(container.spec, ("lifecycle", "preStop")):
+        raise NoPatchError(finding.result.mend)
+    grace_s = value_at(finding.workload.spec, ("terminationGracePeriodSeconds",))
+    edits = [finding.set((*container.path, "lifecycle", "preStop"), {"sleep": {"seconds": _PAUSE_S}}, suits_all=True)]
     if isinstance(grace_s, int) and grace_s < 2 * _PAUSE_S:
-        edits.append(found.set((*found.workload.path, "terminationGracePeriodSeconds"), grace_s + _PAUSE_S))
+        edits.append(finding.set((*finding.workload.path, "terminationGracePeriodSeconds"), grace_s + _PAUSE_S))
     return Change("Pause in preStop until no new request comes (Kubernetes 1.30 or later)", tuple(edits))
 
 
-def exec_program(found: Finding) -> Change:
-    """Where nothing but ``echo`` follows the program in its script."""
-    for container in (each for each in found.workload.containers if each.name == found.result.aspect):
+def exec_program(finding: Finding) -> Change:
+    """Puts ``exec`` before the program, where nothing but ``echo`` follows it in its script."""
+    for container in finding.workload.containers:
+        if container.name != finding.result.aspect:
+            continue
         key = "args" if container.spec.get("args") else "command"
         words = value_at(container.spec, (key,)) or [""]
         script = _ENDS_WITH_ECHO.fullmatch(str(words[-1]))
-        if script and script["program"].split()[0] not in _NO_PROGRAM and _is_whole(script["head"]):
+        if script and script["program"].split()[0] not in _NO_PROGRAM and _ends_outside_quotes(script["head"]):
             text = f"{script['head']}exec {script['program']}{script['end']}"
-            edit = found.set((*container.path, key, len(words) - 1), text, suits_all=True)
+            edit = finding.set((*container.path, key, len(words) - 1), text, suits_all=True)
             return Change("Start the application with exec, so that it gets SIGTERM", (edit,))
-    raise NoPatchError(found.result.mend)
+    raise NoPatchError(finding.result.mend)
 
 
-def start_in_parallel(found: Finding) -> Change:
-    if value_at(found.data, ("spec", "podManagementPolicy")) == "Parallel":
-        raise NoPatchError(found.result.mend)
+def start_in_parallel(finding: Finding) -> Change:
+    if value_at(finding.data, ("spec", "podManagementPolicy")) == "Parallel":
+        raise NoPatchError(finding.result.mend)
     cost = "The field is immutable: delete the StatefulSet with --cascade=orphan first, which keeps its pods."
-    return Change("Start a cluster's pods together", (found.set(("spec", "podManagementPolicy"), "Parallel"),), cost)
+    return Change("Start a cluster's pods together", (finding.set(("spec", "podManagementPolicy"), "Parallel"),), cost)
 
 
-def retry_job(found: Finding) -> Change:
-    """Kubernetes' own default: about ten minutes."""
-    limit = value_at(found.data, ("spec", "backoffLimit"))
+def retry_job(finding: Finding) -> Change:
+    """Raises backoffLimit to Kubernetes' own default, which retries for about ten minutes."""
+    limit = value_at(finding.data, ("spec", "backoffLimit"))
     if not isinstance(limit, int) or limit >= _RETRIES:
-        raise NoPatchError(found.result.mend)
+        raise NoPatchError(finding.result.mend)
     cost = "A Job that fails halfway runs again: if that can damage data, have its script wait for the server instead."
-    return Change("Retry Jobs until their server is up", (found.set(("spec", "backoffLimit"), _RETRIES),), cost)
+    return Change("Retry Jobs until their server is up", (finding.set(("spec", "backoffLimit"), _RETRIES),), cost)
 
 
-def _main(found: Finding) -> Container:
-    own = [each for each in found.workload.containers if not each.init]
-    if not own:
-        raise NoPatchError(found.result.mend)
-    return next((each for each in own if each.ports), own[0])
+def _main(finding: Finding) -> Container:
+    """The first container with a port, or else the first; never an init container."""
+    running = [container for container in finding.workload.containers if not container.init]
+    if not running:
+        raise NoPatchError(finding.result.mend)
+    return next((container for container in running if container.ports), running[0])
 
 
 def _check_of(container: Container, probe: str) -> dict[str, Any]:
+    """What a probe checks, without its schedule."""
     written = value_at(container.spec, (probe,)) or {}
     return {key: written[key] for key in (*_ACTIONS, "timeoutSeconds") if key in written}
 
 
-def _port_check(found: Finding, container: Container) -> dict[str, Any]:
-    probed = (value_at(container.spec, (probe, "httpGet")) or {} for probe in PROBES)
-    port = next((each["port"] for each in probed if each.get("port") and not each.get("host")), None)
-    if port is None and len(container.ports) != 1:
-        raise NoPatchError(found.result.mend)
-    return {"tcpSocket": {"port": port or next(name or number for number, name in container.ports.items())}}
+def _port_check(finding: Finding, container: Container) -> dict[str, Any]:
+    """A TCP check of the port that an HTTP probe uses, or else of the container's only port."""
+    for probe in PROBES:
+        request = value_at(container.spec, (probe, "httpGet")) or {}
+        if request.get("port") and not request.get("host"):
+            return {"tcpSocket": {"port": request["port"]}}
+    if len(container.ports) != 1:
+        raise NoPatchError(finding.result.mend)
+    ((number, name),) = container.ports.items()
+    return {"tcpSocket": {"port": name or number}}
 
 
-def _probes_in_shell(found: Finding, container: Container) -> Iterator[Edit]:
-    def quoted(word: str) -> str:
-        parts = _VARIABLE.split(word)
-        return "".join(f'"${{{each}}}"' if at % 2 else each and shlex.quote(each) for at, each in enumerate(parts))
-
+def _probes_in_shell(finding: Finding, container: Container) -> Iterator[Edit]:
     for probe in PROBES:
         path = (probe, "exec", "command")
-        words = [str(each) for each in value_at(container.spec, path) or ()]
-        names = {name for each in words for name in _VARIABLE.findall(each)}
+        words = [str(word) for word in value_at(container.spec, path) or ()]
+        names = {name for word in words for name in _VARIABLE.findall(word)}
         if names and names <= container.variables.keys() and "-c" not in words:
-            script = " ".join(quoted(each) or "''" for each in words)
-            yield Edit(found.known, Verb.SET, (*container.path, *path), ["sh", "-c", script])
+            script = " ".join(map(_for_shell, words))
+            yield Edit(finding.known, Verb.SET, (*container.path, *path), ["sh", "-c", script])
 
 
-def _is_whole(script: str) -> bool:
-    """It ends outside of quotes."""
+def _for_shell(word: str) -> str:
+    """Quotes the word, with ``"${NAME}"`` for each ``$(NAME)``."""
+    quoted = ""
+    for position, part in enumerate(_VARIABLE.split(word)):
+        is_variable = position % 2 == 1
+        if is_variable:
+            quoted += f'"${{{part}}}"'
+        elif part:
+            quoted += shlex.quote(part)
+    return quoted or "''"
+
+
+def _ends_outside_quotes(script: str) -> bool:
     try:
         shlex.split(script, comments=True)
     except ValueError:

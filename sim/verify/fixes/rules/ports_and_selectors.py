@@ -15,115 +15,155 @@ from sim.verify.fixes.yaml_editor import flow
 _SELECTOR = ("spec", "selector")
 
 
-def declared_port(found: Finding) -> Change:
-    return service_port(found) if found.known.kind == "Service" else probe_port(found)
+def declared_port(finding: Finding) -> Change:
+    return service_port(finding) if finding.known.kind == "Service" else probe_port(finding)
 
 
-def service_port(found: Finding) -> Change:
-    workloads = _service(found).workloads
-    containers = [each for workload in workloads for each in workload.containers if not each.init]
-    declared = {number: name for each in containers for number, name in each.ports.items()}
-    ports = [(path, each, each.get("targetPort") or each.get("port")) for path, each in _ports(found)]
-    probed = {port for each in containers for _, port in _probed(each)}
-    used = {target for _, _, target in ports}
-    free = {number: name for number, name in declared.items() if number not in used and name not in used}
+def service_port(finding: Finding) -> Change:
+    """Points each targetPort that no container declares to the one declared port that can have been meant."""
+    containers = _running_containers(_service(finding))
+    declared = {number: name for container in containers for number, name in container.ports.items()}
+    probed = {port for container in containers for _, port in _probed(container)}
+    ports = listed_at(finding.data, ("spec", "ports"))
     edits = []
-    for path, port, target in ports:
-        if target not in declared and target not in declared.values():
-            alike = {n: name for n, name in free.items() if n == port.get("port") or name == port.get("name")}
-            if isinstance(target, int) and target in probed:
-                raise NoPatchError(f"Its probes use port {target}, too. If the application listens there, declare it.")
-            edits.append(found.set((*path, "targetPort"), _the_one(alike or free, target, "targetPort")))
-    if not edits or len({str(each.value) for each in edits}) < len(edits):
-        raise NoPatchError(found.result.mend)
+    for path, port in ports:
+        target = _target_of(port)
+        if target in declared or target in declared.values():
+            continue
+        if isinstance(target, int) and target in probed:
+            raise NoPatchError(f"Its probes use port {target}, too. If the application listens there, declare it.")
+        candidates = _candidates_for(port, declared, ports)
+        edits.append(finding.set((*path, "targetPort"), _the_one(candidates, target, "targetPort")))
+    if not edits or _share_a_value(edits):
+        raise NoPatchError(finding.result.mend)
     return Change("Point Services to the port that their pods declare", tuple(edits))
 
 
-def probe_port(found: Finding) -> Change:
-    workload = found.workload
-    numbers = {number for each in workload.containers for number in each.ports}
-    served = {port.target for each in found.inventory.services if workload in each.workloads for port in each.ports}
+def _running_containers(service: Service) -> list[Container]:
+    return [container for workload in service.workloads for container in workload.containers if not container.init]
+
+
+def _target_of(port: Mapping[str, Any]) -> Any:
+    return port.get("targetPort") or port.get("port")
+
+
+def _candidates_for(
+    port: Mapping[str, Any], declared: Mapping[int, str], ports: Sequence[tuple[FieldPath, Mapping[str, Any]]]
+) -> dict[int, str]:
+    """The declared ports that none of the Service's ``ports`` targets; if some have its number or name, only those."""
+    targets = {_target_of(sibling) for _, sibling in ports}
+    free = {number: name for number, name in declared.items() if targets.isdisjoint((number, name))}
+    alike = {number: name for number, name in free.items() if number == port.get("port") or name == port.get("name")}
+    return alike or free
+
+
+def _share_a_value(edits: Sequence[Edit]) -> bool:
+    return len({str(edit.value) for edit in edits}) < len(edits)
+
+
+def probe_port(finding: Finding) -> Change:
+    """Points each probe of a port that nothing declares to its container's only port."""
+    workload = finding.workload
+    numbers = {number for container in workload.containers for number in container.ports}
+    served = _served_ports(finding, workload)
     edits = []
     for container in workload.containers:
         for path, port in _probed(container):
-            if port not in numbers and port not in container.ports.values():
-                if isinstance(port, int) and port in served:
-                    raise NoPatchError(
-                        f"Its Service uses port {port}, too. If the application listens there, declare it."
-                    )
-                edits.append(found.set(path, _the_one(container.ports, port, "the probe's port")))
+            if port in numbers or port in container.ports.values():
+                continue
+            if isinstance(port, int) and port in served:
+                raise NoPatchError(f"Its Service uses port {port}, too. If the application listens there, declare it.")
+            edits.append(finding.set(path, _the_one(container.ports, port, "the probe's port")))
     return Change("Probe the port that the container declares", tuple(edits))
 
 
-def backend_port(found: Finding) -> Change:
-    services = {each.id.name: each for each in found.inventory.services if each.id.created_in == found.known.created_in}
+def _served_ports(finding: Finding, workload: Workload) -> set[object]:
+    services = (service for service in finding.inventory.services if workload in service.workloads)
+    return {port.target for service in services for port in service.ports}
+
+
+def backend_port(finding: Finding) -> Change:
+    """Points each backend of a route to a port that its Service has."""
+    namespace = finding.known.created_in
+    services = {
+        service.id.name: service for service in finding.inventory.services if service.id.created_in == namespace
+    }
     edits: list[Edit] = []
-    for path, backend in _backends(found.data, ()):
-        service, port = services.get(backend["name"]), backend["port"]
-        given = port.get("number") or port.get("name") if isinstance(port, dict) else port
-        if service is None or backend.get("namespace") or any(given in (p.number, p.name) for p in service.ports):
-            continue
-        ports = [each for each in service.ports if each.target == given] or service.ports
-        number = _the_one({each.number: "" for each in ports}, given, f"the port of {service.id.name}")
-        is_nested = isinstance(port, dict)
-        edits += (
-            found.turn_into((*path, "port"), {"number": number}) if is_nested else [found.set((*path, "port"), number)]
-        )
+    for path, backend in _backends(finding.data, ()):
+        service = services.get(backend["name"])
+        if service is not None and not backend.get("namespace"):
+            edits += _backend_edits(finding, (*path, "port"), backend["port"], service)
     return Change("Route to the port that the Service has", tuple(edits))
 
 
-def service_selector(found: Finding) -> Change:
-    wanted = value_at(found.data, _SELECTOR) or {}
-    edits = found.turn_into(_SELECTOR, labels_of(meant_workload(found, wanted), found, wanted))
+def _backend_edits(finding: Finding, path: FieldPath, written: Any, service: Service) -> Iterator[Edit]:
+    """Corrects one backend's port. An Ingress writes it as a mapping, other routes as a number or a name."""
+    is_mapping = isinstance(written, dict)
+    requested = (written.get("number") or written.get("name")) if is_mapping else written
+    if any(requested in (port.number, port.name) for port in service.ports):
+        return
+    candidates = [port for port in service.ports if port.target == requested] or service.ports
+    number = _the_one({port.number: "" for port in candidates}, requested, f"the port of {service.id.name}")
+    if is_mapping:
+        yield from finding.turn_into(path, {"number": number})
+    else:
+        yield finding.set(path, number)
+
+
+def service_selector(finding: Finding) -> Change:
+    wanted = value_at(finding.data, _SELECTOR) or {}
+    edits = finding.turn_into(_SELECTOR, labels_of(meant_workload(finding, wanted), finding, wanted))
     return Change("Let Services select their workload's pods", tuple(edits))
 
 
-def select_primary(found: Finding) -> Change:
-    """Only where the manifests fix the first pod as the primary, and nothing promotes another."""
-    service = _service(found)
-    for cluster in clusters_of(found.inventory):
-        workload, is_fixed = cluster.server.workload, not cluster.watchers and not cluster.manages_itself
+def select_primary(finding: Finding) -> Change:
+    """Lets a Service select the first pod, where the manifests fix it as the primary and nothing promotes another."""
+    service = _service(finding)
+    for cluster in clusters_of(finding.inventory):
+        workload = cluster.server.workload
+        is_fixed = not cluster.watchers and not cluster.manages_itself
         first = f"{workload.name}-0"
         if service.workloads == (workload,) and is_fixed and not service.headless and first in cluster.text:
-            edit = Edit(found.known, Verb.SET, (*_SELECTOR, "statefulset.kubernetes.io/pod-name"), first)
+            edit = Edit(finding.known, Verb.SET, (*_SELECTOR, "statefulset.kubernetes.io/pod-name"), first)
             return Change("Send writes to the primary alone", (edit,), "Reads through it go to the primary, too.")
-    raise NoPatchError(found.result.mend)
+    raise NoPatchError(finding.result.mend)
 
 
-def meant_workload(found: Finding, wanted: Mapping[str, Any]) -> Workload:
-    """The one of its name, or else the only one whose name it has among its labels or at the start of its own."""
-    near = [e for e in found.inventory.workloads if e.namespace == found.known.created_in and not e.runs_to_completion]
-    name = found.known.name
-    for alike in (
-        [each for each in near if each.name == name],
-        [each for each in near if each.name in wanted.values()],
-        [each for each in near if name.rpartition("-")[0] == each.name and name.endswith(("-svc", "-service", "-pdb"))],
-    ):
-        if len(alike) == 1:
-            return alike[0]
-    choices = "; ".join(f"{each.name}: {flow(labels_of(each, found, {}))}" for each in near[:5])
+def meant_workload(finding: Finding, wanted: Mapping[str, Any]) -> Workload:
+    """The workload that a wrong selector was meant for. Raises NoPatchError unless only one can be.
+
+    That is the one of the object's name, or one whose name is among the ``wanted`` labels or starts the object's.
+    """
+    name = finding.known.name
+    neighbours = [
+        workload
+        for workload in finding.inventory.workloads
+        if workload.namespace == finding.known.created_in and not workload.runs_to_completion
+    ]
+    stems = [name.rpartition("-")[0]] if name.endswith(("-svc", "-service", "-pdb")) else []
+    for names in ([name], list(wanted.values()), stems):
+        matching = [workload for workload in neighbours if workload.name in names]
+        if len(matching) == 1:
+            return matching[0]
+    choices = "; ".join(f"{workload.name}: {flow(labels_of(workload, finding, {}))}" for workload in neighbours[:5])
     raise NoPatchError(f"Remove it, or select the workload that was meant. {choices}".strip())
 
 
-def labels_of(workload: Workload, found: Finding, wanted: Mapping[str, Any]) -> dict[str, str]:
-    """Those by which it selects its own pods, and those of ``wanted`` that are right."""
-    own = value_at(found.inventory.objects.get(workload.id), (*_SELECTOR, "matchLabels")) or workload.labels
-    return {key: value for key, value in wanted.items() if workload.labels.get(key) == value} | dict(own)
+def labels_of(workload: Workload, finding: Finding, wanted: Mapping[str, Any]) -> dict[str, str]:
+    """The labels by which a workload selects its own pods, and those of ``wanted`` that are right."""
+    selecting = value_at(finding.inventory.objects.get(workload.id), (*_SELECTOR, "matchLabels")) or workload.labels
+    return {key: value for key, value in wanted.items() if workload.labels.get(key) == value} | dict(selecting)
 
 
-def _service(found: Finding) -> Service:
-    for each in found.inventory.services:
-        if each.id == found.known:
-            return each
-    raise NoPatchError(found.result.mend)
-
-
-def _ports(found: Finding) -> Sequence[tuple[FieldPath, dict[str, Any]]]:
-    return listed_at(found.data, ("spec", "ports"))
+def _service(finding: Finding) -> Service:
+    for service in finding.inventory.services:
+        if service.id == finding.known:
+            return service
+    raise NoPatchError(finding.result.mend)
 
 
 def _the_one(ports: Mapping[int, str], wrong: object, what: str) -> int | str:
-    """By name if the wrong one was."""
+    """The only one of the ports, by name if the wrong one was. Raises NoPatchError if there are none or several."""
     if not ports:
         raise NoPatchError(
             f"If the application listens on port {wrong}, declare it. If not, correct {what} or remove it."
@@ -136,6 +176,7 @@ def _the_one(ports: Mapping[int, str], wrong: object, what: str) -> int | str:
 
 
 def _probed(container: Container) -> Iterator[tuple[FieldPath, Any]]:
+    """The field and the value of each port that a probe checks on the container itself."""
     for probe in PROBES:
         for action in ("httpGet", "tcpSocket", "grpc"):
             check = value_at(container.spec, (probe, action)) or {}
@@ -144,9 +185,12 @@ def _probed(container: Container) -> Iterator[tuple[FieldPath, Any]]:
 
 
 def _backends(data: Any, path: FieldPath) -> Iterator[tuple[FieldPath, dict[str, Any]]]:
-    """Of an Ingress, an IngressRoute or a route of the Gateway API."""
-    if isinstance(data, dict) and {"service", "services", "backendRefs"}.intersection(path[-2:]) and "port" in data:
-        yield from [(path, data)] * ("name" in data)
-    members = data.items() if isinstance(data, dict) else enumerate(data) if isinstance(data, list) else ()
-    for key, each in members:
-        yield from _backends(each, (*path, key))
+    """The backends with a name and a port in an Ingress, an IngressRoute or a route of the Gateway API."""
+    if isinstance(data, list):
+        for index, item in enumerate(data):
+            yield from _backends(item, (*path, index))
+    elif isinstance(data, dict):
+        if {"service", "services", "backendRefs"}.intersection(path[-2:]) and "port" in data and "name" in data:
+            yield path, data
+        for key, value in data.items():
+            yield from _backends(value, (*path, key))

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from typing import Any
 
 from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.pools import pools_in
-from sim.servers.container import Container, FieldPath
+from sim.servers.container import Container, FieldPath, text_of
 from sim.servers.corrections import Concern, Correction
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.predicted.memory import memory_limit_bytes
@@ -19,135 +18,166 @@ _MEMORY_SHARE = 0.6
 _Field = tuple[ObjectId, FieldPath]
 
 
-def sync_writes(found: Finding) -> Change:
-    """A server's default trades a short window for speed, and giving that up is its owner's decision."""
-    tuning = found.server.store.tuning
-    unsynced = tuning.unsynced(tuning.configured(found.server.container)) if tuning else ()
-    if unsynced and all(each.is_default for each in unsynced):
-        raise NoPatchError(found.result.mend)
-    return corrected(found, found.server, Concern.FLUSH, "sync each write before it acknowledges it")
+def sync_writes(finding: Finding) -> Change:
+    """Has the server sync each write, unless it runs with its defaults.
+
+    A default trades a short window for speed, and giving that up is its owner's decision.
+    """
+    tuning = finding.server.store.tuning
+    unsynced = tuning.unsynced(tuning.configured(finding.server.container)) if tuning else ()
+    if unsynced and all(risk.is_default for risk in unsynced):
+        raise NoPatchError(finding.result.mend)
+    return corrected(finding, finding.server, Concern.FLUSH, "sync each write before it acknowledges it")
 
 
-def bound_memory(found: Finding) -> Change:
-    server = found.server
+def bound_memory(finding: Finding) -> Change:
+    server = finding.server
     concern = Concern.CACHE_MEMORY if server.durability.is_cache else Concern.MEMORY
     size_bytes = int(_MEMORY_SHARE * memory_limit_bytes(server))
     if not size_bytes:
-        raise NoPatchError(found.result.mend)
-    return corrected(found, server, concern, "stay below its memory limit", size_bytes)
+        raise NoPatchError(finding.result.mend)
+    return corrected(finding, server, concern, "stay below its memory limit", size_bytes)
 
 
-def bound_log(found: Finding) -> Change:
-    server = found.server
-    return corrected(
-        found, server, Concern.LOG, "keep its log within its volume", (server.data and server.data.size_bytes) or 0
-    )
+def bound_log(finding: Finding) -> Change:
+    server = finding.server
+    volume_bytes = server.data.size_bytes if server.data else None
+    return corrected(finding, server, Concern.LOG, "keep its log within its volume", volume_bytes or 0)
 
 
-def heal_partitions(found: Finding) -> Change:
-    if found.workload.replicas < 3:
-        raise NoPatchError(found.result.mend)
-    return corrected(found, found.server, Concern.PARTITION, "rejoin its cluster after a partition")
+def heal_partitions(finding: Finding) -> Change:
+    if finding.workload.replicas < 3:
+        raise NoPatchError(finding.result.mend)
+    return corrected(finding, finding.server, Concern.PARTITION, "rejoin its cluster after a partition")
 
 
-def reachable_quorum(found: Finding) -> Change:
-    watchers = [
-        w for each in clusters_of(found.inventory) if each.server.workload.id == found.known for w in each.watchers
-    ]
+def reachable_quorum(finding: Finding) -> Change:
+    """Sets the quorum to a majority, where one workload runs three monitors or more."""
+    clusters = (cluster for cluster in clusters_of(finding.inventory) if cluster.server.workload.id == finding.known)
+    watchers = [watcher for cluster in clusters for watcher in cluster.watchers]
     if len(watchers) != 1 or watchers[0].workload.replicas < 3:
-        raise NoPatchError(found.result.mend)
-    own, majority = watchers[0], watchers[0].workload.replicas // 2 + 1
-    corrections = _corrections(found, found.server, Concern.QUORUM, majority)
-    edits = _edits(found, own.workload.id, own.workload.containers, corrections, None)
-    return Change(f"Let a majority of the {own.monitor.title}s decide a failover", edits)
+        raise NoPatchError(finding.result.mend)
+    watcher = watchers[0]
+    majority = watcher.workload.replicas // 2 + 1
+    corrections = _corrections(finding, finding.server, Concern.QUORUM, majority)
+    edits = _edits(finding, watcher.workload.id, watcher.workload.containers, corrections, server=None)
+    return Change(f"Let a majority of the {watcher.monitor.title}s decide a failover", edits)
 
 
-def smaller_pool(found: Finding) -> Change:
-    pools = [
-        each for each in pools_in(found.inventory) if str(each.server.workload.id) == found.result.facts.referenced
-    ]
-    if len(pools) == 1:  # how several clients share the connections is a decision
-        pool, numbers = pools[0], found.result.numbers
+def smaller_pool(finding: Finding) -> Change:
+    """Shrinks the pool of a server's only client. How several clients share the connections is a decision."""
+    server, numbers = finding.result.facts.referenced, finding.result.numbers
+    pools = [pool for pool in pools_in(finding.inventory) if str(pool.server.workload.id) == server]
+    if len(pools) == 1:
+        pool = pools[0]
         size = int(pool.size * 0.9 * numbers["limit"] / numbers["in_rollout"])  # some are for administrators
-        for path, each in listed_at(found.data, (*pool.container.path, "env")):
-            if size and each.get("name") == pool.variable and str(each.get("value")) == str(pool.size):
-                return Change("Fit connection pools to their server", (found.set((*path, "value"), str(size)),))
-    raise NoPatchError(found.result.mend)
+        for path, variable in listed_at(finding.data, (*pool.container.path, "env")):
+            if size and variable.get("name") == pool.variable and str(variable.get("value")) == str(pool.size):
+                return Change("Fit connection pools to their server", (finding.set((*path, "value"), str(size)),))
+    raise NoPatchError(finding.result.mend)
 
 
-def corrected(found: Finding, server: Server, concern: Concern, purpose: str, amount: int = 0) -> Change:
-    corrections = _corrections(found, server, concern, amount)
-    edits = _edits(found, found.known, [server.container], corrections, server)
-    costs = [each.cost for each in corrections if each.cost]
-    costs += ["Its only pod restarts."] * (server.workload.replicas == 1)
+def corrected(finding: Finding, server: Server, concern: Concern, purpose: str, amount: int = 0) -> Change:
+    """Makes the corrections that the server's kind has for a concern. ``purpose`` ends the change's title."""
+    corrections = _corrections(finding, server, concern, amount)
+    edits = _edits(finding, finding.known, [server.container], corrections, server)
+    costs = [correction.cost for correction in corrections if correction.cost]
+    if server.workload.replicas == 1:
+        costs.append("Its only pod restarts.")
     return Change(f"Have {server.store.title} {purpose}", edits, " ".join(costs))
 
 
-def _corrections(found: Finding, server: Server, concern: Concern, amount: int) -> Sequence[Correction]:
+def _corrections(finding: Finding, server: Server, concern: Concern, amount: int) -> Sequence[Correction]:
     correct = server.store.corrections.get(concern)
     if not (corrections := correct(server.container, amount) if correct else ()):
-        raise NoPatchError(found.result.mend)
+        raise NoPatchError(finding.result.mend)
     return corrections
 
 
 def _edits(
-    found: Finding,
-    known: ObjectId,
+    finding: Finding,
+    workload: ObjectId,
     containers: Sequence[Container],
     corrections: Sequence[Correction],
     server: Server | None,
 ) -> tuple[Edit, ...]:
-    objects = found.inventory.objects
-    fields = list(dict.fromkeys(field for each in containers for field in _fields(found, known, each)))
-    old = {field: str(value_at(objects[field[0]], field[1])) for field in fields}
-    new, added = dict(old), list[str]()
-    for each in corrections:
-        if _rewrite(new, each):
+    """Makes each correction where its setting is written; or else in its file, or else in the ``server``'s args."""
+    old_texts = {
+        (object_id, path): str(value_at(finding.inventory.objects[object_id], path))
+        for container in containers
+        for object_id, path in _fields(finding, workload, container)
+    }
+    texts = dict(old_texts)
+    arguments: list[str] = []
+    for correction in corrections:
+        if _rewrite(texts, correction) or _append_to_file(texts, correction):
             continue
-        file = next((field for field in fields if each.file and str(field[1][-1]).endswith(each.file)), None)
-        if file:
-            new[file] = f"{new[file].rstrip()}\n{each.line}\n"
-        elif each.arguments and server:
-            added += each.arguments
-        else:
-            raise NoPatchError(found.result.mend)
-    edits = [Edit(field[0], Verb.SET, field[1], text) for field, text in new.items() if text != old[field]]
-    return (*edits, *([_appended(found, server, added)] if added and server else ()))
+        if not (correction.arguments and server):
+            raise NoPatchError(finding.result.mend)
+        arguments += correction.arguments
+    edits = [
+        Edit(object_id, Verb.SET, path, text)
+        for (object_id, path), text in texts.items()
+        if text != old_texts[object_id, path]
+    ]
+    if arguments and server:
+        edits.append(_added_arguments(finding, server, arguments))
+    return tuple(edits)
 
 
-def _fields(found: Finding, known: ObjectId, container: Container) -> Iterator[_Field]:
+def _fields(finding: Finding, workload: ObjectId, container: Container) -> Iterator[_Field]:
     """The words of its command, and its files from ConfigMaps. A Secret is never edited."""
     for key in ("command", "args"):
         words = container.spec.get(key)
-        yield from ((known, (*container.path, key, at)) for at in range(len(words) if isinstance(words, list) else 0))
+        if isinstance(words, list):
+            yield from ((workload, (*container.path, key, index)) for index in range(len(words)))
     for file in container.files.values():
-        source = file.source
-        if source and source.kind == "ConfigMap" and value_at(found.inventory.objects.get(source), ("data", file.key)):
-            yield source, ("data", file.key)
+        source, path = file.source, ("data", file.key)
+        if source and source.kind == "ConfigMap" and value_at(finding.inventory.objects.get(source), path):
+            yield source, path
 
 
 def _rewrite(texts: dict[_Field, str], correction: Correction) -> bool:
-    """Wherever it is written, outside of comments."""
-    written = rf"""^([^#\n]*?(?<![\w])(?:{correction.name})(?:[ \t]*=[ \t]*|[ \t]+)["']?)\w+"""
-    is_found, previous = False, ""
+    """Changes the setting wherever it is written in ``texts``, outside of comments. Returns whether it is anywhere."""
+    assignment = rf"""^([^#\n]*?(?<![\w])(?:{correction.name})(?:[ \t]*=[ \t]*|[ \t]+)["']?)\w+"""
+    changes = 0
+    follows_its_flag = False
     for field, text in texts.items():
-        texts[field], count = re.subn(written, rf"\g<1>{correction.value}", text, flags=re.MULTILINE)
-        if re.fullmatch(rf"--(?:{correction.name})", previous):
-            texts[field], count = correction.value, 1
-        is_found, previous = is_found or bool(count), text
-    return is_found
+        if follows_its_flag:
+            texts[field] = correction.value
+            changes += 1
+        else:
+            texts[field], count = re.subn(assignment, rf"\g<1>{correction.value}", text, flags=re.MULTILINE)
+            changes += count
+        follows_its_flag = bool(re.fullmatch(rf"--(?:{correction.name})", text))
+    return changes > 0
 
 
-def _appended(found: Finding, server: Server, words: Sequence[str]) -> Edit:
-    """Only where the server itself gets them, and not a script."""
-    container, programs = server.container, rf"(?:\S*/)?(?:{server.store.programs})"
-    given = [each.text or "" for each in container.words]
-    spec: Any = container.spec
-    is_direct = any(re.fullmatch(programs, each) for each in given[:2])
-    by_entrypoint = not spec.get("command") and not container.is_bitnami and all(w.startswith("-") for w in given[:1])
-    if is_direct or (by_entrypoint and server.known_image):
-        key = "command" if spec.get("command") and not spec.get("args") else "args"
-        return Edit(found.known, Verb.APPEND, (*container.path, key), list(words))
-    raise NoPatchError(
-        f"Start {server.store.title} with {' '.join(words)}. A script starts it, which sim does not edit."
-    )
+def _append_to_file(texts: dict[_Field, str], correction: Correction) -> bool:
+    """Adds the setting to the first file in ``texts`` that can have it. Returns whether there is one."""
+    for (object_id, path), text in texts.items():
+        if correction.file and str(path[-1]).endswith(correction.file):
+            texts[object_id, path] = f"{text.rstrip()}\n{correction.line}\n"
+            return True
+    return False
+
+
+def _added_arguments(finding: Finding, server: Server, arguments: Sequence[str]) -> Edit:
+    """Appends them to the server's command. Raises NoPatchError if a script would get them instead."""
+    if not _gets_its_arguments(server):
+        raise NoPatchError(
+            f"Start {server.store.title} with {' '.join(arguments)}. A script starts it, which sim does not edit."
+        )
+    container = server.container
+    key = "command" if container.spec.get("command") and not container.spec.get("args") else "args"
+    return Edit(finding.known, Verb.APPEND, (*container.path, key), list(arguments))
+
+
+def _gets_its_arguments(server: Server) -> bool:
+    """Whether the container starts the server itself, or by an official entrypoint that passes flags on."""
+    container = server.container
+    words = [text_of(word) for word in container.words]
+    if any(re.fullmatch(rf"(?:\S*/)?(?:{server.store.programs})", word) for word in words[:2]):
+        return True
+    has_official_entrypoint = server.known_image and not container.is_bitnami and not container.spec.get("command")
+    return has_official_entrypoint and (not words or words[0].startswith("-"))

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from sim.manifests.discover.model import Server
-from sim.servers.container import Mount
+from sim.servers.container import FieldPath, Mount
 from sim.servers.corrections import Concern
 from sim.servers.store import Pod
 from sim.verify.fixes.change import OWN_NAME, Change, Edit, Finding, NoPatchError, Verb, listed_at, value_at
 from sim.verify.fixes.rules.settings import corrected
 
+_Volume = tuple[FieldPath, dict[str, Any]]
 _SIZE = "10Gi"
 _BITNAMI_GROUP = 1001
 _STARTS_EMPTY = "The server starts on an empty volume: dump its data before you deploy, and restore it afterwards."
@@ -22,101 +23,135 @@ _COSTS = {
 }
 
 
-def keep_data(found: Finding) -> Change:
-    server = found.server
+def keep_data(finding: Finding) -> Change:
+    """Gives a server what it lacks to keep its data: a PVC, a setting or a fixed hostname."""
+    server = finding.server
     if server.durability.is_cache:
-        raise NoPatchError(f"If {server.store.title} is only a cache, accept this finding. {found.result.mend}")
-    if not server.has_no_persistent_volume:
-        if server.durability.lost_in_crash is None:
-            return _keep_host_name(found, server)
-        return corrected(found, server, Concern.CRASH, "keep its writes in a crash")
-    kind, pods = found.known.kind, server.workload.replicas
-    if kind not in _COSTS or (kind == "Deployment" and pods > 1):
+        raise NoPatchError(f"If {server.store.title} is only a cache, accept this finding. {finding.result.mend}")
+    if server.has_no_persistent_volume:
+        return _put_on_pvc(finding, server)
+    if server.durability.lost_in_crash is None:
+        return _keep_host_name(finding, server)
+    return corrected(finding, server, Concern.CRASH, "keep its writes in a crash")
+
+
+def _put_on_pvc(finding: Finding, server: Server) -> Change:
+    kind, title = finding.known.kind, server.store.title
+    if kind not in _COSTS or (kind == "Deployment" and server.workload.replicas > 1):
         raise NoPatchError(f"Make it a StatefulSet with a volumeClaimTemplate that is mounted at {server.data_path}.")
     if server.data_path_is_guess:
         raise NoPatchError(f"Mount a PVC at its data directory. sim is not sure that this is {server.data_path}.")
-    beside = server.misplaced_volume
-    edits = [*(_moved(found, server, beside) if beside else _volume(found, server)), *_around_it(found, server)]
+    misplaced = server.misplaced_volume
+    edits = list(_move_mount(finding, server, misplaced) if misplaced else _add_pvc(finding, server))
+    edits += _fs_group(finding, server)
+    edits += _host_name(finding, server)
     if server.durability.lost_in_crash and server.durability.lost_in_crash.is_certain:
-        edits += corrected(found, server, Concern.CRASH, "").edits
-    if beside:
-        return Change(f"Mount the PVC of {server.store.title} at its data directory", tuple(edits), _STARTS_EMPTY)
-    return Change(f"Keep the data of {server.store.title} on a PVC", tuple(edits), f"{_STARTS_EMPTY} {_COSTS[kind]}")
+        edits += corrected(finding, server, Concern.CRASH, "").edits
+    if misplaced:
+        return Change(f"Mount the PVC of {title} at its data directory", tuple(edits), _STARTS_EMPTY)
+    return Change(f"Keep the data of {title} on a PVC", tuple(edits), f"{_STARTS_EMPTY} {_COSTS[kind]}")
 
 
-def _keep_host_name(found: Finding, server: Server) -> Change:
-    """Its data is on a volume, but under a name that the next pod does not have."""
+def _keep_host_name(finding: Finding, server: Server) -> Change:
+    """Fixes a server whose data is on a volume, but under a name that the next pod does not have."""
     lost = server.durability.lost_with_pod
-    edits = tuple(_host_name(found, server))
+    edits = tuple(_host_name(finding, server))
     if not (edits and lost and lost.is_certain) or server.workload.replicas > 1:
-        raise NoPatchError(found.result.mend)
+        raise NoPatchError(finding.result.mend)
     return Change(f"Give {server.store.title} a fixed hostname", edits, _RENAMED)
 
 
-def _moved(found: Finding, server: Server, mount: Mount) -> Iterator[Edit]:
+def _move_mount(finding: Finding, server: Server, mount: Mount) -> Iterator[Edit]:
     container = server.container
     path = (*container.path, "volumeMounts", container.mounts.index(mount))
     if server.store.data_directory(container).must_be_empty and not mount.sub_path:
-        yield found.set((*path, "subPath"), "data")
-    yield found.set((*path, "mountPath"), server.data_path)
+        yield finding.set((*path, "subPath"), "data")
+    yield finding.set((*path, "mountPath"), server.data_path)
 
 
-def _volume(found: Finding, server: Server) -> Iterator[Edit]:
-    known, volumes = found.known, (*server.workload.path, "volumes")
-    listed = listed_at(found.data, volumes)
-    path, old = next((each for each in listed if server.data and each[1].get("name") == server.data.volume), ((), {}))
-    if server.data and (server.data.kind != "emptyDir" or value_at(old, ("emptyDir", "medium"))):
-        raise NoPatchError(f"If its data must persist, replace the volume {server.data.volume} with a PVC.")
-    taken = {each.get("name") for _, each in listed} | {each.volume for each in server.container.mounts}
-    name = server.data.volume if server.data else "server-data" if "data" in taken else "data"
-    size = value_at(old, ("emptyDir", "sizeLimit")) or _SIZE
-    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": size}}}
-    yield from _mount(found, server, name)
-    if known.kind == "StatefulSet":
-        if path:
-            yield Edit(known, Verb.REMOVE, path if len(listed) > 1 else volumes)
-        yield Edit(known, Verb.APPEND, ("spec", "volumeClaimTemplates"), [{"metadata": {"name": name}, "spec": claim}])
+def _add_pvc(finding: Finding, server: Server) -> Iterator[Edit]:
+    """Mounts a new PVC at the data directory, in place of its emptyDir if it has one."""
+    volumes_path = (*server.workload.path, "volumes")
+    volumes = listed_at(finding.data, volumes_path)
+    old_path, old_volume = _replaced_volume(server, volumes)
+    name = _volume_name(server, volumes)
+    size = value_at(old_volume, ("emptyDir", "sizeLimit")) or _SIZE
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": size}}}
+    yield from _mount(finding, server, name)
+
+    if finding.known.kind == "StatefulSet":
+        if old_path:
+            yield Edit(finding.known, Verb.REMOVE, old_path if len(volumes) > 1 else volumes_path)
+        template = {"metadata": {"name": name}, "spec": spec}
+        yield Edit(finding.known, Verb.APPEND, ("spec", "volumeClaimTemplates"), [template])
         return
-    claims = {each.name for each, _ in found.inventory.of("PersistentVolumeClaim")}
-    pvc = f"{OWN_NAME}-{name}-pvc" if f"{known.name}-data" in claims else f"{OWN_NAME}-data"
-    if path:
-        yield found.set((*path, "persistentVolumeClaim"), {"claimName": pvc})
-        yield from [Edit(known, Verb.REMOVE, (*path, "emptyDir"))] * ("emptyDir" in old)
+
+    pvc = _pvc_name(finding, name)
+    if old_path:
+        yield finding.set((*old_path, "persistentVolumeClaim"), {"claimName": pvc})
+        if "emptyDir" in old_volume:
+            yield Edit(finding.known, Verb.REMOVE, (*old_path, "emptyDir"))
     else:
-        yield Edit(known, Verb.APPEND, volumes, [{"name": name, "persistentVolumeClaim": {"claimName": pvc}}])
-    head = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": pvc}}
-    yield Edit(known, Verb.ADD_OBJECT, (), head | {"spec": claim})
-    yield from found.turn_into(("spec", "strategy"), {"type": "Recreate"})
+        volume = {"name": name, "persistentVolumeClaim": {"claimName": pvc}}
+        yield Edit(finding.known, Verb.APPEND, volumes_path, [volume])
+    manifest = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": pvc}, "spec": spec}
+    yield Edit(finding.known, Verb.ADD_OBJECT, (), manifest)
+    yield from finding.turn_into(("spec", "strategy"), {"type": "Recreate"})
 
 
-def _mount(found: Finding, server: Server, volume: str) -> Iterator[Edit]:
-    """Some servers refuse a directory with ``lost+found``, which a new disk has."""
+def _replaced_volume(server: Server, volumes: Sequence[_Volume]) -> _Volume:
+    """The volume under the data directory; empty without one. Raises NoPatchError unless it is a plain emptyDir."""
+    mount = server.data
+    if mount is None:
+        return (), {}
+    named = ((path, volume) for path, volume in volumes if volume.get("name") == mount.volume)
+    path, volume = next(named, ((), {}))
+    if mount.kind != "emptyDir" or value_at(volume, ("emptyDir", "medium")):
+        raise NoPatchError(f"If its data must persist, replace the volume {mount.volume} with a PVC.")
+    return path, volume
+
+
+def _volume_name(server: Server, volumes: Sequence[_Volume]) -> str:
+    if server.data:
+        return server.data.volume
+    taken = {volume.get("name") for _, volume in volumes} | {mount.volume for mount in server.container.mounts}
+    return "server-data" if "data" in taken else "data"
+
+
+def _pvc_name(finding: Finding, volume: str) -> str:
+    taken = {pvc.name for pvc, _ in finding.inventory.of("PersistentVolumeClaim")}
+    return f"{OWN_NAME}-{volume}-pvc" if f"{finding.known.name}-data" in taken else f"{OWN_NAME}-data"
+
+
+def _mount(finding: Finding, server: Server, volume: str) -> Iterator[Edit]:
+    """Mounts the volume at the data directory; by a subPath if the server refuses a new disk's ``lost+found``."""
     container, data = server.container, server.data
-    below: dict[str, Any] = {"subPath": "data"} if server.store.data_directory(container).must_be_empty else {}
+    sub_path: dict[str, Any] = {"subPath": "data"} if server.store.data_directory(container).must_be_empty else {}
     if data is None:
-        mount = {"name": volume, "mountPath": server.data_path, **below}
-        yield Edit(found.known, Verb.APPEND, (*container.path, "volumeMounts"), [mount])
-    elif below and data.path == server.data_path and not data.sub_path:
-        for each in server.workload.containers:  # all go on seeing the same files
-            for path, mount in listed_at(found.data, (*each.path, "volumeMounts")):
+        mount = {"name": volume, "mountPath": server.data_path, **sub_path}
+        yield Edit(finding.known, Verb.APPEND, (*container.path, "volumeMounts"), [mount])
+    elif sub_path and data.path == server.data_path and not data.sub_path:
+        for sibling in server.workload.containers:  # all go on seeing the same files
+            for path, mount in listed_at(finding.data, (*sibling.path, "volumeMounts")):
                 if mount.get("name") == volume:
-                    yield found.set((*path, "subPath"), f"data/{mount.get('subPath') or ''}".rstrip("/"))
+                    yield finding.set((*path, "subPath"), f"data/{mount.get('subPath') or ''}".rstrip("/"))
 
 
-def _around_it(found: Finding, server: Server) -> Iterator[Edit]:
-    """Anybody may write to an emptyDir, but only root to a new disk. And data may be kept under the host's name."""
+def _fs_group(finding: Finding, server: Server) -> Iterator[Edit]:
+    """Sets fsGroup for a server that is not root. Anybody may write to an emptyDir, but only root to a new disk."""
     pod, container = server.workload, server.container
-    users = (value_at(each, ("securityContext", "runAsUser")) for each in (container.spec, pod.spec))
-    group = next(filter(None, users), _BITNAMI_GROUP if container.is_bitnami else None)
+    run_as_user = ("securityContext", "runAsUser")
+    group = value_at(container.spec, run_as_user) or value_at(pod.spec, run_as_user)
+    if not group and container.is_bitnami:
+        group = _BITNAMI_GROUP
     if group and value_at(pod.spec, ("securityContext", "fsGroup")) is None:
-        yield found.set((*pod.path, "securityContext", "fsGroup"), group)
-    yield from _host_name(found, server)
+        yield finding.set((*pod.path, "securityContext", "fsGroup"), group)
 
 
-def _host_name(found: Finding, server: Server) -> Iterator[Edit]:
+def _host_name(finding: Finding, server: Server) -> Iterator[Edit]:
+    """Sets a fixed hostname in a Deployment whose server keeps its data under that name."""
     pod, container = server.workload, server.container
-    named, unnamed = (
-        server.store.durability(container, Pod(has_volume=True, keeps_hostname=each)) for each in (True, False)
-    )
-    if named != unnamed and found.known.kind == "Deployment" and not pod.spec.get("hostname"):
-        yield found.set((*pod.path, "hostname"), OWN_NAME)
+    with_fixed_name = server.store.durability(container, Pod(has_volume=True, keeps_hostname=True))
+    without = server.store.durability(container, Pod(has_volume=True, keeps_hostname=False))
+    if with_fixed_name != without and finding.known.kind == "Deployment" and not pod.spec.get("hostname"):
+        yield finding.set((*pod.path, "hostname"), OWN_NAME)
