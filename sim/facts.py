@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass, fields, replace
 from enum import StrEnum
 from typing import Any
@@ -15,12 +15,19 @@ class Problem(StrEnum):
     PVC_MOUNTED_ELSEWHERE = "pvc-mounted-elsewhere"
     WRITES_BUFFERED = "writes-buffered"
     """A setting keeps acknowledged writes in the server's memory, so a crash of its process loses them."""
+    MEMORY_OVER_LIMIT = "memory-over-limit"
+    """A server's own bound on its memory is not below its container's limit."""
 
     ALL_PODS_DOWN = "all-pods-down"
     DOWN_WITH_A_POD_LEFT = "down-with-a-pod-left"
     TWO_PDBS = "two-pdbs"
 
     FIELD_MISSING = "field-missing"
+    NO_API_SERVER = "no-api-server"
+
+    EMPTY_CREDENTIALS = "empty-credentials"
+    DEFAULT_CREDENTIALS = "default-credentials"
+    WELL_KNOWN_CREDENTIALS = "well-known-credentials"
 
     DNS_BLOCKED = "dns-blocked"
     NAME_NOT_FOUND = "name-not-found"
@@ -46,7 +53,10 @@ class Facts:
     reason: str = ""
     """Kubernetes' word for why a pod is not Ready, such as CrashLoopBackOff."""
     quotes: tuple[str, ...] = ()
-    """What Kubernetes, a server or the application has said: events, errors and log lines."""
+    """What Kubernetes, a server or the application has said: events, errors and log lines.
+
+    In step 1 also why a file cannot be read or built. That is compared as one text.
+    """
 
     server: str = ""
     """The server's software, such as MySQL."""
@@ -74,12 +84,38 @@ class Facts:
     probe: str = ""
     """The field of the container, such as ``livenessProbe``."""
     field: str = ""
-    """The path of the field that is rejected, such as ``spec.ports[0].name``."""
+    """The path of the field that is rejected or wrong, such as ``spec.ports[0].name``."""
     api_version: str = ""
     """The one that is no longer served."""
+    values: tuple[str, ...] = ()
+    """The other names and values from the manifests that its message has.
+
+    With the other facts they tell it apart from every other failure of its rule on its subject, in step 1.
+    """
+    replicas_of: tuple[str, ...] = ()
+    """The workloads and HPAs whose replica counts its verdict depends on."""
 
     from_sentences: bool = False
     """They were read from the text of a report that has no facts, and may be incomplete."""
+
+    @classmethod
+    def about(cls, *values: object, replicas_of: Iterable[object] = ()) -> Facts:
+        """Facts that have these ``values``, as texts. None is left out."""
+        texts = tuple(str(value) for value in values if value is not None)
+        return cls(values=texts, replicas_of=tuple(map(str, replicas_of)))
+
+    def identity(self, normalized: Callable[[str], str]) -> Hashable:
+        """What two findings with the same facts have in common, once their texts are ``normalized``.
+
+        A text of which nothing is left does not count.
+        """
+        identity = []
+        for name, value in self.as_dict().items():
+            if name not in _NO_PART_OF_IDENTITY:
+                parts = value if isinstance(value, tuple) else (value,)
+                texts = [normalized(str(part)) for part in parts]
+                identity += [(name, text) for text in texts if text]
+        return tuple(identity)
 
     def as_dict(self) -> dict[str, Any]:
         """Those that are filled in."""
@@ -110,7 +146,9 @@ class Facts:
 
 _SIMS_OWN_WORDS = frozenset(
     {"predicted", "problem", "drills", "faulted", "entries", "denied", "ports", "probe", "from_sentences"}
+    | {"replicas_of"}
 )
 """Never redacted, like a result's subject: a password that is the same word would garble them."""
+_NO_PART_OF_IDENTITY = frozenset({"replicas_of", "from_sentences"})
 
 NO_FACTS = Facts()

@@ -92,13 +92,13 @@ def causes(words: str, data: Plain) -> Iterator[tuple[str, FieldPath, Facts]]:
             facts = Facts(field=named[1] or "", problem=problem, quotes=(text,))
             yield text, _resolved(named[1] or named[2], data), facts
         elif searched := list(_searched(text, data)):
-            for message, path in searched:
-                yield message, path, Facts(field=spell_path(path))
+            for message, path, values in searched:
+                yield message, path, Facts(field=spell_path(path), values=values)
         else:
             yield text, (), Facts(quotes=(text,))
 
 
-def _searched(cause: str, data: Plain) -> Iterator[tuple[str, FieldPath]]:
+def _searched(cause: str, data: Plain) -> Iterator[tuple[str, FieldPath, tuple[str, ...]]]:
     """The decoder stops at the first value that it cannot take, and does not say which entry of a list that is."""
     wrong_type = _WRONG_TYPE.search(cause)
     for path, value in _values(data, ()):
@@ -106,14 +106,18 @@ def _searched(cause: str, data: Plain) -> Iterator[tuple[str, FieldPath]]:
         if wrong_type and type(value) in _JSON_TYPES.get(wrong_type[1], ()):
             named = [part for part in wrong_type[2].split(".") if not part[:1].isupper()]  # without embedded structs
             if keys == named or (keys[:-1] == named and not isinstance(value, dict | list | str)):
-                yield f"{spell_path(path)}: expected {wrong_type[3]}, found {wrong_type[1]}", path
+                yield (
+                    f"{spell_path(path)}: expected {wrong_type[3]}, found {wrong_type[1]}",
+                    path,
+                    wrong_type.group(3, 1),
+                )
         elif not isinstance(value, str) or len(keys) < 2:
             continue
         elif "quantit" in cause and (keys[-2] in _QUANTITIES or keys[-1] in _QUANTITY_FIELDS):
             if not _QUANTITY.fullmatch(value.strip()):
-                yield f"{spell_path(path)}: '{value}' is not a quantity such as 250m, 512Mi or 2G", path
+                yield f"{spell_path(path)}: '{value}' is not a quantity such as 250m, 512Mi or 2G", path, (value,)
         elif "base64" in cause and keys[0] in {"data", "binaryData"} and not _BASE64.fullmatch(value.replace("\n", "")):
-            yield f"{spell_path(path)}: not base64", path
+            yield f"{spell_path(path)}: not base64", path, ()
 
 
 def _values(value: Plain, path: FieldPath) -> Iterator[tuple[FieldPath, Plain]]:

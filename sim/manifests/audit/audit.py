@@ -10,6 +10,7 @@ from pathlib import Path
 
 from sim import result
 from sim.errors import BadInput
+from sim.facts import Facts
 from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.model import Audit, Remark, Rule, Severity
@@ -51,7 +52,7 @@ def audit_units(
     failed = {finding.rule for finding in findings}
     read = [each for each in audits if each.objects] or audits
     not_checked = {rule: why for each in read for rule, why in each.not_checked.items() if rule not in failed}
-    notes = [f"audited one by one: {', '.join(each.name for each in units)}"] * (len(units) > 1)
+    notes = [f"audited one by one: {', '.join(unit.name for unit in units)}"] if len(units) > 1 else []
     return replace(
         audits[0],
         kinds=Counter(known.kind for known in {known for each in sets for known in each.objects}),
@@ -123,10 +124,13 @@ def _not_checked(found: ManifestSet, answers: ServerAnswers | None, why_not: str
 def _unread(unread: Unread, base: Path) -> Result:
     rule, place = RULE_OF_CAUSE[unread.cause], Place(unread.location.relative_to(base), unread.location.line)
     message = unread.message.removesuffix(".") if unread.next_step else unread.message
+    facts = Facts(quotes=(message,))
     if unread.cause is Cause.UNAVAILABLE:
-        return rule.unknown("", message, place=place, mend=unread.next_step, origin=Origin.SIM, beyond_fidelity=True)
+        return rule.unknown(
+            "", message, place=place, mend=unread.next_step, origin=Origin.SIM, beyond_fidelity=True, facts=facts
+        )
     severity = Severity.WARNING if unread.doubtful else rule.severity
-    return rule.failed("", message, place=place, mend=unread.next_step or rule.mend, severity=severity)
+    return rule.failed("", message, place=place, mend=unread.next_step or rule.mend, severity=severity, facts=facts)
 
 
 def _located(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Result:
@@ -140,8 +144,8 @@ def _located(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Resu
 
 def _in_order(findings: Iterable[Result]) -> list[Result]:
     """Each once, and errors first."""
-    distinct = {(*each.key, each.message, each.mend, each.place, each.units): each for each in findings}
+    distinct = {(*finding.key, finding.facts, finding.place, finding.units): finding for finding in findings}
     return sorted(
         distinct.values(),
-        key=lambda each: (each.severity.rank, _RANKS[each.rule.name], each.place.file, each.place.line),
+        key=lambda finding: (finding.severity.rank, _RANKS[finding.rule.name], finding.place.file, finding.place.line),
     )

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 
+from sim.facts import Facts
 from sim.manifests.audit.isolation import Isolation
 from sim.manifests.audit.syntax import Syntax, check_syntax
 from sim.manifests.discover.containers import at
@@ -56,6 +57,11 @@ class Audited:
             if other
             else f"{kind} {name} is not in these manifests"
         )
+
+    def absence_facts(self, kind: str, name: Plain) -> Facts:
+        """The facts that ``absence`` states."""
+        other_namespaces = tuple(self.named(kind, name))
+        return Facts(referenced=f"{kind} {name}", values=other_namespaces[:1])
 
     def may_be_for_another(self, known: ObjectId, name: str) -> bool:
         """Whether an object that refers to an absent workload may be an add-on to something that is installed apart."""

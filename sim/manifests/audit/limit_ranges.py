@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.remark import Remark
 from sim.manifests.discover.containers import at
@@ -40,22 +41,27 @@ class LimitRanges:
     def refusals(self, workload: Workload) -> Iterator[Remark]:
         for name, entry in self._ranges.get(workload.namespace, ()):
             for container in workload.containers:
-                for why, path in _outside(entry, container, self.resources(workload, container)):
+                for why, path, values in _outside(entry, container, self.resources(workload, container)):
                     message = f"LimitRange {name}: container {container.name} {why}"
-                    yield Remark(workload.id, message, (*container.path, "resources", *path))
+                    facts = Facts.about(name, container.name, *path, *values)
+                    yield Remark(workload.id, message, (*container.path, "resources", *path), facts=facts)
 
 
 def _outside(
     entry: Data, container: Container, resources: Mapping[str, Mapping[str, Plain]]
-) -> Iterator[tuple[str, tuple[str, str]]]:
+) -> Iterator[tuple[str, tuple[str, str], tuple[Plain, ...]]]:
+    """Each value outside the range: why, its field below ``resources``, and the value with the bound that it passes."""
     for resource, request in resources["requests"].items():
         limit, most, least = resources["limits"].get(resource), at(entry, "max", resource), at(entry, "min", resource)
         if at(container.spec, "resources", "limits", resource) is None and _above(request, limit):
-            yield f"requests {request} {resource}, more than the default limit of {limit}", ("requests", resource)
+            why = f"requests {request} {resource}, more than the default limit of {limit}"
+            yield why, ("requests", resource), (request, "default", limit)
         if _above(limit, most):
-            yield f"has a limit of {limit} {resource}, above the maximum of {most}", ("limits", resource)
+            why = f"has a limit of {limit} {resource}, above the maximum of {most}"
+            yield why, ("limits", resource), (limit, "max", most)
         if _above(least, request):
-            yield f"requests {request} {resource}, below the minimum of {least}", ("requests", resource)
+            why = f"requests {request} {resource}, below the minimum of {least}"
+            yield why, ("requests", resource), (request, "min", least)
 
 
 def _above(first: Plain, second: Plain) -> bool:

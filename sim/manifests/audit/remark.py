@@ -11,7 +11,10 @@ from sim.topology.object_id import ObjectId
 
 @dataclass(frozen=True, slots=True)
 class Remark:
-    """``path`` leads to the field. ``doubtful`` makes it a warning even if its rule finds errors."""
+    """``path`` leads to the field. ``doubtful`` makes it a warning even if its rule finds errors.
+
+    ``facts`` have the names and values that are in the message, and no others: findings are told apart by them.
+    """
 
     subject: ObjectId
     message: str

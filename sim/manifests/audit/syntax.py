@@ -44,7 +44,7 @@ def check_syntax(found: ManifestSet) -> Syntax:
             top.child("kind").refuse(f"{shown(known.kind)} is not a Kubernetes kind; did you mean '{kind}'?")
         for problem in top.document.problems:
             path = problem.path[len(top.path) :]
-            facts = _facts_about(path, manifest, is_served=is_served)
+            facts = _facts_about(path, problem.message, manifest, is_served=is_served)
             refused.append(Remark(known, f"{spell_path(path)}: {problem.message}", path, facts=facts))
         top.document.problems.clear()  # the members of a List share their document
     return Syntax(policies, refused)
@@ -58,9 +58,9 @@ def _expect_version(manifest: Manifest, expected: str) -> bool:
     return bool(version.data == expected)
 
 
-def _facts_about(path: FieldPath, manifest: Manifest, *, is_served: bool) -> Facts:
+def _facts_about(path: FieldPath, error: str, manifest: Manifest, *, is_served: bool) -> Facts:
     if path == ("apiVersion",) and not is_served:
         return Facts(field="apiVersion", api_version=str(at(manifest.data, "apiVersion")))
     keys = [part for part in path if isinstance(part, str)]
     is_missing = len(keys) == len(path) and at(manifest.data, *keys) is None
-    return Facts(field=spell_path(path), problem=Problem.FIELD_MISSING if is_missing else None)
+    return Facts(field=spell_path(path), problem=Problem.FIELD_MISSING if is_missing else None, quotes=(error,))

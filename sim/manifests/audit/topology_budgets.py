@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.facts import Facts
 from sim.manifests.audit.rules.budgets import DRAIN_BLOCKED
 from sim.manifests.render.kustomize.availability import blocking_budgets
 from sim.result import Place, Result, Severity
@@ -21,6 +22,7 @@ def budget_findings(topology: Topology, environment: Environment, text: str, fil
         needed = topology.disruption_budgets[index].min_available
         message = f"minAvailable: {needed} with replicas: {pods} allows no eviction, so the PDB is not rendered"
         line = document.position(("disruptionBudgets", index)).value.line
+        facts = Facts.about(needed, pods)
         yield DRAIN_BLOCKED.failed(
-            f"PodDisruptionBudget {deployment}-pdb", message, place=Place(file, line), severity=severity
+            f"PodDisruptionBudget {deployment}-pdb", message, place=Place(file, line), severity=severity, facts=facts
         )

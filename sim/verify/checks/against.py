@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Hashable, Sequence
+from dataclasses import dataclass, field, replace
 
+from sim.facts import Problem
 from sim.result import Origin, Result, Step, unfinished
 from sim.verdict import Status
 from sim.verify.checks import starts
@@ -20,7 +21,6 @@ from sim.verify.earlier_releases import in_released_words
 # kustomize ends the name of a generated Secret or ConfigMap with a hash of its content.
 _HASH = re.compile(r"^((?:Secret|ConfigMap) .*)-[2456789bcdfghkmt]{10}$")
 _NUMBER = re.compile(r"(?<![\w-])\d+")
-_Key = tuple[str, str, str]
 _NEVER_PASS = frozenset(
     rule.name
     for rules in (
@@ -34,7 +34,7 @@ _NEVER_PASS = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class Changes:
-    """``better`` are results of the old side. ``undecided`` cannot be compared.
+    """The differences between two sides. ``better`` are results of the old one. ``undecided`` cannot be compared.
 
     ``unchanged`` counts the failures of both sides.
     """
@@ -46,106 +46,199 @@ class Changes:
 
     @property
     def status(self) -> Status:
-        return Status.FAIL if self.worse else Status.UNKNOWN if self.undecided else Status.PASS
+        if self.worse:
+            return Status.FAIL
+        return Status.UNKNOWN if self.undecided else Status.PASS
 
 
 class _Side:
-    """The results of one verification, by what they can show of a result of the other."""
+    """The results of one verification, indexed to tell what they show of a result of the other."""
 
     def __init__(self, results: Sequence[Result]) -> None:
-        self._about: dict[tuple[str, str], list[Result]] = defaultdict(list)
-        for each in results:
-            self._about[_key(each)[:2]].append(each)
-        self._blind = {each.rule.step for each in results if _blinds_its_step(each)}
-        self._failing = {_key(each)[0] for each in results if each.status is Status.FAIL}
-        self._passing = {each.rule.step for each in results if each.status is not Status.UNKNOWN}
-        self._unknown = {(each.rule.step, each.subject) for each in results if each.status is Status.UNKNOWN}
-        self._partial = {each.rule.step for each in results if each.rule.name == left_out_rule(each.rule.step).name}
+        self._by_rule_and_subject: dict[tuple[str, str], list[Result]] = defaultdict(list)
+        self._failed_rules: set[str] = set()
+        self._blind_steps: set[Step] = set()
+        self._partial_steps: set[Step] = set()
+        self._judged_steps: set[Step] = set()
+        self._unknown_subjects: set[tuple[Step, str]] = set()
+        for result in results:
+            self._add(result)
 
-    def like(self, other: Result, *statuses: Status) -> list[Result]:
-        """Of its rule, for its subject or for all; in its aspect, where both have one."""
-        rule, subject, _ = _key(other)
-        near = (each for about in {subject, ""} for each in self._about.get((rule, about), ()))
-        return [each for each in near if each.status in statuses and len({each.aspect, other.aspect} - {""}) < 2]
+    def _add(self, result: Result) -> None:
+        step = result.rule.step
+        self._by_rule_and_subject[_rule_of(result), _subject_of(result)].append(result)
+        if _blinds_its_step(result):
+            self._blind_steps.add(step)
+        if result.rule.name == left_out_rule(step).name:
+            self._partial_steps.add(step)
+        if result.status is Status.FAIL:
+            self._failed_rules.add(_rule_of(result))
+        if result.status is Status.UNKNOWN:
+            self._unknown_subjects.add((step, result.subject))
+        else:
+            self._judged_steps.add(step)
 
-    def has_failure(self, other: Result) -> bool:
-        """A result without a subject is about all of its rule's."""
-        return bool(self.like(other, Status.FAIL)) or (not other.subject and _key(other)[0] in self._failing)
+    def like(self, result: Result, *statuses: Status) -> list[Result]:
+        """Its results of that one's rule, for that subject or for all; of the same aspect, where both have one."""
+        return [
+            candidate
+            for subject in {_subject_of(result), ""}
+            for candidate in self._by_rule_and_subject.get((_rule_of(result), subject), ())
+            if candidate.status in statuses and not _aspects_differ(candidate, result)
+        ]
 
-    def could_not_judge(self, other: Result) -> bool:
-        is_left_out = other.rule.step in self._partial and not self.like(other, Status.PASS, Status.FAIL)
-        return other.rule.step in self._blind or is_left_out or bool(self.like(other, Status.UNKNOWN))
+    def has_failure(self, result: Result) -> bool:
+        """Whether it has a failure like that result. One without a subject is about all of its rule's."""
+        if not result.subject:
+            return _rule_of(result) in self._failed_rules
+        return bool(self.like(result, Status.FAIL))
 
-    def ran_otherwise(self, other: Result) -> bool:
-        """On another image than that result, so a difference may be that image's."""
-        own = [each for each in self.like(other, Status.PASS, Status.FAIL) if each.subject]
-        return bool(own) and all(each.fidelity is not other.fidelity for each in own)
+    def could_not_judge(self, result: Result) -> bool:
+        is_left_out = result.rule.step in self._partial_steps and not self.like(result, Status.PASS, Status.FAIL)
+        return is_left_out or self._says_unknown(result)
+
+    def _says_unknown(self, result: Result) -> bool:
+        return result.rule.step in self._blind_steps or bool(self.like(result, Status.UNKNOWN))
+
+    def ran_another_image(self, result: Result) -> bool:
+        """Whether its verdict has another fidelity than that result, so that a difference may be the image's."""
+        verdicts = [verdict for verdict in self.like(result, Status.PASS, Status.FAIL) if verdict.subject]
+        return bool(verdicts) and all(verdict.fidelity is not result.fidelity for verdict in verdicts)
 
     def doubt_about_gone(self, failure: Result) -> str:
-        """Empty also where an UNKNOWN of this side says it already."""
-        if self.ran_otherwise(failure):
+        """Why a failure that it lacks may still be there. Empty also where an UNKNOWN of this side says it already."""
+        if self.ran_another_image(failure):
             return "the finding is gone, but a different image ran"
-        is_said = self.like(failure, Status.UNKNOWN) or failure.rule.step in self._blind
-        return "this was not tested on the new version" if self.could_not_judge(failure) and not is_said else ""
+        if self.could_not_judge(failure) and not self._says_unknown(failure):
+            return "this was not tested on the new version"
+        return ""
 
     def shows_gone(self, failure: Result) -> bool:
-        """By a PASS; for a rule that only reports faults, by having looked at the subject."""
+        """Whether it shows that a failure is fixed: by a PASS, or by having looked, if the rule only reports faults."""
         step = failure.rule.step
+        if self.could_not_judge(failure):
+            return False
         if step in {Step.ACCEPTED, Step.DOCUMENTED}:
-            return step in self._passing
+            return step in self._judged_steps
         if failure.rule.name in _NEVER_PASS:
-            return step in self._passing and (step, failure.subject) not in self._unknown
+            return step in self._judged_steps and (step, failure.subject) not in self._unknown_subjects
         return bool(self.like(failure, Status.PASS))
 
 
+@dataclass(slots=True)
+class _Comparison:
+    """Sorts the failures of both sides into the parts of ``Changes``."""
+
+    old: _Side
+    new: _Side
+    undecided: list[Result]
+    worse: list[Result] = field(default_factory=list)
+    better: list[Result] = field(default_factory=list)
+    unchanged: int = 0
+
+    def add_new(self, failure: Result) -> None:
+        is_doubtful = self.old.could_not_judge(failure) or self.old.ran_another_image(failure)
+        if is_doubtful and not _is_of_the_change(failure):
+            self.undecided.append(_with_evidence(failure, "this could not be evaluated for the old version"))
+        else:
+            self.worse.append(failure)
+
+    def add_lasting(self, before: Result, now: Result) -> None:
+        if _exceeds(now, before):
+            self.worse.append(_with_evidence(now, f"before: {before.found or before.message}"))
+        elif _exceeds(before, now):
+            self.better.append(_with_evidence(before, f"now: {now.found or now.message}"))
+        else:
+            self.unchanged += 1
+
+    def add_gone(self, failure: Result) -> None:
+        if doubt := self.new.doubt_about_gone(failure):
+            self.undecided.append(_with_evidence(failure, doubt))
+        elif self.new.shows_gone(failure):
+            self.better.append(failure)
+
+
 def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whole: bool = True) -> Changes:
-    """Evidence that has disappeared is never better.
+    """Pairs the failures of both sides, and says what has changed. Evidence that has disappeared is never better.
 
     Without ``new_is_whole``, parts of the new side could not be read: a finding that is gone is then no progress.
     """
-    # Without an API server, the audit's rule for it still finds broken YAML. So it hides only what a server had found.
-    unasked = {in_released_words(each.message) for each in old if _is_unasked(each)}
-    old = [each for each in old if not _is_unasked(each) and not _is_of_the_change(each)]
-    new = [each for each in new if not (_is_unasked(each) and in_released_words(each.message) in unasked)]
-    was, now, failed_before = _Side(old), _Side(new), _failures(old)
-    undecided = [each for each in new if each.status is Status.UNKNOWN and _is_news(each, was)]
-    worse, better, unchanged = [], [], 0
-    for each in (each for each in new if each.status is Status.FAIL):
-        before = failed_before[_key(each)].pop(0) if failed_before[_key(each)] else None
-        if each.accepted:
+    by_message = any(result.facts.from_sentences for result in (*old, *new))
+    old, new = _comparable(old, new, by_message=by_message)
+    old_side = _Side(old)
+    new_doubts = [result for result in new if result.status is Status.UNKNOWN and _is_news(result, old_side)]
+    comparison = _Comparison(old_side, _Side(new), undecided=new_doubts)
+    pairs, gone = _paired_failures(old, new, by_message=by_message)
+    for before, now in pairs:
+        if now.accepted:
             continue
-        if before is None and not _is_of_the_change(each) and (was.could_not_judge(each) or was.ran_otherwise(each)):
-            undecided.append(_with_evidence(each, "this could not be evaluated for the old version"))
-        elif before is None:
-            worse.append(each)
-        elif _exceeds(each, before):
-            worse.append(_with_evidence(each, f"before: {before.found or before.message}"))
-        elif _exceeds(before, each):
-            better.append(_with_evidence(before, f"now: {each.found or each.message}"))
+        if before is None:
+            comparison.add_new(now)
         else:
-            unchanged += 1
-    gone = [(each, now.doubt_about_gone(each)) for left in failed_before.values() for each in left]
-    undecided += (_with_evidence(each, doubt) for each, doubt in gone if doubt)
-    better += (each for each, doubt in gone if not doubt and now.shows_gone(each) and not now.could_not_judge(each))
-    return Changes(tuple(worse), tuple(better) if new_is_whole else (), tuple(undecided), unchanged)
+            comparison.add_lasting(before, now)
+    for failure in gone:
+        comparison.add_gone(failure)
+    return Changes(
+        worse=tuple(comparison.worse),
+        better=tuple(comparison.better) if new_is_whole else (),
+        undecided=tuple(comparison.undecided),
+        unchanged=comparison.unchanged,
+    )
 
 
-def _is_news(unknown: Result, was: _Side) -> bool:
+def _comparable(old: Sequence[Result], new: Sequence[Result], *, by_message: bool) -> tuple[list[Result], list[Result]]:
+    """Both sides without what neither could check, and the old one without the failures of an earlier upgrade.
+
+    Without an API server, the audit's rule for it still finds broken YAML. So it hides only what a server had found.
+    """
+
+    def reason(unchecked: Result) -> str:
+        if unchecked.facts.problem is Problem.NO_API_SERVER and not by_message:
+            return Problem.NO_API_SERVER
+        return in_released_words(unchecked.message)
+
+    old_reasons = {reason(result) for result in old if _is_unchecked(result)}
+    return (
+        [result for result in old if not _is_unchecked(result) and not _is_of_the_change(result)],
+        [result for result in new if not (_is_unchecked(result) and reason(result) in old_reasons)],
+    )
+
+
+def _paired_failures(
+    old: Sequence[Result], new: Sequence[Result], *, by_message: bool
+) -> tuple[list[tuple[Result | None, Result]], list[Result]]:
+    """Each new failure after the same old one, if there is one; and the old failures that are left over."""
+    unpaired: dict[Hashable, list[Result]] = defaultdict(list)
+    for result in old:
+        if result.status is Status.FAIL:
+            unpaired[_key(result, by_message=by_message)].append(result)
+    pairs: list[tuple[Result | None, Result]] = []
+    for result in new:
+        if result.status is Status.FAIL:
+            same = unpaired.get(_key(result, by_message=by_message))
+            pairs.append((same.pop(0) if same else None, result))
+    return pairs, [failure for failures in unpaired.values() for failure in failures]
+
+
+def _is_news(unknown: Result, old: _Side) -> bool:
     """Whether an UNKNOWN of the new side hides what the old side showed, or is a new doubt."""
     if _blinds_its_step(unknown):
         return True
     if not unknown.beyond_fidelity:
-        return all(each.beyond_fidelity for each in was.like(unknown, Status.UNKNOWN))
-    has_passed = unknown.origin is Origin.STAND_IN and any(each.subject for each in was.like(unknown, Status.PASS))
-    return has_passed or was.has_failure(unknown)
+        return all(doubt.beyond_fidelity for doubt in old.like(unknown, Status.UNKNOWN))
+    has_passed = any(passed.subject for passed in old.like(unknown, Status.PASS))
+    return (unknown.origin is Origin.STAND_IN and has_passed) or old.has_failure(unknown)
 
 
 def _is_of_the_change(result: Result) -> bool:
-    """The upgrade's failures are worse whatever the old side shows. An earlier report's were of another change."""
+    """Whether it is about the upgrade itself.
+
+    Such a failure is worse whatever the old side shows. One in an earlier report was of another change.
+    """
     return result.rule.name.startswith(upgrade.PREFIX)
 
 
-def _is_unasked(result: Result) -> bool:
+def _is_unchecked(result: Result) -> bool:
     return result.rule.step is Step.ACCEPTED and result.status is Status.UNKNOWN and result.beyond_fidelity
 
 
@@ -153,27 +246,47 @@ def _blinds_its_step(result: Result) -> bool:
     return result.rule.name in {unfinished(result.rule.step).name, no_evidence(result.rule.step).name}
 
 
-def _failures(results: Sequence[Result]) -> dict[_Key, list[Result]]:
-    found: dict[_Key, list[Result]] = defaultdict(list)
-    for each in results:
-        if each.status is Status.FAIL:
-            found[_key(each)].append(each)
-    return found
+def _rule_of(result: Result) -> str:
+    return f"{result.rule.step} {result.rule.name}"
 
 
-def _key(result: Result) -> _Key:
-    """The audit's findings have no aspect: their messages tell them apart, whatever numbers are in them."""
-    aspect = result.aspect or (
-        _NUMBER.sub("", in_released_words(result.message)) if result.rule.step is Step.ACCEPTED else ""
-    )
-    return f"{result.rule.step} {result.rule.name}", _HASH.sub(r"\1", result.subject), aspect
+def _subject_of(result: Result) -> str:
+    return _HASH.sub(r"\1", result.subject)
 
 
-def _exceeds(one: Result, other: Result) -> bool:
-    """A report of an earlier release has no extent in step 4."""
-    is_comparable = other.extent or one.rule.step is not Step.ISOLATED
-    grown = bool(is_comparable) and any(amount > other.extent.get(part, 0) for part, amount in one.extent.items())
-    return grown or one.severity.rank < other.severity.rank
+def _aspects_differ(first: Result, second: Result) -> bool:
+    return bool(first.aspect and second.aspect) and first.aspect != second.aspect
+
+
+def _key(failure: Result, *, by_message: bool) -> Hashable:
+    """What identifies a failure on both sides. In step 1 most have no aspect, and their facts tell them apart.
+
+    ``by_message``: a side is of an earlier release, whose facts are incomplete. Either way, numbers do not count.
+    """
+    detail: Hashable
+    if failure.aspect or failure.rule.step is not Step.ACCEPTED:
+        detail = failure.aspect
+    elif by_message:
+        detail = _NUMBER.sub("", in_released_words(failure.message))
+    else:
+        quotes = tuple(map(in_released_words, failure.facts.quotes))
+        detail = replace(failure.facts, quotes=quotes).identity(_without_numbers)
+    return _rule_of(failure), _subject_of(failure), detail
+
+
+def _without_numbers(text: str) -> str:
+    """Empty for a text that is only a number, also one with a decimal point."""
+    rest = _NUMBER.sub("", text)
+    return "" if rest == "." and rest != text else rest
+
+
+def _exceeds(failure: Result, baseline: Result) -> bool:
+    """Whether a failure is more severe than the baseline, or larger in some part."""
+    if failure.severity.rank < baseline.severity.rank:
+        return True
+    if failure.rule.step is Step.ISOLATED and not baseline.extent:  # a report of an earlier release has none there
+        return False
+    return any(amount > baseline.extent.get(part, 0) for part, amount in failure.extent.items())
 
 
 def _with_evidence(result: Result, line: str) -> Result:

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 
 from sim.errors import SimError
+from sim.facts import Facts, Problem
 from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audit import Audit, auditor_of
 from sim.manifests.pods import Pods
@@ -102,8 +103,10 @@ def _results(context: Verification, checked: _Checked, asked: _Asked) -> Iterato
         if rule not in failed:
             yield rule.passed("", f"Not found: {rule.title[0].lower()}{rule.title[1:]}")
     fix = _how_to_get_answers(asked, answers)
+    is_unasked = answers is None and bool(checked.unit.manifests.read)
+    facts = Facts(problem=Problem.NO_API_SERVER if is_unasked else None)
     for rule, why in audit.not_checked.items():
-        yield rule.unknown("", why, origin=Origin.SIM, beyond_fidelity=not asked.is_needed, mend=fix)
+        yield rule.unknown("", why, origin=Origin.SIM, beyond_fidelity=not asked.is_needed, mend=fix, facts=facts)
     yield from checked.others
 
 

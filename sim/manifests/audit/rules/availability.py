@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import islice
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.limit_ranges import LimitRanges
 from sim.manifests.audit.model import Remark, Rule, Severity
@@ -45,7 +46,8 @@ def _rollout(audited: Audited) -> Iterator[Remark]:
         if workload.id in served and unavailable and unavailable >= workload.replicas:
             pods = "its only pod" if workload.replicas == 1 else f"all {workload.replicas} pods"
             message = f"maxUnavailable lets an update stop {pods} before a new one is ready"
-            yield Remark(workload.id, message, (*_ROLLING, "maxUnavailable"))
+            facts = Facts.about(workload.replicas, replicas_of=[workload.id])
+            yield Remark(workload.id, message, (*_ROLLING, "maxUnavailable"), facts=facts)
 
 
 def _single_writer(audited: Audited) -> Iterator[Remark]:
@@ -59,12 +61,16 @@ def _single_writer(audited: Audited) -> Iterator[Remark]:
             if not modes or modes - _ONE_NODE:
                 continue
             if workload.replicas > 1:
-                yield Remark(workload.id, f"{workload.replicas} pods share {name}, which one node can mount", path)
+                facts = Facts.about(name, "replicas", workload.replicas, replicas_of=[workload.id])
+                yield Remark(
+                    workload.id, f"{workload.replicas} pods share {name}, which one node can mount", path, facts=facts
+                )
             elif "ReadWriteOnce" in modes and node_bound_volume(audited.inventory, workload):
                 continue  # the new pod has no other node to go to
             elif may_be_unavailable(audited, workload) == 0:
                 message = f"a rolling update waits for {name}, which the old pod holds: use strategy Recreate"
-                yield Remark(workload.id, message, ("spec", "strategy"))
+                facts = Facts.about(name, "strategy", replicas_of=[workload.id])
+                yield Remark(workload.id, message, ("spec", "strategy"), facts=facts)
 
 
 def _autoscalers(audited: Audited, *kinds: str) -> Iterator[tuple[ObjectId, Data, tuple[str, str, str]]]:
@@ -78,14 +84,16 @@ def _scale_target(audited: Audited) -> Iterator[Remark]:
     for known, _, (namespace, kind, name) in _autoscalers(audited):
         if namespace not in audited.named(kind, name) and not audited.pods.named_by_operator(namespace, name):
             doubtful = audited.may_be_for_another(known, name)
-            yield Remark(known, audited.absence(kind, name), (*_TARGET, "name"), doubtful=doubtful)
+            facts = audited.absence_facts(kind, name)
+            yield Remark(known, audited.absence(kind, name), (*_TARGET, "name"), doubtful=doubtful, facts=facts)
 
 
 def _scaled_twice(audited: Audited) -> Iterator[Remark]:
     first: dict[tuple[str, str, str], ObjectId] = {}
     for known, _, target in _autoscalers(audited):
         if first.setdefault(target, known) != known:
-            yield Remark(known, f"{first[target]} scales {target[1]} {target[2]}, too", (*_TARGET, "name"))
+            facts = Facts.about(first[target], target[1], target[2])
+            yield Remark(known, f"{first[target]} scales {target[1]} {target[2]}, too", (*_TARGET, "name"), facts=facts)
 
 
 def _scaling_metric(audited: Audited) -> Iterator[Remark]:
@@ -97,10 +105,17 @@ def _scaling_metric(audited: Audited) -> Iterator[Remark]:
         for resource, only, path in _by_utilization(data):
             measured = [each for each in workload.containers if not each.init and only in {"", each.name}]
             if only and not measured:
-                yield Remark(known, f"{workload.id} has no container {only}: nothing to scale by", path)
+                facts = Facts.about(workload.id, only)
+                yield Remark(known, f"{workload.id} has no container {only}: nothing to scale by", path, facts=facts)
             for container in measured:
                 if ranges.resources(workload, container)["requests"].get(resource) is None:
-                    yield Remark(known, f"container {container.name} requests no {resource}: nothing to scale by", path)
+                    facts = Facts.about(container.name, resource)
+                    yield Remark(
+                        known,
+                        f"container {container.name} requests no {resource}: nothing to scale by",
+                        path,
+                        facts=facts,
+                    )
 
 
 def _by_utilization(data: Data) -> Iterator[tuple[str, str, FieldPath]]:
@@ -119,7 +134,7 @@ def _fixed_replicas(audited: Audited) -> Iterator[Remark]:
         replicas = at(audited.objects[workload.id], "spec", "replicas") if workload else None
         if workload and replicas is not None:
             message = f"spec.replicas: each apply sets {replicas} again, overriding its HPA"
-            yield Remark(workload.id, message, ("spec", "replicas"))
+            yield Remark(workload.id, message, ("spec", "replicas"), facts=Facts.about(replicas))
 
 
 def _shared_pods(audited: Audited) -> Iterator[Remark]:
@@ -131,7 +146,8 @@ def _shared_pods(audited: Audited) -> Iterator[Remark]:
             else ()
         )
         for other in islice((each for each in selected if each.id != known and each.id.kind == known.kind), _LISTED):
-            yield Remark(known, f"selects the pods of {other.id}, too", ("spec", "selector"))
+            facts = Facts.about(other.id)
+            yield Remark(known, f"selects the pods of {other.id}, too", ("spec", "selector"), facts=facts)
 
 
 def _affinity(audited: Audited) -> Iterator[Remark]:
@@ -141,10 +157,14 @@ def _affinity(audited: Audited) -> Iterator[Remark]:
                 continue
             wanted, namespaces = selector(term.get("labelSelector")), texts(term.get("namespaces"))
             if term.get("labelSelector") is None:
-                yield Remark(workload.id, f"{what} has no labelSelector, so it matches no pod", path, doubtful=True)
+                facts = Facts.about(what)
+                yield Remark(
+                    workload.id, f"{what} has no labelSelector, so it matches no pod", path, doubtful=True, facts=facts
+                )
             elif what == "podAntiAffinity" and _misses_its_own_pods(workload):
                 message = f"{what}: the operator's pods do not have {wanted}, so they may share a node"
-                yield Remark(workload.id, message, (*path, "labelSelector"), doubtful=True)
+                facts = Facts.about(what, wanted, workload.id.kind, replicas_of=[workload.id])
+                yield Remark(workload.id, message, (*path, "labelSelector"), doubtful=True, facts=facts)
             elif not any(
                 audited.pods.select(each, wanted) or audited.pods.made_elsewhere(each, wanted)
                 for each in namespaces or [workload.namespace]
@@ -153,7 +173,10 @@ def _affinity(audited: Audited) -> Iterator[Remark]:
                 message = (
                     f"{what}: no pod here has {wanted}, so {'its pods stay Pending' if blocks else 'it has no effect'}"
                 )
-                yield Remark(workload.id, message, (*path, "labelSelector"), doubtful=not blocks or bool(namespaces))
+                facts = Facts.about(what, wanted, _REQUIRED if blocks else None)
+                yield Remark(
+                    workload.id, message, (*path, "labelSelector"), doubtful=not blocks or bool(namespaces), facts=facts
+                )
 
 
 def _misses_its_own_pods(workload: Workload) -> bool:
@@ -178,7 +201,7 @@ def _image(audited: Audited) -> Iterator[Remark]:
         image = parse_image(container.image)
         if container.image and not image.digest and image.tag in {"", "latest"}:
             message = f"image {container.image}: which version runs depends on the day and the node"
-            yield Remark(workload.id, message, (*container.path, "image"))
+            yield Remark(workload.id, message, (*container.path, "image"), facts=Facts.about(container.image))
 
 
 RULES = (

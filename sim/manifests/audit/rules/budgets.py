@@ -25,16 +25,18 @@ def _drain(audited: Audited) -> Iterator[Remark]:
         budget = budgets[known]
         if evicted and unscaled and (key == "maxUnavailable" or isinstance(spec.get(key), str)):
             message = f"{key}: {spec[key]} cannot be computed over the pods of {unscaled.id}: while one exists, "
-            yield Remark(known, f"{message}no pod of the PDB may be evicted", ("spec", key))
+            facts = Facts.about(key, spec[key], unscaled.id)
+            yield Remark(known, f"{message}no pod of the PDB may be evicted", ("spec", key), facts=facts)
         elif budget.pods and not budget.evictable and all(each.id.kind != "DaemonSet" for each in selected):
             pods = f"none of its {budget.pods} pods may" if budget.pods > 1 else "its only pod may not"
-            yield Remark(known, f"{pods} be evicted: a drain never ends", ("spec", key))
+            facts = Facts.about(budget.pods, replicas_of=[workload.id for workload in selected])
+            yield Remark(known, f"{pods} be evicted: a drain never ends", ("spec", key), facts=facts)
         if names_single_pods(selector(spec.get("selector"))):
             continue
         shared = [each for each in evicted if first.setdefault(each.id, known) != known]
         if shared:
             message = f"the pods of {shared[0].id} are also under PDB {first[shared[0].id].name}"
-            facts = Facts(problem=Problem.TWO_PDBS, referenced=str(first[shared[0].id]))
+            facts = Facts(problem=Problem.TWO_PDBS, referenced=str(first[shared[0].id]), values=(str(shared[0].id),))
             yield Remark(known, f"{message}: a pod under two PDBs cannot be evicted", _SELECTOR, facts=facts)
 
 

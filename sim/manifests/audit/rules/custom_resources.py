@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from fnmatch import fnmatchcase
 from pathlib import PurePosixPath
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.rules.references import contents
@@ -55,14 +56,23 @@ def _missing(audited: Audited) -> Iterator[Remark]:
         if str(reference.get("namespace") or known.created_in) not in found:
             other = kind.removeprefix("Cluster") if is_cluster_wide(kind) else f"Cluster{kind}"
             if audited.named(other, name):
-                yield Remark(known, f"{name} is a {other}, but the reference asks for a {kind}", path)
+                facts = Facts.about(name, other, kind)
+                yield Remark(known, f"{name} is a {other}, but the reference asks for a {kind}", path, facts=facts)
             else:
-                yield Remark(known, audited.absence(kind, name), path, doubtful=not found)
+                facts = audited.absence_facts(kind, name)
+                yield Remark(known, audited.absence(kind, name), path, doubtful=not found, facts=facts)
     secrets = contents(audited)
     for known, data in audited.of("SecretStore"):
         for path, name in _secret_references(at(data, "spec", "provider"), ("spec", "provider")):
             if (known.created_in, "Secret", name) not in secrets:
-                yield Remark(known, f"{audited.absence('Secret', name)}: the store cannot log in", path, doubtful=True)
+                facts = audited.absence_facts("Secret", name)
+                yield Remark(
+                    known,
+                    f"{audited.absence('Secret', name)}: the store cannot log in",
+                    path,
+                    doubtful=True,
+                    facts=facts,
+                )
 
 
 def _secret_references(value: Plain, path: FieldPath) -> Iterator[tuple[FieldPath, str]]:
@@ -87,11 +97,13 @@ def _owned_twice(audited: Audited) -> Iterator[Remark]:
         other = first.setdefault((known.created_in, name), known)
         if other != known:
             also = "is also written in these manifests" if other.kind == "Secret" else f"is also made by {other}"
+            facts = Facts.about(name, other)
             yield Remark(
                 known,
                 f"its Secret {name} {also}",
                 path,
                 doubtful=other.kind == "Secret" and known.kind == "Certificate",
+                facts=facts,
             )
 
 
@@ -117,13 +129,18 @@ def _overlap(audited: Audited) -> Iterator[Remark]:
         release = at(source, "helm", "releaseName") or (known.name if source.get("chart") or "helm" in source else "")
         same = (*place, str(destination.get("namespace")), str((release, source.get("kustomize"), filters)))
         if whole.setdefault(same, known) != known:
-            yield Remark(known, f"{whole[same]} deploys {place[-1]} to the same place", path)
+            facts = Facts.about(whole[same], place[-1])
+            yield Remark(known, f"{whole[same]} deploys {place[-1]} to the same place", path, facts=facts)
     for known, path, source, destination in sources:
         for folder in PurePosixPath(str(source.get("path") or "")).parents:
             outer = recursing.get(_place(source, destination, str(folder)), known)
             if outer != known:
+                facts = Facts.about(outer, folder, source["path"])
                 yield Remark(
-                    known, f"{outer} deploys {folder} with all its folders, also {source['path']}", (*path, "path")
+                    known,
+                    f"{outer} deploys {folder} with all its folders, also {source['path']}",
+                    (*path, "path"),
+                    facts=facts,
                 )
 
 
@@ -142,11 +159,18 @@ def _not_permitted(audited: Audited) -> Iterator[Remark]:
         for project in projects[name][:1]:
             namespaces = [str(at(each, "namespace") or "") for each in entries(project.get("destinations"))]
             if namespace and not _permits(namespaces, str(namespace)):
+                facts = Facts.about(name, namespace)
                 yield Remark(
-                    known, f"project {name} does not permit namespace {namespace}", ("spec", "destination", "namespace")
+                    known,
+                    f"project {name} does not permit namespace {namespace}",
+                    ("spec", "destination", "namespace"),
+                    facts=facts,
                 )
             if repository and not _permits(texts(project.get("sourceRepos")), str(repository)):
-                yield Remark(known, f"project {name} does not permit its repository", ("spec", "source", "repoURL"))
+                facts = Facts.about(name)
+                yield Remark(
+                    known, f"project {name} does not permit its repository", ("spec", "source", "repoURL"), facts=facts
+                )
 
 
 def _permits(patterns: list[str], text: str) -> bool:
@@ -158,8 +182,12 @@ def _permits(patterns: list[str], text: str) -> bool:
 def _never_ready(audited: Audited) -> Iterator[Remark]:
     for known, data in audited.of("RabbitmqCluster"):
         if fails_startup_probe(data):
+            facts = Facts.about(at(data, "spec", "image"))
             yield Remark(
-                known, f"{at(data, 'spec', 'image')} lacks the path that the operator probes", ("spec", "image")
+                known,
+                f"{at(data, 'spec', 'image')} lacks the path that the operator probes",
+                ("spec", "image"),
+                facts=facts,
             )
 
 

@@ -47,12 +47,19 @@ def _not_persistent(audited: Audited) -> Iterator[Remark]:
         elif (beside := server.misplaced_volume) and not container.mount_over(server.data_path):
             message = f"the data of {name} in {server.data_path} is on no volume: its PVC is mounted at {beside.path}"
             path = (*container.path, "volumeMounts", container.mounts.index(beside), "mountPath")
-            facts = Facts(problem=Problem.PVC_MOUNTED_ELSEWHERE, server=name, data_directory=server.data_path)
+            facts = Facts(
+                problem=Problem.PVC_MOUNTED_ELSEWHERE,
+                server=name,
+                data_directory=server.data_path,
+                values=(beside.path,),
+            )
             yield Remark(workload.id, message, path, facts=facts)
         elif not (server.data_path_is_guess and any(mount.persistent for mount in container.mounts)):
             above = container.mount_over(server.data_path)
-            hidden = f": the image's own volume hides the one at {above.path}" if above and above.persistent else ""
-            message = f"the data of {name} in {server.data_path} is on no volume{hidden}"
+            message = f"the data of {name} in {server.data_path} is on no volume"
+            if above and above.persistent:
+                message += f": the image's own volume hides the one at {above.path}"
+                facts = replace(facts, values=(above.path,))
             yield Remark(workload.id, message, container.path, facts=replace(facts, data_directory=server.data_path))
 
 
@@ -66,13 +73,17 @@ def _diverging(audited: Audited) -> Iterator[Remark]:
             and not server.shares_data_directory
         ):
             message = f"{workload.replicas} replicas of {server.store.title}, each with data of its own"
-            yield Remark(workload.id, message, ("spec", "replicas"))
+            facts = Facts.about(server.store.title, workload.replicas, replicas_of=[workload.id])
+            yield Remark(workload.id, message, ("spec", "replicas"), facts=facts)
 
 
 def _shared_directory(audited: Audited) -> Iterator[Remark]:
     for server in (each for each in audited.inventory.servers if each.shares_data_directory):
         message = f"{server.workload.replicas} {server.store.title} servers use one data directory, {server.data_path}"
-        yield Remark(server.workload.id, message, ("spec", "replicas"))
+        facts = Facts.about(
+            server.store.title, server.data_path, server.workload.replicas, replicas_of=[server.workload.id]
+        )
+        yield Remark(server.workload.id, message, ("spec", "replicas"), facts=facts)
 
 
 def _lost_and_found(audited: Audited) -> Iterator[Remark]:
@@ -82,8 +93,12 @@ def _lost_and_found(audited: Audited) -> Iterator[Remark]:
             cleaned = any("lost+found" in each.command_line for each in server.workload.containers)
             if server.store.data_directory(container).must_be_empty and not cleaned:
                 message = f"a PVC is mounted directly at {data.path}, which {server.store.title} needs to be empty"
+                facts = Facts(server=server.store.title, data_directory=data.path)
                 yield Remark(
-                    server.workload.id, message, (*container.path, "volumeMounts", container.mounts.index(data))
+                    server.workload.id,
+                    message,
+                    (*container.path, "volumeMounts", container.mounts.index(data)),
+                    facts=facts,
                 )
 
 
@@ -95,8 +110,9 @@ def _without_class(audited: Audited) -> Iterator[Remark]:
         is_passed_on = not {"helm", "values"}.intersection(keys) or "volumeClaimTemplate" in keys
         if data.get("storageClassName") == "" and not data.get("volumeName") and is_passed_on:
             inner = ".".join(str(each) for each in keys[len(field) :] if each)
-            message = f"{inner}{'.' * bool(inner)}storageClassName is empty, so no volume is provisioned"
-            yield Remark(known, message, field if inner else (*field, "storageClassName"))
+            setting = f"{inner}.storageClassName" if inner else "storageClassName"
+            message = f"{setting} is empty, so no volume is provisioned"
+            yield Remark(known, message, field if inner else (*field, "storageClassName"), facts=Facts(field=setting))
 
 
 def _plain_secret(audited: Audited) -> Iterator[Remark]:
@@ -131,7 +147,7 @@ def _literal_password(audited: Audited) -> Iterator[Remark]:
     for known, path, name, text in _settings(audited, "ConfigMap"):
         a_value = text and "\n" not in text and not _NO_SECRET.fullmatch(text) and not audited.named("Secret", text)
         if (a_value and names_a_secret(name)) or passwords_in(text):
-            yield Remark(known, f"{name} holds a password or key in plain text", path)
+            yield Remark(known, f"{name} holds a password or key in plain text", path, facts=Facts(variable=name))
     for known, path, text in _commands(audited):
         if passwords_in(text):
             yield Remark(known, "its command holds a password in plain text", path)
@@ -140,7 +156,8 @@ def _literal_password(audited: Audited) -> Iterator[Remark]:
 def _placeholder(audited: Audited) -> Iterator[Remark]:
     for known, path, name, text in _settings(audited, "ConfigMap", "Secret"):
         if "\n" not in text.strip() and _PLACEHOLDER.search(text):
-            yield Remark(known, f"{name} looks like a placeholder that was never replaced", path)
+            facts = Facts(variable=name)
+            yield Remark(known, f"{name} looks like a placeholder that was never replaced", path, facts=facts)
 
 
 def _public_bucket(audited: Audited) -> Iterator[Remark]:
@@ -148,7 +165,7 @@ def _public_bucket(audited: Audited) -> Iterator[Remark]:
     for known, path, text in (*_commands(audited), *scripts):
         for access, bucket in _PUBLIC_BUCKET.findall(text):
             message = f"anyone may {_ANYONE_MAY[access]} bucket {bucket} without credentials"
-            yield Remark(known, message, path, facts=Facts(bucket=bucket))
+            yield Remark(known, message, path, facts=Facts(bucket=bucket, values=(access,)))
 
 
 RULES = (

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.rules.probes import PROBES
@@ -46,7 +47,8 @@ def _early_probe(audited: Audited) -> Iterator[Remark]:
             delay_s = delay_s if isinstance(delay_s, int) else 0
             if (tool := _CLI.search(command)) and not _ANOTHER_USER.search(command) and delay_s < _COOKIE_WRITTEN_S:
                 message = f"{key} runs {tool[0]} as root, {delay_s} s after container {container.name} starts"
-                yield Remark(workload.id, message, (*container.path, key))
+                facts = Facts(container=container.name, probe=key, values=(tool[0], str(delay_s)))
+                yield Remark(workload.id, message, (*container.path, key), facts=facts)
 
 
 RULES = (

@@ -25,19 +25,19 @@ _QUALIFIED = re.compile(
 )
 _API_SERVER = re.compile(r"kubernetes(?:\.default(?:\.svc(?:\.cluster\.local)?)?)?")
 _DNS_PORT = 53
-_COMMAND = "its command"
 
 
 @dataclass(frozen=True, slots=True)
 class _Use:
     """A host name, and where it is written. ``client`` is None for one in a ConfigMap that no variable comes from.
 
+    ``variable``: the variable or key that has it; empty for a command.
     ``own``: the container asks for this very value, not for a whole ConfigMap that it may share with others.
     """
 
     subject: ObjectId
     path: FieldPath
-    what: str
+    variable: str
     host: str
     port: int | None
     service: Service | None
@@ -46,8 +46,12 @@ class _Use:
     own: bool = False
 
     @property
+    def what(self) -> str:
+        return self.variable or "its command"
+
+    @property
     def facts(self) -> Facts:
-        return Facts(variable="" if self.what == _COMMAND else self.what, host=self.host)
+        return Facts(variable=self.variable, host=self.host)
 
 
 @lru_cache(maxsize=1)
@@ -108,7 +112,7 @@ def _in_commands(audited: Audited) -> Iterator[_Use]:
                 continue
             service = resolve(host, workload.namespace, audited.services)
             if service is not None or "." not in host or _QUALIFIED.fullmatch(host):
-                yield _Use(workload.id, path, _COMMAND, host, port, service, client=workload)
+                yield _Use(workload.id, path, "", host, port, service, client=workload)
 
 
 def _without_service(audited: Audited) -> Iterator[Remark]:
@@ -129,9 +133,11 @@ def _without_service(audited: Audited) -> Iterator[Remark]:
             continue
         if namespace in alike:
             why = f"Service {name} is not headless, or leads to a Service that does not exist"
+            facts = each.facts
         else:
             why = f"namespace {namespace} has no Service {name}" + (f", but {min(alike)} has" if alike else "")
-        yield Remark(each.subject, f"{each.what} names {each.host}: {why}", each.path, facts=each.facts)
+            facts = replace(each.facts, values=(namespace, *sorted(alike)[:1]))
+        yield Remark(each.subject, f"{each.what} names {each.host}: {why}", each.path, facts=facts)
 
 
 def _wrong_port(audited: Audited) -> Iterator[Remark]:
@@ -150,7 +156,8 @@ def _wrong_port(audited: Audited) -> Iterator[Remark]:
             message = (
                 f"{each.what} names {each.host}:{each.port}, but that Service has port {', '.join(map(str, numbers))}"
             )
-            yield Remark(each.subject, message, each.path, facts=each.facts)
+            facts = replace(each.facts, values=tuple(map(str, (each.port, *numbers))))
+            yield Remark(each.subject, message, each.path, facts=facts)
 
 
 def _blocked(audited: Audited) -> Iterator[Remark]:
@@ -164,9 +171,8 @@ def _blocked(audited: Audited) -> Iterator[Remark]:
         )
         if not each.in_cluster and not isolation.may_leave(client, each.port):
             message = f"{each.what} names {address}, but no egress rule lets its pods leave the cluster"
-            yield Remark(
-                client.id, message, path, doubtful=True, facts=replace(each.facts, denied=(Direction.EGRESS.value,))
-            )
+            facts = replace(each.facts, denied=(Direction.EGRESS.value,), values=(address,))
+            yield Remark(client.id, message, path, doubtful=True, facts=facts)
         if each.service is None:
             continue
         ports = [port for port in each.service.ports if each.port in (None, port.number)]
@@ -217,7 +223,8 @@ def _dns_blocked(audited: Audited) -> Iterator[Remark]:
             how = "allowed only over TCP, not UDP" if protocol(isolating) else "not allowed"
             names = f"{needing[workload.id]} does" if workload.id in needing else "names do"
             message = f"policy {isolating[0].name} isolates it, and DNS is {how}: {names} not resolve"
-            yield Remark(workload.id, message, doubtful=workload.id not in needing)
+            facts = Facts.about(isolating[0].name, protocol(isolating), needing.get(workload.id))
+            yield Remark(workload.id, message, doubtful=workload.id not in needing, facts=facts)
 
 
 RULES = (

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.rules.services import monitored
@@ -49,7 +50,10 @@ def _not_selected(audited: Audited) -> Iterator[Remark]:
         wanted = [selector(each.spec.get(key)) for each in servers]
         for known, data in audited.of(kind) if servers else ():
             if not any(each.matches(labels(at(data, "metadata", "labels"))) for each in wanted):
-                yield Remark(known, f"the {key} of {servers[0].known} asks for {wanted[0]}", ("metadata", "labels"))
+                facts = Facts.about(servers[0].known, wanted[0])
+                yield Remark(
+                    known, f"the {key} of {servers[0].known} asks for {wanted[0]}", ("metadata", "labels"), facts=facts
+                )
 
 
 def _scraped(audited: Audited) -> Iterator[tuple[ObjectId, tuple[str | int, ...], Workload, int]]:
@@ -78,9 +82,11 @@ def _blocked(audited: Audited) -> Iterator[Remark]:
     namespaces = [each.namespace for each in servers]
     for known, path, workload, port in _scraped(audited) if isolation.policies else ():
         if not isolation.may_admit(workload, port, namespaces):
-            yield Remark(known, f"no policy lets Prometheus in to port {port} of {workload.id}", path)
+            facts = Facts.about("ingress", workload.id, port)
+            yield Remark(known, f"no policy lets Prometheus in to port {port} of {workload.id}", path, facts=facts)
         elif namespaces and not any(isolation.may_send(each, _POD_LABELS, port, workload) for each in namespaces):
-            yield Remark(known, f"no egress rule lets Prometheus out to port {port}", path)
+            facts = Facts.about("egress", port)
+            yield Remark(known, f"no egress rule lets Prometheus out to port {port}", path, facts=facts)
 
 
 RULES = (

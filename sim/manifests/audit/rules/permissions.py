@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
@@ -38,7 +39,7 @@ def _role(audited: Audited) -> Iterator[Remark]:
             name in _BUILT_IN_ROLES and (kind != "Role" or known.namespace == "kube-system")
         )
         if not built_in and _role_of(audited, known, data) is None:
-            yield Remark(known, audited.absence(kind, name), _ROLE_NAME)
+            yield Remark(known, audited.absence(kind, name), _ROLE_NAME, facts=audited.absence_facts(kind, name))
 
 
 def _accounts(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, str, str]]:
@@ -65,12 +66,13 @@ def _account(audited: Audited) -> Iterator[Remark]:
         found = audited.named("ServiceAccount", name)
         if namespace in found:
             if namespace in populated and (namespace, name) not in used and name not in mentioned:
-                yield Remark(known, f"no pod runs as ServiceAccount {name}", path)
+                yield Remark(known, f"no pod runs as ServiceAccount {name}", path, facts=Facts.about(name))
         elif not all(each.namespace for each in found.values()) or audited.pods.named_by_operator(namespace, name):
             continue  # one without a namespace goes where it is applied
         elif found or namespace in populated:
             where = f", but {min(found)} has" if found else ""
-            yield Remark(known, f"namespace {namespace} has no ServiceAccount {name}{where}", path)
+            facts = Facts.about(namespace, name, min(found, default=None))
+            yield Remark(known, f"namespace {namespace} has no ServiceAccount {name}{where}", path, facts=facts)
 
 
 def _texts(value: Plain) -> Iterator[str]:
@@ -82,19 +84,24 @@ def _texts(value: Plain) -> Iterator[str]:
 
 def _wide(audited: Audited) -> Iterator[Remark]:
     for known, data in audited.of(*_BINDINGS):
-        where = "the cluster" if known.kind == "ClusterRoleBinding" else f"namespace {known.created_in}"
+        scope = None if known.kind == "ClusterRoleBinding" else known.created_in
+        where = f"namespace {scope}" if scope else "the cluster"
         subjects = ", ".join(
             str(each.get("name")) for _, each in members(data, (), "subjects") if each.get("kind") == "ServiceAccount"
         )
         role = _role_of(audited, known, data)
         if subjects and at(data, *_ROLE_NAME) == "cluster-admin":
-            yield Remark(known, f"{subjects} may do everything in {where}", _ROLE_NAME)
+            yield Remark(known, f"{subjects} may do everything in {where}", _ROLE_NAME, facts=Facts.about(subjects))
         for path, rule in members(audited.objects[role], (), "rules") if role and subjects else ():
             resources, verbs = set(texts(rule.get("resources"))), set(texts(rule.get("verbs")))
             if role and not rule.get("resourceNames") and {"", "*"} & set(texts(rule.get("apiGroups"))):
-                allowed = (what for name, any_of, what in _WIDE if resources & {name, "*"} and verbs & {*any_of, "*"})
-                if what := next(allowed, None):
-                    yield Remark(role, f"{subjects} may {what} in {where}", (*path, "resources"))
+                allowed = [
+                    (name, what) for name, any_of, what in _WIDE if resources & {name, "*"} and verbs & {*any_of, "*"}
+                ]
+                if allowed:
+                    resource, what = allowed[0]
+                    facts = Facts.about(subjects, resource, scope)
+                    yield Remark(role, f"{subjects} may {what} in {where}", (*path, "resources"), facts=facts)
 
 
 RULES = (

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.limit_ranges import LimitRanges
 from sim.manifests.audit.model import Remark, Rule, Severity
@@ -46,7 +48,8 @@ _RESTRICTED_VOLUMES = frozenset(
     }
 )
 _CONFINED = frozenset({"RuntimeDefault", "Localhost"})
-_Found = Iterator[tuple[str, FieldPath]]
+_Found = Iterator[tuple[str, FieldPath, Facts]]
+"""Violations of a Pod Security Standard, each with its message and its field."""
 
 
 def _violations(audited: Audited) -> Iterator[Remark]:
@@ -60,33 +63,45 @@ def _violations(audited: Audited) -> Iterator[Remark]:
         found = [*_baseline(workload), *_added_capabilities(workload, _CAPABILITIES[level])]
         if level == "restricted":
             found += _restricted(workload)
-        for message, path in found:
-            yield Remark(workload.id, f"namespace {workload.namespace} enforces {level}: {message}", path)
+        for message, path, violation in found:
+            facts = replace(violation, values=(level, *violation.values))
+            yield Remark(workload.id, f"namespace {workload.namespace} enforces {level}: {message}", path, facts=facts)
 
 
 def _baseline(workload: Workload) -> _Found:
     for key in ("hostNetwork", "hostPID", "hostIPC"):
         if workload.spec.get(key) is True:
-            yield f"{key} is not allowed", (*workload.path, key)
+            yield f"{key} is not allowed", (*workload.path, key), Facts.about(key)
     for path, volume in members(workload.spec, workload.path, "volumes"):
         if volume.get("hostPath") is not None:
-            yield f"hostPath volume {volume.get('name')} is not allowed", (*path, "hostPath")
+            yield (
+                f"hostPath volume {volume.get('name')} is not allowed",
+                (*path, "hostPath"),
+                Facts.about("hostPath", volume.get("name")),
+            )
     for container in workload.containers:
         context = (*container.path, "securityContext")
         if at(container.spec, "securityContext", "privileged") is True:
-            yield f"container {container.name} is privileged", (*context, "privileged")
+            yield (
+                f"container {container.name} is privileged",
+                (*context, "privileged"),
+                Facts.about(container.name, "privileged"),
+            )
         ports = [str(at(port, "hostPort")) for port in entries(container.spec.get("ports")) if at(port, "hostPort")]
         if ports:
-            yield f"container {container.name} uses hostPort {', '.join(ports)}", (*container.path, "ports")
+            facts = Facts.about(container.name, "hostPort", *ports)
+            yield f"container {container.name} uses hostPort {', '.join(ports)}", (*container.path, "ports"), facts
         if _setting(workload, container, "seccompProfile", "type") == "Unconfined":
-            yield f"container {container.name} has seccompProfile Unconfined", (*context, "seccompProfile")
+            facts = Facts.about(container.name, "seccompProfile")
+            yield f"container {container.name} has seccompProfile Unconfined", (*context, "seccompProfile"), facts
 
 
 def _restricted(workload: Workload) -> _Found:
     for path, volume in members(workload.spec, workload.path, "volumes"):
         types = volume.keys() - _RESTRICTED_VOLUMES - {"name", "hostPath"}  # _baseline reports hostPath
         if types:
-            yield f"{', '.join(sorted(types))} volume {volume.get('name')} is not allowed", path
+            facts = Facts.about(*sorted(types), volume.get("name"))
+            yield f"{', '.join(sorted(types))} volume {volume.get('name')} is not allowed", path, facts
     for container in workload.containers:
         context, path = mapping(container.spec.get("securityContext")), (*container.path, "securityContext")
         profile = _setting(workload, container, "seccompProfile", "type")
@@ -98,9 +113,10 @@ def _restricted(workload: Workload) -> _Found:
         }
         missing = [setting for setting, given in required.items() if not given]
         if missing:
-            yield f"container {container.name} needs {', '.join(missing)}", path
+            yield f"container {container.name} needs {', '.join(missing)}", path, Facts.about(container.name, *missing)
         if _setting(workload, container, "runAsUser") == 0:
-            yield f"container {container.name} runs as user 0", (*path, "runAsUser")
+            facts = Facts.about(container.name, "runAsUser")
+            yield f"container {container.name} runs as user 0", (*path, "runAsUser"), facts
 
 
 def _added_capabilities(workload: Workload, allowed: frozenset[str]) -> _Found:
@@ -108,7 +124,8 @@ def _added_capabilities(workload: Workload, allowed: frozenset[str]) -> _Found:
         path = ("securityContext", "capabilities", "add")
         refused = sorted(set(texts(at(container.spec, *path))) - allowed)
         if refused:
-            yield f"container {container.name} adds the capabilities {', '.join(refused)}", (*container.path, *path)
+            message = f"container {container.name} adds the capabilities {', '.join(refused)}"
+            yield message, (*container.path, *path), Facts.about(container.name, "capabilities", *refused)
 
 
 def _setting(workload: Workload, container: Container, *keys: str) -> Plain:
@@ -122,16 +139,21 @@ def _privileged(audited: Audited) -> Iterator[Remark]:
         if workload.id.kind == "DaemonSet" or container.init:  # these prepare nodes and volumes
             continue
         if at(container.spec, "securityContext", "privileged") is True:
-            yield Remark(workload.id, "privileged: true", (*container.path, "securityContext", "privileged"))
+            facts = Facts.about("privileged")
+            yield Remark(
+                workload.id, "privileged: true", (*container.path, "securityContext", "privileged"), facts=facts
+            )
         if _setting(workload, container, "runAsUser") == 0:
-            yield Remark(workload.id, "runAsUser: 0", (*container.path, "securityContext", "runAsUser"))
+            facts = Facts.about("runAsUser")
+            yield Remark(workload.id, "runAsUser: 0", (*container.path, "securityContext", "runAsUser"), facts=facts)
 
 
 def _root_refused(audited: Audited) -> Iterator[Remark]:
     for workload, container in audited.containers():
         if _setting(workload, container, "runAsNonRoot") is True and _setting(workload, container, "runAsUser") == 0:
             message = f"container {container.name} has both runAsNonRoot: true and runAsUser: 0"
-            yield Remark(workload.id, message, (*container.path, "securityContext", "runAsUser"))
+            facts = Facts(container=container.name)
+            yield Remark(workload.id, message, (*container.path, "securityContext", "runAsUser"), facts=facts)
 
 
 POD_REFUSED = Rule(

@@ -33,7 +33,13 @@ def _idle(audited: Audited) -> Iterator[Remark]:
     for known, policy in audited.isolation.policies.items():
         wanted = known.created_in, policy.pod_selector
         if not audited.pods.select(*wanted) and not audited.pods.made_elsewhere(*wanted):
-            yield Remark(known, f"no pod in {known.created_in} matches {policy.pod_selector}", ("spec", "podSelector"))
+            facts = Facts.about(policy.pod_selector)
+            yield Remark(
+                known,
+                f"no pod in {known.created_in} matches {policy.pod_selector}",
+                ("spec", "podSelector"),
+                facts=facts,
+            )
 
 
 def _ignored_rules(audited: Audited) -> Iterator[Remark]:
@@ -41,7 +47,7 @@ def _ignored_rules(audited: Audited) -> Iterator[Remark]:
         for direction, rules in ((Direction.INGRESS, policy.ingress), (Direction.EGRESS, policy.egress)):
             if rules and direction not in policy.policy_types:
                 message = f"its {direction} rules are ignored because policyTypes lacks {direction.title()}"
-                yield Remark(known, message, ("spec", "policyTypes"))
+                yield Remark(known, message, ("spec", "policyTypes"), facts=Facts.about(direction))
 
 
 def _renamed_namespace(audited: Audited) -> Iterator[Remark]:
@@ -51,10 +57,12 @@ def _renamed_namespace(audited: Audited) -> Iterator[Remark]:
         for index, peer in enumerate(rule.peers):
             for name in sorted(renamed.intersection(_named(peer.namespace_selector))):
                 message = f"names namespace {name}, which has another name once it is built"
+                facts = Facts.about(name)
                 yield Remark(
                     known,
                     message,
                     (*path, _PEERS[direction], index, "namespaceSelector", "matchLabels", NAMESPACE_NAME_LABEL),
+                    facts=facts,
                 )
 
 
@@ -112,10 +120,14 @@ def _peer_idle(audited: Audited) -> Iterator[Remark]:
             where, wanted = (*path, _PEERS[direction], index), peer.namespace_selector or EVERYTHING
             selected, uncertain = peers.namespaces(known.created_in, peer)
             if wanted != by_name_only(wanted) and not selected and not uncertain:
-                yield Remark(known, f"no namespace here has the labels {wanted}", (*where, "namespaceSelector"))
+                facts = Facts.about(wanted)
+                yield Remark(
+                    known, f"no namespace here has the labels {wanted}", (*where, "namespaceSelector"), facts=facts
+                )
             elif peers.lacks_pods(known.created_in, peer):
                 message = f"no pod in {', '.join(selected[:3])} matches the peer {peer.pod_selector}"
-                yield Remark(known, message, (*where, "podSelector"))
+                facts = Facts.about(*selected[:3], peer.pod_selector)
+                yield Remark(known, message, (*where, "podSelector"), facts=facts)
 
 
 def _one_sided(audited: Audited) -> Iterator[Remark]:
@@ -140,7 +152,8 @@ def _one_sided(audited: Audited) -> Iterator[Remark]:
                 source, target = pairs[0]
                 side = f"ingress of {target.name}" if direction is Direction.EGRESS else f"egress of {source.name}"
                 message = f"allows {source.name} to reach {target.name}, but no policy allows the {side}"
-                yield Remark(known, message, (*path, _PEERS[direction], index))
+                facts = Facts.about(direction, source.name, target.name)
+                yield Remark(known, message, (*path, _PEERS[direction], index), facts=facts)
 
 
 def _closed(audited: Audited) -> Iterator[Remark]:
@@ -185,17 +198,18 @@ def _voided(audited: Audited) -> Iterator[Remark]:
         if not rule.peers or any(
             peer.ip_block in _ANY_ADDRESS or peer.namespace_selector == EVERYTHING for peer in whole
         ):
-            whom, certain = "everything", True
+            whom, scope, certain = "everything", "cluster", True
         elif any(
             peer.ip_block is None
             and (peer.namespace_selector is None or known.created_in in _named(peer.namespace_selector))
             for peer in whole
         ):
-            whom, certain = "every pod of the namespace", between_pods[known.created_in, direction] > 0
+            whom, scope = "every pod of the namespace", "namespace"
+            certain = between_pods[known.created_in, direction] > 0
         else:
             continue
         message = f"voids {deny_all.name}: for all pods it allows {direction} {_PEERS[direction]} {whom}, on every port"
-        yield Remark(known, message, path, doubtful=not certain)
+        yield Remark(known, message, path, doubtful=not certain, facts=Facts.about(deny_all.name, direction, scope))
 
 
 RULES = (

@@ -66,7 +66,10 @@ def _service_port(audited: Audited) -> Iterator[Remark]:
         selected = audited.selecting[known][1]
         named = isinstance(target, str) and not target.isdecimal()
         if named and selected and all(each.id in written and target not in _names(each) for each in selected):
-            yield Remark(known, f"targetPort {target}: no container of its pods has a port of that name", path)
+            facts = Facts.about(target)
+            yield Remark(
+                known, f"targetPort {target}: no container of its pods has a port of that name", path, facts=facts
+            )
 
 
 def _undeclared(audited: Audited) -> Iterator[Remark]:
@@ -76,17 +79,27 @@ def _undeclared(audited: Audited) -> Iterator[Remark]:
             ports = [port for each in workload.containers for _, port in members(each.spec, (), "ports")]
             protocols = {str(each.get("protocol") or "TCP") for each in ports if each.get("containerPort") == target}
             if protocols and protocol not in protocols:
-                yield Remark(known, f"{workload.id} declares port {target} for {min(protocols)}, not {protocol}", path)
+                facts = Facts.about(workload.id, target, min(protocols), protocol)
+                yield Remark(
+                    known,
+                    f"{workload.id} declares port {target} for {min(protocols)}, not {protocol}",
+                    path,
+                    facts=facts,
+                )
             elif isinstance(target, int) and ports and not protocols and not _is_configured(workload, target):
                 declared = _listed(sorted(_declared(workload)))
-                yield Remark(known, f"no container of {workload.id} declares port {target}, only {declared}", path)
+                facts = Facts.about(workload.id, target, *sorted(_declared(workload)))
+                yield Remark(
+                    known, f"no container of {workload.id} declares port {target}, only {declared}", path, facts=facts
+                )
                 break
     for workload in audited.templates:
         numbers = sorted(_declared(workload))
         for path, probe, port, _ in _probed(workload):
             if isinstance(port, int) and numbers and port not in numbers and not _is_configured(workload, port):
                 message = f"{probe}: no container declares port {port}, only {_listed(numbers)}"
-                yield Remark(workload.id, message, path, facts=Facts(probe=probe, ports=(port,)))
+                facts = Facts(probe=probe, ports=(port,), values=tuple(map(str, numbers)))
+                yield Remark(workload.id, message, path, facts=facts)
 
 
 def _probe_port(audited: Audited) -> Iterator[Remark]:
@@ -94,7 +107,7 @@ def _probe_port(audited: Audited) -> Iterator[Remark]:
         for path, probe, port, names in _probed(workload):
             if isinstance(port, str) and not port.isdecimal() and port not in names:
                 message = f"{probe}: its container has no port named {port}"
-                yield Remark(workload.id, message, path, facts=Facts(probe=probe))
+                yield Remark(workload.id, message, path, facts=Facts(probe=probe, values=(port,)))
 
 
 def _backend_port(audited: Audited) -> Iterator[Remark]:
@@ -104,7 +117,13 @@ def _backend_port(audited: Audited) -> Iterator[Remark]:
             continue
         if not any(str(each.port) in (str(port.number), port.name) for port in service.ports):
             ports = _listed([f"{port.number} ({port.name})" if port.name else port.number for port in service.ports])
-            yield Remark(each.route, f"Service {each.name} has no port {each.port}, only {ports}", (*each.path, "port"))
+            facts = Facts.about(each.name, each.port, ports)
+            yield Remark(
+                each.route,
+                f"Service {each.name} has no port {each.port}, only {ports}",
+                (*each.path, "port"),
+                facts=facts,
+            )
 
 
 def _monitor_port(audited: Audited) -> Iterator[Remark]:
@@ -129,7 +148,8 @@ def _monitor_port(audited: Audited) -> Iterator[Remark]:
         ]
         for path, port in wrong:
             message = f"{selected[0]} has no port named {port}, only {_listed(sorted(names - {'None'}))}"
-            yield Remark(known, message, (*path, "port"), doubtful=len(wrong) < len(endpoints))
+            facts = Facts.about(selected[0], port, *sorted(names - {"None"}))
+            yield Remark(known, message, (*path, "port"), doubtful=len(wrong) < len(endpoints), facts=facts)
 
 
 RULES = (

@@ -33,12 +33,13 @@ def _killed_early(audited: Audited) -> Iterator[Remark]:
         expected_s = _number(mapping(container.spec.get("readinessProbe")), "initialDelaySeconds", 0)
         server = servers.get((workload.id, container.name))
         kills = f"{key} kills container {container.name} after about {killed_s} s"
-        facts = Facts(container=container.name, probe=key)
         if killed_s < expected_s:
             message = f"{kills}, but readinessProbe expects it to need {expected_s} s"
+            facts = Facts(container=container.name, probe=key, values=(str(killed_s), str(expected_s)))
             yield Remark(workload.id, message, (*container.path, key), facts=facts)
         elif server and server.starts_slowly and killed_s <= _SLOW_START_S:
             message = f"{kills}; {server.title} can need longer for its first start or a recovery"
+            facts = Facts(container=container.name, probe=key, server=server.title, values=(str(killed_s),))
             yield Remark(workload.id, message, (*container.path, key), facts=facts)
 
 
@@ -51,7 +52,7 @@ def _unexpanded(audited: Audited) -> Iterator[Remark]:
             for name in _REFERENCE.findall(str(each.get("value"))):
                 if first.get(name, -1) > index and not container.spec.get("envFrom"):
                     message = f"{each.get('name')}: $({name}) is not expanded because {name} is defined after it"
-                    yield Remark(workload.id, message, (*path, "value"))
+                    yield Remark(workload.id, message, (*path, "value"), facts=Facts.about(each.get("name"), name))
         for key in PROBES:
             for name in _REFERENCE.findall(" ".join(texts(at(container.spec, key, "exec", "command")))):
                 if name in container.variables and name not in literal:

@@ -7,6 +7,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.limit_ranges import LimitRanges, quantity
 from sim.manifests.audit.model import Remark, Rule, Severity
@@ -46,12 +47,14 @@ def _quota(audited: Audited) -> Iterator[Remark]:
             total = counted[known.created_in][name] + sum(used * each.replicas for each, used in of_pod)
             if total > most * _ROUNDING:
                 share = f"{total / most:.1f} times as much" if most else "some"
-                yield Remark(known, f"{key}: {limit} for workloads that take {share}", path)
+                facts = Facts.about(key, limit, round(total / most, 1) if most else None)
+                yield Remark(known, f"{key}: {limit} for workloads that take {share}", path, facts=facts)
                 continue
             for each, used in of_pod:
                 if total + used > most * _ROUNDING and may_be_unavailable(audited, each) == 0:
                     message = f"{key}: {limit} leaves no room for the extra pod with which {each.id} is updated"
-                    yield Remark(known, message, path, doubtful=True)
+                    facts = Facts.about(key, limit, each.id, replicas_of=[each.id])
+                    yield Remark(known, message, path, doubtful=True, facts=facts)
 
 
 def _unstated(known: ObjectId, key: str, workloads: Sequence[Workload], ranges: LimitRanges) -> Iterator[Remark]:
@@ -62,8 +65,12 @@ def _unstated(known: ObjectId, key: str, workloads: Sequence[Workload], ranges: 
         for container in workload.containers:
             if ranges.resources(workload, container)[computed[1] or "requests"].get(computed[2]) is None:
                 which = f"{'init ' if container.init else ''}container {container.name}"
+                facts = Facts.about(key, workload.id, container.name)
                 yield Remark(
-                    known, f"{key}: rejects the pods of {workload.id}, {which} sets none", ("spec", "hard", key)
+                    known,
+                    f"{key}: rejects the pods of {workload.id}, {which} sets none",
+                    ("spec", "hard", key),
+                    facts=facts,
                 )
 
 

@@ -121,13 +121,13 @@ def _pod_references(audited: Audited) -> Iterator[Remark]:
             if not there and (each.kind, each.name) not in told:
                 told.add((each.kind, each.name))
                 message = f"{audited.absence(each.kind, each.name)}: pods wait for it"
-                yield Remark(workload.id, message, each.path, facts=Facts(referenced=f"{each.kind} {each.name}"))
+                yield Remark(workload.id, message, each.path, facts=audited.absence_facts(each.kind, each.name))
     for ingress, routes in audited.of("Ingress"):
         for path, tls in members(routes, (), "spec", "tls"):
             name = tls.get("secretName")
             if name and (ingress.created_in, "Secret", str(name)) not in known:
                 message = f"{audited.absence('Secret', name)}: clients get the controller's default certificate"
-                yield Remark(ingress, message, (*path, "secretName"), facts=Facts(referenced=f"Secret {name}"))
+                yield Remark(ingress, message, (*path, "secretName"), facts=audited.absence_facts("Secret", name))
 
 
 def _keys(audited: Audited) -> Iterator[Remark]:
@@ -153,7 +153,7 @@ def _sub_paths(workload: Workload, known: Contents) -> Iterator[Remark]:
                 keys = known.get((workload.namespace, kind, str(name)))
                 if file and keys is not None and not at(source, "items") and file not in keys:
                     message = f"{kind} {name} has no key {file}: subPath mounts an empty folder in place of the file"
-                    facts = Facts(referenced=f"{kind} {name}", key=file)
+                    facts = Facts(referenced=f"{kind} {name}", key=file, field="subPath")
                     yield Remark(workload.id, message, (*path, "subPath"), doubtful=True, facts=facts)
 
 
@@ -163,7 +163,7 @@ def _namespace_missing(audited: Audited) -> Iterator[Remark]:
         if known.namespace not in told and not is_cluster_wide(known.kind):
             told.add(known.namespace)
             message = f"namespace {known.namespace} is not among those that these manifests create"
-            yield Remark(known, message, ("metadata", "namespace"))
+            yield Remark(known, message, ("metadata", "namespace"), facts=Facts.about(known.namespace))
 
 
 def _namespace_omitted(audited: Audited) -> Iterator[Remark]:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
@@ -84,7 +85,8 @@ def _routed_by_a_mesh(audited: Audited) -> Iterator[str]:
         names = (each.partition(".")[0] for each in texts(at(data, "spec", "hosts")))
         yield from (each for each in names if not re.search(rf"'host': '{re.escape(each)}[.']", targets))
     for known, data in audited.of("ServiceProfile"):
-        yield from [known.name.partition(".")[0]] * bool(at(data, "spec", "dstOverrides"))
+        if at(data, "spec", "dstOverrides"):
+            yield known.name.partition(".")[0]
     for _, data in audited.of("HTTPRoute", "GRPCRoute"):
         parents = (each for _, each in members(data, (), "spec", "parentRefs"))
         yield from (str(each.get("name")) for each in parents if each.get("kind") == "Service")
@@ -98,7 +100,8 @@ def _without_pods(audited: Audited) -> Iterator[Remark]:
         is_plain = any(named) and not audited.pods.is_operated(known.created_in, known.name)
         if not selected and (is_plain or not audited.pods.made_elsewhere(known.created_in, wanted)):
             doubtful = audited.may_be_for_another(known, known.name)
-            yield Remark(known, f"no workload here has the labels {wanted}", _SELECTOR, doubtful=doubtful)
+            facts = Facts.about(wanted)
+            yield Remark(known, f"no workload here has the labels {wanted}", _SELECTOR, doubtful=doubtful, facts=facts)
 
 
 def _selects_job(audited: Audited) -> Iterator[Remark]:
@@ -108,11 +111,13 @@ def _selects_job(audited: Audited) -> Iterator[Remark]:
             ports = audited.services[known.created_in, known.name].ports
             # A pod without the named port is no endpoint.
             for job in (each for each in jobs if any(port.target_in(each) for port in ports)):
-                yield Remark(known, f"the pods of {job.id} get a share of its traffic", _SELECTOR)
+                facts = Facts.about(job.id)
+                yield Remark(known, f"the pods of {job.id} get a share of its traffic", _SELECTOR, facts=facts)
     for known, spec, selected in audited.pods.under_budgets():
         if isinstance(spec.get("minAvailable"), int) and not all(each.runs_to_completion for each in selected):
             for job in (each for each in selected if each.id.kind in {"Job", "CronJob"}):
-                yield Remark(known, f"the pods of {job.id} count as available replicas", _SELECTOR)
+                facts = Facts.about(job.id)
+                yield Remark(known, f"the pods of {job.id} count as available replicas", _SELECTOR, facts=facts)
 
 
 def _backend_missing(audited: Audited) -> Iterator[Remark]:
@@ -120,14 +125,18 @@ def _backend_missing(audited: Audited) -> Iterator[Remark]:
         if (each.namespace, each.name) not in audited.services and not audited.pods.named_by_operator(
             each.namespace, each.name
         ):
-            yield Remark(each.route, audited.absence("Service", each.name), (*each.path, "name"))
+            facts = audited.absence_facts("Service", each.name)
+            yield Remark(each.route, audited.absence("Service", each.name), (*each.path, "name"), facts=facts)
 
 
 def _monitor_idle(audited: Audited) -> Iterator[Remark]:
     for known, data, selected in monitored(audited):
         if selected is not None and not selected:
             what = "pod" if known.kind == "PodMonitor" else "Service"
-            yield Remark(known, f"no {what} here has the labels {selector(at(data, *_SELECTOR))}", _SELECTOR)
+            facts = Facts.about(selector(at(data, *_SELECTOR)))
+            yield Remark(
+                known, f"no {what} here has the labels {selector(at(data, *_SELECTOR))}", _SELECTOR, facts=facts
+            )
 
 
 def _taken(audited: Audited) -> Iterator[Remark]:
@@ -136,14 +145,20 @@ def _taken(audited: Audited) -> Iterator[Remark]:
         for path, port in members(data, (), "spec", "ports"):
             number = port.get("nodePort")
             if number and first.setdefault(str(number), known) != known:
-                yield Remark(known, f"nodePort {number} is that of {first[str(number)]}", (*path, "nodePort"))
+                facts = Facts.about(number, first[str(number)])
+                yield Remark(
+                    known, f"nodePort {number} is that of {first[str(number)]}", (*path, "nodePort"), facts=facts
+                )
     for known, data in audited.of("Ingress"):
         annotations = labels(at(data, "metadata", "annotations"))
         controller = at(data, "spec", "ingressClassName") or annotations.get("kubernetes.io/ingress.class")
         for path, host, each in _ingress_paths(data) if not any("canary" in key for key in annotations) else ():
             route = str(controller), str(host), str(each.get("path") or "/"), each.get("pathType") == "Exact"
             if host and first.setdefault(route, known) != known:
-                yield Remark(known, f"{host}{route[2]} is also a route of {first[route]}", path, doubtful=True)
+                facts = Facts.about(host, route[2], first[route])
+                yield Remark(
+                    known, f"{host}{route[2]} is also a route of {first[route]}", path, doubtful=True, facts=facts
+                )
 
 
 def _governing(audited: Audited) -> Iterator[Remark]:
@@ -153,7 +168,8 @@ def _governing(audited: Audited) -> Iterator[Remark]:
             audited.workloads.get((known.created_in, known.kind, known.name)),
         )
         if name and workload and workload.replicas > 1 and (known.created_in, str(name)) not in audited.services:
-            yield Remark(known, audited.absence("Service", name), ("spec", "serviceName"))
+            facts = audited.absence_facts("Service", name)
+            yield Remark(known, audited.absence("Service", name), ("spec", "serviceName"), facts=facts)
 
 
 RULES = (

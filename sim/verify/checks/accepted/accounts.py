@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 from urllib.parse import unquote
 
+from sim.facts import Facts, Problem
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Server, Workload
 from sim.manifests.read.values import entries, mapping
@@ -82,148 +84,254 @@ _CREATES_ACCOUNTS = re.compile(
 )
 
 
+class _Setting(NamedTuple):
+    variable: str
+    value: Value
+
+
 @dataclass(frozen=True, slots=True)
 class _Login:
-    """A client's variables for one server; each is a name and a value."""
+    """A client's variables for one server."""
 
-    user: tuple[str, Value] | None
-    password: tuple[str, Value] | None
-    database: tuple[str, Value] | None
+    user: _Setting | None
+    password: _Setting | None
+    database: _Setting | None
+
+
+@dataclass(frozen=True, slots=True)
+class _Client:
+    """A container that names a server in one of its variables, and what it logs in with."""
+
+    host: HostReference
+    container: Container
+    login: _Login
+    server: Server
+    inventory: Inventory
+
+    @property
+    def user(self) -> str | None:
+        return self.login.user.value.text if self.login.user else None
+
+    @property
+    def is_root(self) -> bool:
+        return self.user is not None and self.user == text_of(self.server.credentials.root_user)
+
+    @property
+    def uses_initial_account(self) -> bool:
+        """Whether it logs in to an account that the server is started with."""
+        server_user = self.server.credentials.user
+        if self.is_root or (self.login.user is None and server_user is None):
+            return True
+        return self.user is not None and server_user is not None and self.user == server_user.text
+
+    @property
+    def expected_password(self) -> Value | None:
+        credentials = self.server.credentials
+        return credentials.root_password if self.is_root else credentials.password
+
+    def aspect(self, variable: str) -> str:
+        return f"{variable} of {self.container.name}"
+
+    def failed(self, rule: Rule, variable: str, message: str, *evidence: str, values: Sequence[str] = ()) -> Result:
+        return rule.failed(
+            self.host.workload.id,
+            message,
+            *evidence,
+            place=_place(self.host.workload, self.container, variable, self.inventory),
+            aspect=self.aspect(variable),
+            facts=Facts.about(self.server.workload.name, *values),
+        )
 
 
 def account_results(inventory: Inventory) -> Iterator[Result]:
+    """Checks each server's password, and each client's login against its server."""
+    for server in inventory.servers:
+        yield from _weak_password(server, inventory)
+    scripts = "\n".join(filter(_CREATES_ACCOUNTS.search, commands_and_files(inventory)))
+    for client in _clients(inventory):
+        yield from _wrong_password(client, scripts)
+        yield from _missing_password(client)
+        yield from _administrator(client)
+        yield from _unknown_account(client, scripts)
+
+
+def _clients(inventory: Inventory) -> Iterator[_Client]:
     servers = {server.workload.id: server for server in reversed(inventory.servers)}
-    scripts = "\n".join(filter(_CREATES_ACCOUNTS.search, _scripts(inventory)))
-    for own in inventory.servers:
-        yield from _weak_password(own, inventory)
     for host in inventory.hosts:
         server = servers.get(host.targets[0].id) if len(host.targets) == 1 else None
         if server and server.workload is not host.workload and _is_its_port(host, server):
-            container = next(each for each in host.workload.containers if each.name == host.container)
-            yield from _login_results(host, container, server, scripts, inventory)
+            container = container_of(host)
+            yield _Client(host, container, login_of(host.variable, container.variables), server, inventory)
+
+
+def container_of(host: HostReference) -> Container:
+    return next(container for container in host.workload.containers if container.name == host.container)
 
 
 def client_accounts(server: Server, inventory: Inventory) -> Iterator[tuple[ObjectId, str, Credentials]]:
     """Each client that has a password for it, with that variable. What it does not name is taken from the server."""
-    given = server.credentials
     for host in inventory.hosts:
-        is_client = [each.id for each in host.targets] == [
-            server.workload.id
-        ] and host.workload.id != server.workload.id
-        if is_client and _is_its_port(host, server):
-            container = next(each for each in host.workload.containers if each.name == host.container)
-            login = login_of(host.variable, container.variables)
-            if login.password:
-                user, database = login.user[1] if login.user else given.user, login.database
-                own = replace(given, user=user, password=login.password[1], root_password=login.password[1])
-                yield host.workload.id, login.password[0], replace(own, database=database[1]) if database else own
+        leads_to_server = [target.id for target in host.targets] == [server.workload.id]
+        if not leads_to_server or host.workload.id == server.workload.id or not _is_its_port(host, server):
+            continue
+        login = login_of(host.variable, container_of(host).variables)
+        if login.password is None:
+            continue
+        account = replace(server.credentials, password=login.password.value, root_password=login.password.value)
+        if login.user:
+            account = replace(account, user=login.user.value)
+        if login.database:
+            account = replace(account, database=login.database.value)
+        yield host.workload.id, login.password.variable, account
 
 
 def changes_accounts(server: Server, inventory: Inventory) -> bool:
-    """Whether a command or a file may do so on a server that has data. Init scripts run only on an empty one."""
-    near = (each for each in inventory.workloads if each.namespace == server.workload.namespace)
-    containers = [each for workload in near for each in workload.containers]
-    files = (file for each in containers for path, file in each.files.items() if "initdb" not in path)
-    words = (word for each in containers for word in each.words)
-    return any(_CREATES_ACCOUNTS.search(text_of(each)) for each in (*files, *words))
+    """Whether a command or a file may change the accounts of a server that has data.
+
+    Init scripts do not count: they run only on an empty one.
+    """
+    neighbours = (workload for workload in inventory.workloads if workload.namespace == server.workload.namespace)
+    containers = [container for workload in neighbours for container in workload.containers]
+    files = (file for container in containers for path, file in container.files.items() if "initdb" not in path)
+    words = (word for container in containers for word in container.words)
+    return any(_CREATES_ACCOUNTS.search(text_of(value)) for value in (*files, *words))
 
 
-def _scripts(inventory: Inventory) -> set[str]:
-    containers = [each for workload in inventory.workloads for each in workload.containers]
-    return {value.text or "" for each in containers for value in (*each.words, *each.files.values())}
+def commands_and_files(inventory: Inventory) -> set[str]:
+    """The text of each word of a command, and of each mounted file."""
+    containers = [container for workload in inventory.workloads for container in workload.containers]
+    return {text_of(value) for container in containers for value in (*container.words, *container.files.values())}
 
 
 def _is_its_port(host: HostReference, server: Server) -> bool:
     ports = host.service.ports if host.service else ()
     return host.port is None or any(
-        each.number == host.port and each.target_in(server.workload) == server.port for each in ports
+        port.number == host.port and port.target_in(server.workload) == server.port for port in ports
     )
 
 
 def _weak_password(server: Server, inventory: Inventory) -> Iterator[Result]:
-    given, subject = server.credentials, server.workload.id
-    password = given.root_password if given.root_user else given.password
+    credentials, subject = server.credentials, server.workload.id
+    if credentials.asks_no_password and server.known_image:
+        place = _place(server.workload, server.container, "", inventory)
+        yield WEAK_PASSWORD.failed(subject, "it asks for no password", place=place)
+        return
+    password = credentials.root_password if credentials.root_user else credentials.password
+    if password is None or password.text is None:
+        return
+    if password.text.lower() not in _FIRST_GUESSES:
+        yield WEAK_PASSWORD.passed(subject, "its password is not a default one")
+        return
+    variable = _variable_with(password, server.container)
     # An image of the user's own may set a password; so may a configuration that discovery cannot read.
-    plain = server.known_image and not server.container.files
-    if given.asks_no_password and server.known_image:
-        yield WEAK_PASSWORD.failed(
-            subject, "it asks for no password", place=_place(server.workload, server.container, "", inventory)
-        )
-    elif password is not None and password.text is not None:
-        name = next((name for name, each in server.container.variables.items() if each is password), "")
-        if password.text.lower() not in _FIRST_GUESSES:
-            yield WEAK_PASSWORD.passed(subject, "its password is not a default one")
-        elif name or password.source or plain:
-            evidence = ["that account may log in from any host"] * given.root_from_anywhere
-            what = "empty" if not password.text else "a well-known one" if name else "the image's default"
-            place = _place(server.workload, server.container, name, inventory)
-            yield WEAK_PASSWORD.failed(subject, f"the password of its administrator is {what}", *evidence, place=place)
+    is_plain_image = server.known_image and not server.container.files
+    if variable or password.source or is_plain_image:
+        yield _guessable_password(server, password, variable, inventory)
 
 
-def login_of(variable: str, variables: Mapping[str, Value]) -> _Login:
-    """``DB_HOST`` goes with ``DB_USERNAME`` and ``DB_PASSWORD``; a URL may have both in it."""
-    address = variables[variable]
-    if inside := _ACCOUNT_IN_URL.search(address.text or ""):
-        user, password = ((variable, Value(unquote(text), address.source, address.key)) for text in inside.groups())
-        return _Login(user if inside[1] else None, password, None)
-    prefix = _ADDRESS_SUFFIX.sub("", variable)
+def _variable_with(value: Value, container: Container) -> str:
+    return next((name for name, candidate in container.variables.items() if candidate is value), "")
 
-    def beside(*suffixes: str) -> tuple[str, Value] | None:
-        names = (f"{prefix}_{suffix}" for suffix in suffixes)
-        return next(((name, variables[name]) for name in names if name in variables), None)
 
-    return _Login(
-        beside("USER", "USERNAME", "ACCESS_KEY"), beside("PASSWORD", "PASS", "SECRET_KEY"), beside("DATABASE", "NAME")
+def _guessable_password(server: Server, password: Value, variable: str, inventory: Inventory) -> Result:
+    if not password.text:
+        problem, what = Problem.EMPTY_CREDENTIALS, "empty"
+    elif variable:
+        problem, what = Problem.WELL_KNOWN_CREDENTIALS, "a well-known one"
+    else:
+        problem, what = Problem.DEFAULT_CREDENTIALS, "the image's default"
+    evidence = ["that account may log in from any host"] if server.credentials.root_from_anywhere else []
+    return WEAK_PASSWORD.failed(
+        server.workload.id,
+        f"the password of its administrator is {what}",
+        *evidence,
+        place=_place(server.workload, server.container, variable, inventory),
+        facts=Facts(problem=problem),
     )
 
 
-def _login_results(
-    host: HostReference, container: Container, server: Server, scripts: str, inventory: Inventory
-) -> Iterator[Result]:
-    login, given, subject = login_of(host.variable, container.variables), server.credentials, host.workload.id
-    user = login.user[1].text if login.user else None
-    is_root = user is not None and user == text_of(given.root_user)
-    own = given.user.text if given.user else None
-    same_account = is_root or (user == own and (user is not None or (login.user is None and given.user is None)))
-
-    def failed(rule: Rule, variable: str, message: str, *evidence: str) -> Result:
-        place = _place(host.workload, container, variable, inventory)
-        return rule.failed(subject, message, *evidence, place=place, aspect=f"{variable} of {container.name}")
-
-    expected, name = given.root_password if is_root else given.password, server.workload.name
-    if login.password and expected and same_account and None not in {login.password[1].text, expected.text}:
-        variable, value = login.password
-        if value.text == expected.text:
-            yield WRONG_PASSWORD.passed(subject, f"{variable} matches", aspect=f"{variable} of {container.name}")
-        elif not (value.text and (value.text in scripts or "$" in value.text)):
-            sources = f"client: {_source(value)}", f"server: {_source(expected)}"
-            yield failed(
-                WRONG_PASSWORD, variable, f"{variable} is not the password that {name} is started with", *sources
-            )
-    if (
-        login.password is None
-        and expected
-        and not (given.user or given.root_user)
-        and not _may_have(container, expected)
-    ):
-        yield failed(
-            NO_PASSWORD, host.variable, f"{host.variable} names {name}, but no variable or file has its password"
+def login_of(variable: str, variables: Mapping[str, Value]) -> _Login:
+    """The login that goes with an address: ``DB_USERNAME`` and ``DB_PASSWORD`` for ``DB_HOST``, or that in a URL."""
+    address = variables[variable]
+    if account := _ACCOUNT_IN_URL.search(address.text or ""):
+        user, password = (
+            _Setting(variable, Value(unquote(text), address.source, address.key)) for text in account.groups()
         )
-    if login.user and (is_root or (same_account and not given.root_user)):
-        yield failed(ADMINISTRATOR, login.user[0], f"{login.user[0]} is the administrator of {name}")
-    if given.root_user and server.known_image:
-        built_in = " ".join(server.store.built_in_databases)
-        for wanted, created in ((None if is_root else login.user, given.user), (login.database, given.database)):
-            text = wanted[1].text if wanted else None
-            if wanted and text and created and created.text not in {None, text} and text not in f"{scripts} {built_in}":
-                yield failed(UNKNOWN_ACCOUNT, wanted[0], f"{wanted[0]} is {text}, but {name} creates {created.text}")
+        return _Login(user=user if account[1] else None, password=password, database=None)
+    prefix = _ADDRESS_SUFFIX.sub("", variable)
+
+    def beside(*suffixes: str) -> _Setting | None:
+        names = (f"{prefix}_{suffix}" for suffix in suffixes)
+        return next((_Setting(name, variables[name]) for name in names if name in variables), None)
+
+    return _Login(
+        user=beside("USER", "USERNAME", "ACCESS_KEY"),
+        password=beside("PASSWORD", "PASS", "SECRET_KEY"),
+        database=beside("DATABASE", "NAME"),
+    )
+
+
+def _wrong_password(client: _Client, scripts: str) -> Iterator[Result]:
+    expected = client.expected_password
+    if not (client.login.password and expected and client.uses_initial_account):
+        return
+    variable, password = client.login.password
+    if password.text is None or expected.text is None:
+        return
+    may_be_set_later = bool(password.text) and (password.text in scripts or "$" in password.text)
+    if password.text == expected.text:
+        yield WRONG_PASSWORD.passed(client.host.workload.id, f"{variable} matches", aspect=client.aspect(variable))
+    elif not may_be_set_later:
+        message = f"{variable} is not the password that {client.server.workload.name} is started with"
+        sources = f"client: {_source(password)}", f"server: {_source(expected)}"
+        yield client.failed(WRONG_PASSWORD, variable, message, *sources)
+
+
+def _missing_password(client: _Client) -> Iterator[Result]:
+    """Only for a server without user names, such as Redis."""
+    credentials, expected = client.server.credentials, client.expected_password
+    if client.login.password or credentials.user or credentials.root_user:
+        return
+    if expected and not _may_have(client.container, expected):
+        variable = client.host.variable
+        message = f"{variable} names {client.server.workload.name}, but no variable or file has its password"
+        yield client.failed(NO_PASSWORD, variable, message)
+
+
+def _administrator(client: _Client) -> Iterator[Result]:
+    uses_only_account = client.uses_initial_account and not client.server.credentials.root_user
+    if client.login.user and (client.is_root or uses_only_account):
+        variable = client.login.user.variable
+        yield client.failed(
+            ADMINISTRATOR, variable, f"{variable} is the administrator of {client.server.workload.name}"
+        )
+
+
+def _unknown_account(client: _Client, scripts: str) -> Iterator[Result]:
+    server, credentials = client.server, client.server.credentials
+    if not (credentials.root_user and server.known_image):
+        return
+    created_otherwise = f"{scripts} {' '.join(server.store.built_in_databases)}"
+    user = None if client.is_root else client.login.user
+    for setting, created in ((user, credentials.user), (client.login.database, credentials.database)):
+        if setting is None or created is None or created.text is None:
+            continue
+        name = setting.value.text
+        if name and name != created.text and name not in created_otherwise:
+            message = f"{setting.variable} is {name}, but {server.workload.name} creates {created.text}"
+            yield client.failed(UNKNOWN_ACCOUNT, setting.variable, message, values=(name, created.text))
 
 
 def _may_have(container: Container, password: Value) -> bool:
-    values = (*container.variables.values(), *container.files.values(), *container.words)
-    from_secrets = any(mapping(each).get("secretRef") for each in entries(container.spec.get("envFrom")))
-    secret = (each for each in values if each.from_secret and (each.text is None or password.text is None))
-    return from_secrets or any(secret) or any(password.text and password.text in (each.text or "") for each in values)
+    """Whether the container has the password, or something from a Secret that may be it."""
+    if any(mapping(source).get("secretRef") for source in entries(container.spec.get("envFrom"))):
+        return True
+    for value in (*container.variables.values(), *container.files.values(), *container.words):
+        if value.from_secret and (value.text is None or password.text is None):
+            return True
+        if password.text and password.text in text_of(value):
+            return True
+    return False
 
 
 def _source(value: Value) -> str:
@@ -231,7 +339,7 @@ def _source(value: Value) -> str:
 
 
 def _place(workload: Workload, container: Container, variable: str, inventory: Inventory) -> Place:
-    names = [mapping(each).get("name") for each in entries(container.spec.get("env"))]
-    return inventory.locate(
-        workload.id, *container.path, *(("env", names.index(variable)) if variable in names else ())
-    )
+    """Where the variable is written; the container, if it is not in its ``env``."""
+    names = [mapping(entry).get("name") for entry in entries(container.spec.get("env"))]
+    path = ("env", names.index(variable)) if variable in names else ()
+    return inventory.locate(workload.id, *container.path, *path)

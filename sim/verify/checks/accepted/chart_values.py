@@ -33,37 +33,49 @@ _Path = tuple[str, ...]
 
 
 def chart_value_results(manifests: ManifestSet, values: Sequence[Path], base: Path) -> Iterator[Result]:
-    """The same ``values`` go to every chart, so they are judged only if there is one chart."""
-    charts = [part for part in {each.part for each in manifests.read} if (part / CHART_FILE).is_file()]
-    for chart in sorted(charts):
-        sources = [each for each in (chart / "templates").rglob("*") if each.is_file()]
-        output = json.dumps([each.data for each in manifests.read if each.part == chart])
-        words = set(_READ_KEY.findall("\n".join(map(text_of, sources))))
-        subcharts = set(_subcharts(chart))
-        switches: dict[_Path, tuple[bool, Location]] = {}
-        for file in (chart / "values.yaml", *(values if len(charts) == 1 else ())):
-            document = document_of(file)
-            for path, enabled in _switches(document.data, ()):
-                switches[path] = enabled, Location(file.resolve(), document.position((*path, "enabled")).key.line)
-        for path, (enabled, location) in switches.items():
-            key = path[-1]
-            switched_off = any(not switches[path[:end]][0] for end in range(1, len(path)) if path[:end] in switches)
-            ours = path[0] not in {*subcharts, "global"} and (len(path) == 1 or _FEATURES.fullmatch(key))
-            if (
-                enabled
-                and ours
-                and not switched_off
-                and key not in words
-                and not re.search(rf"\b{re.escape(key)}\\?\"?:", output)
-            ):
-                name = ".".join(path)
-                place = Place(location.relative_to(base), location.line)
-                yield WITHOUT_EFFECT.failed(
-                    f"Chart {chart.name}",
-                    f"{name}.enabled is true, but no template reads {key}",
-                    place=place,
-                    aspect=name,
-                )
+    """Finds the switches in each chart's values that nothing reads.
+
+    The same ``values`` go to every chart, so they are judged only if there is one chart.
+    """
+    parts = {manifest.part for manifest in manifests.read}
+    charts = sorted(part for part in parts if (part / CHART_FILE).is_file())
+    extra_files = values if len(charts) == 1 else ()
+    for chart in charts:
+        output = json.dumps([manifest.data for manifest in manifests.read if manifest.part == chart])
+        for path, location in _unread_switches(chart, (chart / "values.yaml", *extra_files), output):
+            name = ".".join(path)
+            yield WITHOUT_EFFECT.failed(
+                f"Chart {chart.name}",
+                f"{name}.enabled is true, but no template reads {path[-1]}",
+                place=Place(location.relative_to(base), location.line),
+                aspect=name,
+            )
+
+
+def _unread_switches(chart: Path, files: Sequence[Path], output: str) -> Iterator[tuple[_Path, Location]]:
+    """The chart's own switches that are on, and whose key is neither in a template nor in its rendered ``output``."""
+    templates = [file for file in (chart / "templates").rglob("*") if file.is_file()]
+    read_keys = set(_READ_KEY.findall("\n".join(map(text_of, templates))))
+    foreign_keys = {*_subcharts(chart), "global"}
+    for path, location in _enabled_switches(files):
+        key = path[-1]
+        is_own_feature = path[0] not in foreign_keys and (len(path) == 1 or _FEATURES.fullmatch(key))
+        if is_own_feature and key not in read_keys and not re.search(rf"\b{re.escape(key)}\\?\"?:", output):
+            yield path, location
+
+
+def _enabled_switches(files: Sequence[Path]) -> Iterator[tuple[_Path, Location]]:
+    """The switches that are on, like all those above them. A later file overrides an earlier one."""
+    is_enabled: dict[_Path, bool] = {}
+    locations: dict[_Path, Location] = {}
+    for file in files:
+        document = document_of(file)
+        for path, enabled in _switches(document.data, ()):
+            is_enabled[path] = enabled
+            locations[path] = Location(file.resolve(), document.position((*path, "enabled")).key.line)
+    for path, location in locations.items():
+        if all(is_enabled.get(path[:end], True) for end in range(1, len(path) + 1)):
+            yield path, location
 
 
 def _switches(value: Plain, path: _Path) -> Iterator[tuple[_Path, bool]]:
@@ -74,9 +86,10 @@ def _switches(value: Plain, path: _Path) -> Iterator[tuple[_Path, bool]]:
 
 
 def _subcharts(chart: Path) -> Iterator[str]:
-    """Their values are read by templates that are not this chart's; so are the keys of their conditions."""
-    yield from (re.sub(r"-v?\d.*", "", each.name) for each in chart.glob("charts/*"))
+    """The top-level keys that belong to subcharts: their names, aliases and conditions. Other templates read those."""
+    yield from (re.sub(r"-v?\d.*", "", subchart.name) for subchart in chart.glob("charts/*"))
     for file in (CHART_FILE, "requirements.yaml"):
-        for each in map(mapping, entries(mapping(document_of(chart / file).data).get("dependencies"))):
-            yield from (str(each.get("name")), str(each.get("alias")))
-            yield from (path.strip().partition(".")[0] for path in str(each.get("condition")).split(","))
+        for dependency in map(mapping, entries(mapping(document_of(chart / file).data).get("dependencies"))):
+            yield str(dependency.get("name"))
+            yield str(dependency.get("alias"))
+            yield from (path.strip().partition(".")[0] for path in str(dependency.get("condition")).split(","))

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Rule, Severity, Step
+from sim.servers.container import Container, text_of
 
 CANNOT_FAIL = Rule(
     "job-cannot-fail",
@@ -24,19 +25,34 @@ _ECHO = re.compile(r"echo\b[^|&>$`]*")
 
 
 def job_results(inventory: Inventory) -> Iterator[Result]:
-    """A shell's exit code is that of its last command, and ``echo`` always succeeds."""
-    for workload in (each for each in inventory.workloads if each.runs_to_completion):
-        for container in workload.containers:
-            shell, flag, script, *_ = (*(word.text or "" for word in container.words), "", "", "")
-            if not (_SHELL.fullmatch(shell) and flag == "-c") or _HANDLES_FAILURE.search(script):
-                continue
-            joined = re.sub(r"(\\|&&|\|)[ \t]*\n", r"\1 ", script)
-            commands = [each.strip() for each in re.split(r"[;\n]", joined) if each.strip()[:1] not in {"", "#"}]
-            if commands and _ECHO.fullmatch(commands[-1]) and not all(map(_ECHO.fullmatch, commands)):
+    """Finds the containers of Jobs whose script always exits with 0."""
+    jobs = (workload for workload in inventory.workloads if workload.runs_to_completion)
+    for job in jobs:
+        for container in job.containers:
+            if _hides_failures(_script_of(container)):
                 key = "args" if "args" in container.spec else "command"
                 yield CANNOT_FAIL.failed(
-                    workload.id,
+                    job.id,
                     "its script goes on after a failed command, and ends with echo",
-                    place=inventory.locate(workload.id, *container.path, key),
+                    place=inventory.locate(job.id, *container.path, key),
                     aspect=container.name,
                 )
+
+
+def _script_of(container: Container) -> str:
+    """What it runs with ``sh -c``; empty if it runs something else."""
+    match [text_of(word) for word in container.words]:
+        case [shell, "-c", script, *_] if _SHELL.fullmatch(shell):
+            return script
+        case _:
+            return ""
+
+
+def _hides_failures(script: str) -> bool:
+    """Whether it does some work and then ends with ``echo``, whose exit code, always 0, becomes the shell's."""
+    if _HANDLES_FAILURE.search(script):
+        return False
+    joined = re.sub(r"(\\|&&|\|)[ \t]*\n", r"\1 ", script)
+    lines = (line.strip() for line in re.split(r"[;\n]", joined))
+    is_echo = [bool(_ECHO.fullmatch(line)) for line in lines if line and not line.startswith("#")]
+    return bool(is_echo) and is_echo[-1] and not all(is_echo)

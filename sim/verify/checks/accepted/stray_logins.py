@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
+from sim.facts import Facts
 from sim.manifests.discover.commands import logins_in
 from sim.manifests.discover.containers import Sources
 from sim.manifests.discover.hosts import hosts_in, resolve
@@ -14,7 +15,7 @@ from sim.manifests.discover.model import Server
 from sim.result import Result, Rule, Severity, Step
 from sim.servers.container import Value, text_of
 from sim.topology.object_id import ObjectId
-from sim.verify.checks.accepted.accounts import WRONG_PASSWORD, login_of
+from sim.verify.checks.accepted.accounts import WRONG_PASSWORD, commands_and_files, container_of, login_of
 
 OTHER_DATABASE = Rule(
     "job-uses-other-database",
@@ -30,9 +31,11 @@ _CHANGES_PASSWORDS = re.compile(r"ALTER\s+(?:USER|ROLE)|SET\s+PASSWORD|change_pa
 
 
 class _Servers:
+    """Finds the server that a host name leads to."""
+
     def __init__(self, inventory: Inventory) -> None:
-        self._services = {(each.id.created_in, each.id.name): each for each in inventory.services}
-        self._servers = {each.workload.id: each for each in reversed(inventory.servers)}
+        self._services = {(service.id.created_in, service.id.name): service for service in inventory.services}
+        self._servers = {server.workload.id: server for server in reversed(inventory.servers)}
 
     def at(self, host: str, namespace: str) -> Server | None:
         service = resolve(host, namespace, self._services)
@@ -40,81 +43,107 @@ class _Servers:
 
 
 def stray_login_results(inventory: Inventory) -> Iterator[Result]:
+    """Checks the passwords in commands and Secrets, unless a script changes passwords; and the databases of Jobs."""
     servers = _Servers(inventory)
-    values = (
-        one
-        for workload in inventory.workloads
-        for each in workload.containers
-        for one in (*each.words, *each.files.values())
-    )
-    if not any(_CHANGES_PASSWORDS.search(text_of(each)) for each in values):
+    if not any(map(_CHANGES_PASSWORDS.search, commands_and_files(inventory))):
         yield from _in_commands(inventory, servers)
         yield from _in_secrets(inventory, servers)
-    yield from _databases(inventory, servers)
+    yield from _databases_of_jobs(inventory, servers)
 
 
-def _differs(server: Server, user: Value | None, password: Value | None) -> bool:
-    """Only for an account that the server is started with, and where both passwords are known."""
-    given, name = server.credentials, text_of(user)
-    is_root = bool(name) and name == text_of(given.root_user)
-    expected = given.root_password if is_root else given.password if name == text_of(given.user) else None
-    if expected is None or password is None or not expected.text or not password.text:
-        return False
-    return password.text != expected.text and "$" not in password.text + expected.text
+def _is_wrong_password(server: Server, user: Value | None, password: Value | None) -> bool:
+    """True only for an account that the server is started with, and where both passwords are known."""
+    actual, expected = text_of(password), text_of(_initial_password(server, text_of(user)))
+    return bool(actual and expected) and actual != expected and "$" not in actual + expected
+
+
+def _initial_password(server: Server, user: str) -> Value | None:
+    credentials = server.credentials
+    if user and user == text_of(credentials.root_user):
+        return credentials.root_password
+    return credentials.password if user == text_of(credentials.user) else None
 
 
 def _in_commands(inventory: Inventory, servers: _Servers) -> Iterator[Result]:
     for workload in inventory.workloads:
-        for container, login in ((each, one) for each in workload.containers for one in logins_in(each)):
-            server = servers.at(login.host, workload.namespace)
-            # A ping succeeds without a login.
-            if server and "admin" not in login.tool and _differs(server, login.user, login.password):
-                yield WRONG_PASSWORD.failed(
-                    workload.id,
-                    f"{login.tool} logs in to {server.workload.name} with another password than that is started with",
-                    place=inventory.locate(
-                        workload.id, *container.path, "args" if "args" in container.spec else "command"
-                    ),
-                    aspect=f"{login.tool} of {container.name}",
-                )
+        for container in workload.containers:
+            key = "args" if "args" in container.spec else "command"
+            for login in logins_in(container):
+                server = servers.at(login.host, workload.namespace)
+                is_ping = "admin" in login.tool  # which succeeds without a login
+                if server and not is_ping and _is_wrong_password(server, login.user, login.password):
+                    name = server.workload.name
+                    yield WRONG_PASSWORD.failed(
+                        workload.id,
+                        f"{login.tool} logs in to {name} with another password than that is started with",
+                        place=inventory.locate(workload.id, *container.path, key),
+                        aspect=f"{login.tool} of {container.name}",
+                        facts=Facts.about(name),
+                    )
 
 
 def _in_secrets(inventory: Inventory, servers: _Servers) -> Iterator[Result]:
-    """A warning, since no container here reads that password."""
-    containers = (each for workload in inventory.workloads for each in workload.containers)
-    read = {(one.source, one.key) for each in containers for one in each.variables.values()}
+    """Finds wrong passwords in Secrets that no container here reads, which makes them warnings."""
+    containers = (container for workload in inventory.workloads for container in workload.containers)
+    read_keys = {(value.source, value.key) for container in containers for value in container.variables.values()}
+    for secret, key, server, content in _addresses_in_secrets(inventory, servers):
+        login = login_of(key, content)
+        if login.password is None:
+            continue
+        user = login.user.value if login.user else None
+        password = login.password.value
+        if (secret, password.key) not in read_keys and _is_wrong_password(server, user, password):
+            yield WRONG_PASSWORD.failed(
+                secret,
+                f"{password.key} is not the password that {server.workload.name} is started with",
+                place=inventory.locate(secret),
+                aspect=key,
+                severity=Severity.WARNING,
+                facts=Facts.about(password.key, server.workload.name),
+            )
+
+
+def _addresses_in_secrets(
+    inventory: Inventory, servers: _Servers
+) -> Iterator[tuple[ObjectId, str, Server, Mapping[str, Value]]]:
+    """Each Secret and key that has the address of a server, with that server and all of the Secret's content."""
     sources = Sources(inventory.objects)
-    for known, _ in inventory.of("Secret"):
-        content = sources.content(known.created_in, known.kind, known.name)
-        for key, (host, _) in ((name, one) for name, each in content.items() for one in hosts_in(name, text_of(each))):
-            login, server = login_of(key, content), servers.at(host, known.created_in)
-            user, password = (each[1] if each else None for each in (login.user, login.password))
-            if server and password and (known, password.key) not in read and _differs(server, user, password):
-                message = f"{password.key} is not the password that {server.workload.name} is started with"
-                yield WRONG_PASSWORD.failed(
-                    known, message, place=inventory.locate(known), aspect=key, severity=Severity.WARNING
-                )
+    for secret, _ in inventory.of("Secret"):
+        content = sources.content(secret.created_in, secret.kind, secret.name)
+        for key, value in content.items():
+            for host, _port in hosts_in(key, text_of(value)):
+                if server := servers.at(host, secret.created_in):
+                    yield secret, key, server, content
 
 
-def _databases(inventory: Inventory, servers: _Servers) -> Iterator[Result]:
-    used: dict[ObjectId, set[str]] = defaultdict(set)
-    of_jobs = []
+def _databases_of_jobs(inventory: Inventory, servers: _Servers) -> Iterator[Result]:
+    databases_by_server = _databases_of_applications(inventory, servers)
     for host in inventory.hosts:
-        container = next(each for each in host.workload.containers if each.name == host.container)
-        server, named = (
-            servers.at(host.host, host.workload.namespace),
-            login_of(host.variable, container.variables).database,
-        )
-        if server and server.store.is_database and host.workload.id.kind == "Job" and named and named[1].text:
-            of_jobs.append((host.workload, container, server, named))
-        elif server and not host.workload.runs_to_completion:
-            used[server.workload.id].add(text_of(named[1]) if named else "")
-    for job, container, server, (variable, value) in of_jobs:
-        known = used[server.workload.id]
-        if known and known.isdisjoint({"", value.text}) and value.text not in server.store.built_in_databases:
-            message = (
-                f"{variable} is {value.text}, but the clients of {server.workload.name} use {', '.join(sorted(known))}"
-            )
+        job, container = host.workload, container_of(host)
+        server = servers.at(host.host, job.namespace)
+        setting = login_of(host.variable, container.variables).database
+        if job.id.kind != "Job" or server is None or not server.store.is_database or setting is None:
+            continue
+        database, in_use = setting.value.text, databases_by_server[server.workload.id]
+        if not database or database in server.store.built_in_databases:
+            continue
+        if in_use and in_use.isdisjoint({"", database}):
+            name, others = server.workload.name, sorted(in_use)
             yield OTHER_DATABASE.failed(
-                job.id, message, place=inventory.locate(job.id, *container.path, "env"), aspect=container.name
+                job.id,
+                f"{setting.variable} is {database}, but the clients of {name} use {', '.join(others)}",
+                place=inventory.locate(job.id, *container.path, "env"),
+                aspect=container.name,
+                facts=Facts.about(setting.variable, database, name, *others),
             )
+
+
+def _databases_of_applications(inventory: Inventory, servers: _Servers) -> Mapping[ObjectId, set[str]]:
+    """For each server, the databases of the clients that keep running. An empty name is one that is not known."""
+    databases: dict[ObjectId, set[str]] = defaultdict(set)
+    for host in inventory.hosts:
+        server = servers.at(host.host, host.workload.namespace)
+        if server and not host.workload.runs_to_completion:
+            setting = login_of(host.variable, container_of(host).variables).database
+            databases[server.workload.id].add(text_of(setting.value) if setting else "")
+    return databases

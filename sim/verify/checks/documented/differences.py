@@ -11,7 +11,7 @@ from sim.topology.policy.objects import NetworkPolicy
 from sim.verdict import Status
 from sim.verify.checks.documented import rules
 from sim.verify.checks.documented.connections import connection_differences
-from sim.verify.checks.documented.pairs import pair_workloads
+from sim.verify.checks.documented.pairs import Part, pair_workloads
 from sim.verify.checks.documented.platform import (
     AROUND_IMAGES,
     availability_differences,
@@ -26,33 +26,26 @@ from sim.verify.checks.documented.workloads import workload_differences
 def differences(
     sides: Sides, policies: tuple[Sequence[NetworkPolicy], Sequence[NetworkPolicy]], *, whole: bool = True
 ) -> Iterator[Result]:
-    """``policies`` are the documented ones and those found. Unless read ``whole``, absence is no proof."""
-    for each in _differences(sides, policies):
-        absent = each.found in {"none", "nothing"} or each.rule in {rules.OPEN, rules.BLOCKED}
-        if each.status is Status.FAIL and absent and not whole:
+    """Compares the manifests with the topology. ``policies`` are the documented ones and those found.
+
+    Unless the manifests were read ``whole``, absence is no proof.
+    """
+    for result in _differences(sides, policies):
+        rests_on_absence = result.found in {"none", "nothing"} or result.rule in {rules.OPEN, rules.BLOCKED}
+        if result.status is Status.FAIL and rests_on_absence and not whole:
             message = "it may be in the manifests that could not be read"
-            yield each.rule.unknown(each.subject, message, aspect=each.aspect)
+            yield result.rule.unknown(result.subject, message, aspect=result.aspect)
         else:
-            yield each
+            yield result
 
 
 def _differences(sides: Sides, policies: tuple[Sequence[NetworkPolicy], Sequence[NetworkPolicy]]) -> Iterator[Result]:
     pairing = pair_workloads(sides.documented, sides.found)
     programs = set(deployment_names(sides.topology))
-    planned = {service.name for service in sides.topology.services.values() if service.planned}
     # The others are exporters and their like: sim's way to provide what the topology asks for, not the only one.
     pairs = [pair for pair in pairing.pairs if pair.documented.server or pair.documented.workload.name in programs]
-    for part in pairing.missing:
-        if part.server or part.workload.name in programs - planned:
-            subject = f"{part.kind or 'service'} {part.workload.name}"
-            message = "no workload has its image, or a similar name or label"
-            yield rules.MISSING.failed(subject, message, aspect="deployed", documented="present", found="none")
-    for part in pairing.extra:
-        if parse_image(part.container.image).name not in AROUND_IMAGES:
-            place = sides.found.locate(part.workload.id)
-            yield compared(
-                rules.EXTRA, part.workload.id, "deployed", ("none", str(part.kind or "present")), place=place
-            )
+    yield from _missing(pairing.missing, programs, sides)
+    yield from _extra(pairing.extra, sides)
     for pair in pairs:
         yield rules.MISSING.passed(pair.found.workload.id, f"is the topology's {pair.documented.workload.name}")
         yield from workload_differences(pair, sides)
@@ -61,3 +54,20 @@ def _differences(sides: Sides, policies: tuple[Sequence[NetworkPolicy], Sequence
     yield from bucket_differences(sides)
     yield from surroundings(sides)
     yield from connection_differences(pairing.pairs, sides, *policies)
+
+
+def _missing(parts: Sequence[Part], programs: set[str], sides: Sides) -> Iterator[Result]:
+    required = programs - {service.name for service in sides.topology.services.values() if service.planned}
+    for part in parts:
+        if part.server or part.workload.name in required:
+            subject = f"{part.kind or 'service'} {part.workload.name}"
+            message = "no workload has its image, or a similar name or label"
+            yield rules.MISSING.failed(subject, message, aspect="deployed", documented="present", found="none")
+
+
+def _extra(parts: Sequence[Part], sides: Sides) -> Iterator[Result]:
+    for part in parts:
+        if parse_image(part.container.image).name not in AROUND_IMAGES:
+            subject = part.workload.id
+            both = "none", str(part.kind or "present")
+            yield compared(rules.EXTRA, subject, "deployed", both, place=sides.found.locate(subject))

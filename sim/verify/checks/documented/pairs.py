@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import re
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
-from sim.servers.container import Container, parse_image
+from sim.servers.container import Container, parse_image, text_of
 from sim.servers.kinds import STORES
 from sim.servers.store import Section
+from sim.topology.object_id import ObjectId
 
 _GENERIC = frozenset({"service", "svc", "app", "server", "deployment", "db", "database", "cluster"}) | {
-    each.name for each in STORES.values() if each.section is Section.DATABASE
+    store.name for store in STORES.values() if store.section is Section.DATABASE
 }
 _NAMING_LABELS = ("app.kubernetes.io/name", "app", "service", "name", "app.kubernetes.io/component")
 _LEAST_LIKENESS = 0.5
@@ -58,81 +60,105 @@ class Pairing:
 
 
 def pair_workloads(documented: Inventory, found: Inventory) -> Pairing:
-    """Servers are paired within their kind, programs among themselves; the most alike first."""
-    wanted, given = _parts(documented), _parts(found)
-    pairs = [
-        pair
-        for section in (None, *Section)
-        for pair in _paired(
-            [each for each in wanted if each.section is section], [each for each in given if each.section is section]
-        )
-    ]
-    taken_documented = {pair.documented.workload.id for pair in pairs}
-    taken_found = {pair.found.workload.id for pair in pairs}
+    """Pairs servers within their kind, and programs among themselves; the most alike first."""
+    documented_parts, found_parts = _parts(documented), _parts(found)
+    pairs: list[Pair] = []
+    for section in (None, *Section):
+        pairs += _paired(_in_section(documented_parts, section), _in_section(found_parts, section))
+    paired_documented = {pair.documented.workload.id for pair in pairs}
+    paired_found = {pair.found.workload.id for pair in pairs}
     return Pairing(
-        sorted(pairs, key=lambda pair: pair.found.workload.id),
-        [each for each in wanted if each.workload.id not in taken_documented],
-        [each for each in given if each.workload.id not in taken_found],
+        pairs=sorted(pairs, key=lambda pair: pair.found.workload.id),
+        missing=[part for part in documented_parts if part.workload.id not in paired_documented],
+        extra=[part for part in found_parts if part.workload.id not in paired_found],
     )
 
 
+def _in_section(parts: Sequence[Part], section: Section | None) -> list[Part]:
+    return [part for part in parts if part.section is section]
+
+
 def _parts(inventory: Inventory) -> list[Part]:
-    servers: dict[object, Server] = {}
-    for server in inventory.servers:
-        servers.setdefault(server.workload.id, server)
+    first_servers = {server.workload.id: server for server in reversed(inventory.servers)}
     parts = []
     for workload in inventory.workloads:
-        running = [each for each in workload.containers if not each.init]
-        if running and not workload.runs_to_completion:
-            own = servers.get(workload.id)
-            # A server beside the program in one pod, such as a local cache, does not make the pod that server.
-            own = own if own and (own.container is running[0] or own.services) else None
-            parts.append(Part(workload, own.container if own else running[0], own))
+        running = [container for container in workload.containers if not container.init]
+        if not running or workload.runs_to_completion:
+            continue
+        server = first_servers.get(workload.id)
+        # A server beside the program in one pod, such as a local cache, does not make the pod that server.
+        if server and (server.container is running[0] or server.services):
+            parts.append(Part(workload, server.container, server))
+        else:
+            parts.append(Part(workload, running[0], None))
     return parts
 
 
-def _paired(wanted: Sequence[Part], given: Sequence[Part]) -> Iterator[Pair]:
-    alone = len(wanted) == 1 and wanted[0].section is not None  # the one broker is the one broker, whatever its name
-    images: dict[str, list[int]] = defaultdict(list)
-    for at, each in enumerate(wanted):
-        images[parse_image(each.container.image).repository].append(at)
-    own_words = [words_of(each.workload.name) for each in wanted]
-    names = _names(given, frozenset().union(*own_words))
-    scored = []
-    for at, documented in enumerate(wanted):
-        for other, found in enumerate(given):
-            likeness = max(_likeness(own_words[at], words) for words in names[other])
-            same_image = found.section is None and images.get(parse_image(found.container.image).repository) == [at]
-            same_name = found.workload.name == documented.workload.name
-            if alone or same_image or same_name or likeness >= _LEAST_LIKENESS:
-                ports = len(documented.container.ports.keys() & found.container.ports.keys())
-                scored.append(((same_image, likeness, same_name, ports), at, other))
-    left_wanted, left_given = set(range(len(wanted))), set(range(len(given)))
-    for _, at, other in sorted(scored, key=lambda each: each[0], reverse=True):
-        if at in left_wanted and other in left_given:
-            left_wanted.remove(at)
-            left_given.remove(other)
-            yield Pair(wanted[at], given[other])
+class _Score(NamedTuple):
+    """How alike two parts are. An earlier field weighs more than all later ones."""
+
+    same_image: bool
+    likeness: float
+    same_name: bool
+    shared_ports: int
+
+
+def _paired(documented: Sequence[Part], found: Sequence[Part]) -> Iterator[Pair]:
+    """Takes the best candidates first, and each part once."""
+    paired_documented, paired_found = set[ObjectId](), set[ObjectId]()
+    for _, pair in sorted(_candidates(documented, found), key=lambda candidate: candidate[0], reverse=True):
+        if pair.documented.workload.id not in paired_documented and pair.found.workload.id not in paired_found:
+            paired_documented.add(pair.documented.workload.id)
+            paired_found.add(pair.found.workload.id)
+            yield pair
+
+
+def _candidates(documented: Sequence[Part], found: Sequence[Part]) -> Iterator[tuple[_Score, Pair]]:
+    """Each pair that is alike enough. The one broker is the one broker, whatever its name."""
+    is_only_server = len(documented) == 1 and documented[0].section is not None
+    parts_with_image = Counter(map(_repository, documented))
+    documented_words = [words_of(part.workload.name) for part in documented]
+    found_names = _names(found, frozenset().union(*documented_words))
+    for original, words in zip(documented, documented_words, strict=True):
+        repository = _repository(original)
+        is_known_by_image = original.section is None and parts_with_image[repository] == 1
+        for part, names in zip(found, found_names, strict=True):
+            score = _Score(
+                same_image=is_known_by_image and _repository(part) == repository,
+                likeness=max(_likeness(words, name) for name in names),
+                same_name=part.workload.name == original.workload.name,
+                shared_ports=len(original.container.ports.keys() & part.container.ports.keys()),
+            )
+            if is_only_server or score.same_image or score.same_name or score.likeness >= _LEAST_LIKENESS:
+                yield score, Pair(original, part)
+
+
+def _repository(part: Part) -> str:
+    return parse_image(part.container.image).repository
 
 
 def _names(parts: Sequence[Part], documented: frozenset[str]) -> list[list[frozenset[str]]]:
     """For each part, the words of everything that names it. Words that most have, such as a release's, say nothing."""
-    names = []
-    for part in parts:
-        database = part.server.credentials.database if part.server else None
-        texts = [part.workload.name, *(part.workload.labels.get(key, "") for key in _NAMING_LABELS)]
-        texts.append((database.text or "") if database else parse_image(part.container.image).name)
-        names.append([words_of(text) for text in texts])
-    counts = Counter(word for own in names for word in frozenset().union(*own))
+    names_by_part = [[words_of(text) for text in _naming_texts(part)] for part in parts]
+    counts = Counter(word for names in names_by_part for word in frozenset().union(*names))
     most = max(_FEWEST_FOR_COMMON_WORDS - 1, len(parts) / 2)
     common = {word for word, count in counts.items() if count > most} - documented
-    return [[words - common for words in own] for own in names]
+    return [[words - common for words in names] for names in names_by_part]
+
+
+def _naming_texts(part: Part) -> list[str]:
+    """Its name, some of its labels, and its database or else its image."""
+    database = part.server.credentials.database if part.server else None
+    labels = (part.workload.labels.get(key, "") for key in _NAMING_LABELS)
+    return [part.workload.name, *labels, text_of(database) if database else parse_image(part.container.image).name]
 
 
 def words_of(name: str) -> frozenset[str]:
+    """The stems of the words in a name, without generic ones such as ``service``."""
     words = (word for word in re.split(r"[^a-z0-9]+", name.lower()) if word and word not in _GENERIC)
     return frozenset(re.sub(r"(?:ies|es|[esy])$", "", word) or word for word in words)  # order, orders; delivery, -ies
 
 
-def _likeness(one: frozenset[str], other: frozenset[str]) -> float:
-    return len(one & other) / len(one | other) if one and other else 0.0
+def _likeness(first: frozenset[str], second: frozenset[str]) -> float:
+    """The share of all their words that both have."""
+    return len(first & second) / len(first | second) if first and second else 0.0

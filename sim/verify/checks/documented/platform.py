@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from sim.facts import Facts
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries, mapping, selector
-from sim.result import Result, Severity
-from sim.servers.container import parse_image
+from sim.result import Place, Result, Severity
+from sim.servers.container import Container, Value, parse_image, text_of
 from sim.support.wording import some
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
@@ -20,7 +21,6 @@ from sim.verify.checks.documented import rules
 from sim.verify.checks.documented.pairs import Pair
 from sim.verify.checks.documented.rules import Sides, compared
 
-_Object = tuple[ObjectId, Mapping[str, Plain]]
 _ENFORCE = "pod-security.kubernetes.io/enforce"
 _LEVELS = ("none", "privileged", "baseline", "restricted")
 # What it is → the kinds of objects that provide it, and the images that do.
@@ -36,34 +36,50 @@ _MADE_PUBLIC = re.compile(
 )
 
 
+class _Object(NamedTuple):
+    id: ObjectId
+    spec: Mapping[str, Plain]
+
+
 def namespace_differences(pairs: Sequence[Pair], sides: Sides) -> Iterator[Result]:
-    """One row for each namespace, not for each workload in it."""
+    """Compares names and Pod Security levels, in one row for each namespace and not for each workload in it."""
     members: dict[tuple[str, str], list[Workload]] = defaultdict(list)
     for pair in pairs:
         members[pair.documented.workload.namespace, pair.found.workload.namespace].append(pair.found.workload)
-    for (wanted, given), workloads in members.items():
-        own = ObjectId("", "Namespace", given)
-        defined = own in sides.found.objects
-        place = sides.found.locate(own if defined else workloads[0].id, "metadata", "name")
-        names = [each.name for each in workloads]
-        evidence = f"in it: {some(names, 4)}"
-        extent = dict.fromkeys(names, 1) if len([key for key in members if key[0] == wanted]) > 1 else {}
+    counterparts = Counter(documented for documented, _ in members)
+    for (documented, found), workloads in members.items():
+        subject = ObjectId("", "Namespace", found)
+        is_defined = subject in sides.found.objects
+        is_split = counterparts[documented] > 1
+        names = [workload.name for workload in workloads]
         yield compared(
-            rules.NAMESPACE, own, "namespace", (wanted, given), evidence, place=place, aspect=wanted, extent=extent
+            rules.NAMESPACE,
+            subject,
+            "namespace",
+            (documented, found),
+            f"in it: {some(names, 4)}",
+            place=sides.found.locate(subject if is_defined else workloads[0].id, "metadata", "name"),
+            aspect=documented,
+            extent=dict.fromkeys(names, 1) if is_split else {},
         )
-        documented, found = _level(sides.documented, wanted), _level(sides.found, given)
-        if documented != "none" and defined:
-            lacking = _LEVELS.index(documented) - _LEVELS.index(found)
-            yield compared(
-                rules.POD_SECURITY,
-                own,
-                "Pod Security level",
-                (documented, found),
-                same=lacking <= 0,
-                place=sides.found.locate(own, "metadata", "labels"),
-                mend=f"Label the namespace {_ENFORCE}: {documented}.",
-                extent={"levels": max(0, lacking)},
-            )
+        documented_level = _level(sides.documented, documented)
+        if is_defined and documented_level != "none":
+            yield _pod_security(subject, documented_level, sides)
+
+
+def _pod_security(namespace: ObjectId, documented_level: str, sides: Sides) -> Result:
+    found_level = _level(sides.found, namespace.name)
+    lacking = _LEVELS.index(documented_level) - _LEVELS.index(found_level)
+    return compared(
+        rules.POD_SECURITY,
+        namespace,
+        "Pod Security level",
+        (documented_level, found_level),
+        same=lacking <= 0,
+        place=sides.found.locate(namespace, "metadata", "labels"),
+        mend=f"Label the namespace {_ENFORCE}: {documented_level}.",
+        extent={"levels": max(0, lacking)},
+    )
 
 
 def _level(inventory: Inventory, namespace: str) -> str:
@@ -72,24 +88,39 @@ def _level(inventory: Inventory, namespace: str) -> str:
 
 
 def availability_differences(pair: Pair, sides: Sides) -> Iterator[Result]:
+    """Compares a workload's HPA and its PDB, where the topology gives it one."""
     workload = pair.found.workload
-    for rule, what, find, shown in (
+    for rule, what, find, describe in (
         (rules.AUTOSCALER, "autoscaler", _autoscaler, _scaling),
         (rules.BUDGET, "disruption budget", _budget, _disruptions),
     ):
-        wanted, given = find(sides.documented, pair.documented.workload), find(sides.found, workload)
-        if wanted is None:
+        documented, found = find(sides.documented, pair.documented.workload), find(sides.found, workload)
+        if documented is None:
             continue
-        if given is None:
-            place, mend = sides.found.locate(workload.id), f"Add a {wanted[0].kind} for it."
-            both = shown(wanted[1]), "none"
-            yield compared(rule, workload.id, what, both, place=place, mend=mend, severity=Severity.ERROR)
+        if found is None:
+            yield compared(
+                rule,
+                workload.id,
+                what,
+                (describe(documented.spec), "none"),
+                place=sides.found.locate(workload.id),
+                mend=f"Add a {documented.id.kind} for it.",
+                severity=Severity.ERROR,
+            )
         else:
-            extent = {
-                key: max(0, count - _bounds(given[1]).get(key, count)) for key, count in _bounds(wanted[1]).items()
-            }
-            both = shown(wanted[1]), shown(given[1])
-            yield compared(rule, workload.id, what, both, place=sides.found.locate(given[0], "spec"), extent=extent)
+            yield compared(
+                rule,
+                workload.id,
+                what,
+                (describe(documented.spec), describe(found.spec)),
+                place=sides.found.locate(found.id, "spec"),
+                extent=_shortfalls(_bounds(documented.spec), _bounds(found.spec)),
+                facts=Facts.about(replicas_of=[found.id]) if rule is rules.AUTOSCALER else Facts(),
+            )
+
+
+def _shortfalls(documented: Mapping[str, int], found: Mapping[str, int]) -> dict[str, int]:
+    return {key: max(0, count - found.get(key, count)) for key, count in documented.items()}
 
 
 def _bounds(spec: Mapping[str, Plain]) -> dict[str, int]:
@@ -99,23 +130,25 @@ def _bounds(spec: Mapping[str, Plain]) -> dict[str, int]:
 
 
 def _specs(inventory: Inventory, kind: str, namespace: str) -> Iterator[_Object]:
-    return ((known, mapping(data.get("spec"))) for known, data in inventory.of(kind) if known.created_in == namespace)
+    for object_id, data in inventory.of(kind):
+        if object_id.created_in == namespace:
+            yield _Object(object_id, mapping(data.get("spec")))
 
 
 def _autoscaler(inventory: Inventory, workload: Workload) -> _Object | None:
-    scalers = _specs(inventory, "HorizontalPodAutoscaler", workload.namespace)
-    return next((each for each in scalers if at(each[1], "scaleTargetRef", "name") == workload.name), None)
+    hpas = _specs(inventory, "HorizontalPodAutoscaler", workload.namespace)
+    return next((hpa for hpa in hpas if at(hpa.spec, "scaleTargetRef", "name") == workload.name), None)
 
 
 def _budget(inventory: Inventory, workload: Workload) -> _Object | None:
-    budgets = (each for each in _specs(inventory, "PodDisruptionBudget", workload.namespace) if "selector" in each[1])
-    return next((each for each in budgets if selector(each[1]["selector"]).matches(workload.labels)), None)
+    pdbs = (pdb for pdb in _specs(inventory, "PodDisruptionBudget", workload.namespace) if "selector" in pdb.spec)
+    return next((pdb for pdb in pdbs if selector(pdb.spec["selector"]).matches(workload.labels)), None)
 
 
 def _scaling(spec: Mapping[str, Plain]) -> str:
     targets = {
-        str(at(each, "resource", "name")): at(each, "resource", "target", "averageUtilization")
-        for each in entries(spec.get("metrics"))
+        str(at(metric, "resource", "name")): at(metric, "resource", "target", "averageUtilization")
+        for metric in entries(spec.get("metrics"))
     }
     targets.setdefault("cpu", spec.get("targetCPUUtilizationPercentage"))
     shares = "".join(f", {name} {percent}%" for name, percent in sorted(targets.items()) if percent)
@@ -127,32 +160,42 @@ def _disruptions(spec: Mapping[str, Plain]) -> str:
 
 
 def surroundings(sides: Sides) -> Iterator[Result]:
-    """Often deployed apart from the platform, so their absence is a warning."""
+    """Looks for the documented ingress and monitoring. They are often deployed apart, so their absence is a warning."""
+    containers = (container for workload in sides.found.workloads for container in workload.containers)
+    running_images = {parse_image(container.image).name for container in containers}
     for what, (kinds, images) in _AROUND.items():
         if any(sides.documented.of(*kinds)):
-            running = (parse_image(each.image).name for own in sides.found.workloads for each in own.containers)
-            present = any(sides.found.of(*kinds)) or any(name in images for name in running)
-            both = "present", "present" if present else "none"
+            is_present = any(sides.found.of(*kinds)) or not running_images.isdisjoint(images)
+            both = "present", "present" if is_present else "none"
             yield compared(rules.MISSING, what, "deployed", both, severity=Severity.WARNING)
 
 
 def bucket_differences(sides: Sides) -> Iterator[Result]:
+    """Finds commands and mounted scripts that open a bucket which the topology calls private."""
     private = {bucket.name for bucket in sides.topology.object_store.buckets if bucket.policy == "private"}
     for workload in sides.found.workloads:
         for container in workload.containers:
-            command = " ".join([parse_image(container.image).name, *(word.text or "" for word in container.words)])
-            scripts = [(None, command), *((file, file.text or "") for file in container.files.values())]
-            for file, script in scripts:
-                for access, bucket in _MADE_PUBLIC.findall(re.sub(r"&&|;", "\n", script)):
-                    if bucket in private:
-                        place = (
-                            sides.found.locate(file.source, "data", file.key)
-                            if file and file.source in sides.found.objects and file.source
-                            else sides.found.locate(
-                                workload.id, *container.path, "args" if "args" in container.spec else "command"
-                            )
-                        )
-                        both = "private", f"anonymous {access}"
-                        yield compared(
-                            rules.BUCKET, workload.id, f"bucket {bucket}", both, place=place, facts=Facts(bucket=bucket)
-                        )
+            for file, access, bucket in _opened_buckets(container):
+                if bucket in private:
+                    yield compared(
+                        rules.BUCKET,
+                        workload.id,
+                        f"bucket {bucket}",
+                        ("private", f"anonymous {access}"),
+                        place=_script_place(workload, container, file, sides.found),
+                        facts=Facts(bucket=bucket),
+                    )
+
+
+def _opened_buckets(container: Container) -> Iterator[tuple[Value | None, str, str]]:
+    """The file (None for the command), the access and the bucket of each ``mc anonymous set``."""
+    command = " ".join([parse_image(container.image).name, *map(text_of, container.words)])
+    for file, script in ((None, command), *((file, text_of(file)) for file in container.files.values())):
+        for access, bucket in _MADE_PUBLIC.findall(re.sub(r"&&|;", "\n", script)):
+            yield file, access, bucket
+
+
+def _script_place(workload: Workload, container: Container, file: Value | None, inventory: Inventory) -> Place:
+    if file and file.source and file.source in inventory.objects:
+        return inventory.locate(file.source, "data", file.key)
+    return inventory.locate(workload.id, *container.path, "args" if "args" in container.spec else "command")

@@ -11,13 +11,22 @@ from sim.verify.checks.documented.pairs import words_of
 
 
 def resembles(inventory: Inventory, topology: Topology) -> bool:
-    """Many shops have an ``api-gateway`` and an ``orders-service``, so a few common names do not make it one."""
-    programs, namespaces = _programs(inventory), {each.namespace for each in topology.environments.values()}
-    names = {topology.gateway.name, *(each.name for each in topology.services.values())}
-    same = sum(each.name in names for each in programs)
-    is_there = any(each.namespace in namespaces for each in inventory.workloads)
-    is_a_part = (is_there and 2 * same >= len(programs)) or 1 < same == len(programs)
-    return is_a_part or _names_most(inventory.workloads, topology)
+    """Whether the manifests are the documented platform, or a part of it.
+
+    Many shops have an ``api-gateway`` and an ``orders-service``, so a few common names do not make it one.
+    """
+    return _is_a_part(inventory, topology) or _names_most(inventory.workloads, topology)
+
+
+def _is_a_part(inventory: Inventory, topology: Topology) -> bool:
+    """Whether its programs have documented names: half of them in a documented namespace, or else all of several."""
+    programs = _programs(inventory)
+    names = {topology.gateway.name, *(service.name for service in topology.services.values())}
+    matching = sum(program.name in names for program in programs)
+    namespaces = {environment.namespace for environment in topology.environments.values()}
+    if any(workload.namespace in namespaces for workload in inventory.workloads):
+        return 2 * matching >= len(programs)
+    return len(programs) > 1 and matching == len(programs)
 
 
 def has_most_services(inventory: Inventory, topology: Topology) -> bool:
@@ -25,10 +34,13 @@ def has_most_services(inventory: Inventory, topology: Topology) -> bool:
 
 
 def _programs(inventory: Inventory) -> list[Workload]:
-    servers = {each.workload.id for each in inventory.servers}
-    return [each for each in inventory.workloads if each.id not in servers and not each.runs_to_completion]
+    servers = {server.workload.id for server in inventory.servers}
+    return [
+        workload for workload in inventory.workloads if workload.id not in servers and not workload.runs_to_completion
+    ]
 
 
 def _names_most(workloads: Sequence[Workload], topology: Topology) -> bool:
-    words = {word for each in workloads for word in words_of(each.name)}
+    """Whether their names have the words of more than half of the topology's services."""
+    words = {word for workload in workloads for word in words_of(workload.name)}
     return 2 * sum(words_of(key) <= words for key in topology.services) > len(topology.services)

@@ -15,7 +15,9 @@ KIND_OF_ASPECT = {"autoscaler": "HorizontalPodAutoscaler", "disruption budget": 
 
 
 def _rule(name: str, severity: Severity, title: str, *, promise: str, finds: str, reason: str, mend: str) -> Rule:
-    return Rule(f"documented-{name}", Step.DOCUMENTED, severity, title, mend, promise, reason, finds)
+    return Rule(
+        f"documented-{name}", Step.DOCUMENTED, severity, title, mend=mend, promise=promise, reason=reason, finds=finds
+    )
 
 
 MISSING = _rule(
@@ -224,6 +226,8 @@ RULES = (
 
 @dataclass(frozen=True, slots=True)
 class Sides:
+    """What sim renders from the topology, and what the manifests deploy."""
+
     documented: Inventory
     found: Inventory
     topology: Topology
@@ -242,7 +246,9 @@ def compared(
     documented, found = sides
     row: Details = {"aspect": what, "documented": documented, "found": found, **details}
     what = KIND_OF_ASPECT.get(what, what)
-    if documented == found if same is None else same:
+    if same is None:
+        same = documented == found
+    if same:
         row.pop("mend", None)
         return rule.passed(subject, f"{what}: {found}", **row)
     return rule.failed(subject, f"{what}: {found}; documented: {documented}", *evidence, **row)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from functools import partial
 
 from sim.facts import Facts, Problem
@@ -10,7 +10,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Server
 from sim.manifests.read.values import amount, entries
 from sim.result import Place, Result, Severity
-from sim.servers.container import Container, FieldPath, Value, parse_image
+from sim.servers.container import Container, FieldPath, Value, parse_image, text_of
 from sim.servers.kinds import OPERANDS
 from sim.servers.store import Section
 from sim.topology.quantities import format_cpu, format_memory
@@ -35,12 +35,13 @@ def workload_differences(pair: Pair, sides: Sides) -> Iterator[Result]:
         yield compared(rules.PORTS, subject, "port", ports, place=_in_container(found, sides, "ports", 0))
     if subject.kind not in OPERANDS:  # its operator sets these
         yield from _probes(pair, sides)
-        yield from _confinement(pair, sides)
+        yield from _user_and_account(pair, sides)
     if documented.server and found.server:
         yield _storage(documented.server, found.server, found, sides)
         yield _credentials(found.server, found, sides)
         if found.section is Section.DATABASE:
-            yield from _mysql(pair, found.server, sides)
+            yield from _schema_and_user(pair, found.server, sides)
+            yield from _binary_log(pair, sides)
 
 
 def _place(part: Part, sides: Sides, *path: str | int) -> Place:
@@ -53,145 +54,176 @@ def _in_container(part: Part, sides: Sides, *path: str | int) -> Place:
 
 
 def _variable_path(container: Container, value: Value | None) -> FieldPath:
-    names = {name for name, each in container.variables.items() if each is value}
-    written = enumerate(entries(container.spec.get("env")))
-    return next((("env", index) for index, each in written if str(at(each, "name")) in names), ())
+    """The path of the entry in ``env`` that gives this very value; empty if there is none."""
+    names = {name for name, candidate in container.variables.items() if candidate is value}
+    variables = enumerate(entries(container.spec.get("env")))
+    return next((("env", index) for index, variable in variables if str(at(variable, "name")) in names), ())
 
 
 def _image(pair: Pair, sides: Sides) -> Iterator[Result]:
-    """A patch release or another registry is the same line. The topology need not name a service's image."""
-    wanted, given = pair.documented.container.image, pair.found.container.image
-    one, other = parse_image(wanted), parse_image(given)
-    if not one.repository.startswith("sim/"):
-        same = one.name == other.name and (not one.line or f"{other.line}.".startswith(f"{one.line}."))
-        place = _in_container(pair.found, sides, "image")
-        yield compared(rules.IMAGE, pair.found.workload.id, "image", (wanted, given), same=same, place=place)
+    """Compares the software and its major or minor version, but not the patch release or the registry."""
+    references = pair.documented.container.image, pair.found.container.image
+    documented, found = map(parse_image, references)
+    if documented.repository.startswith("sim/"):  # the topology need not name a service's image
+        return
+    same_version = not documented.line or f"{found.line}.".startswith(f"{documented.line}.")
+    same = documented.name == found.name and same_version
+    place = _in_container(pair.found, sides, "image")
+    yield compared(rules.IMAGE, pair.found.workload.id, "image", references, same=same, place=place)
 
 
 def _replicas(pair: Pair, sides: Sides) -> Result:
-    """Fewer replicas of a program are less capacity; fewer of a server are no longer the documented cluster."""
-    wanted, given = pair.documented.workload.replicas, pair.found.workload.replicas
+    """Compares the replicas. Fewer of a program are less capacity; fewer of a server are not the documented cluster."""
+    documented, found = pair.documented.workload.replicas, pair.found.workload.replicas
+    is_server = pair.found.server is not None
+    is_broken = found < documented and (is_server or found == 0)
     return compared(
         rules.REPLICAS,
         pair.found.workload.id,
         "replicas",
-        (str(wanted), str(given)),
-        same=given == wanted or (given > wanted and pair.found.server is None),
+        (str(documented), str(found)),
+        same=found == documented if is_server else found >= documented,
         place=_place(pair.found, sides, "spec", "replicas"),
-        severity=Severity.ERROR if given < wanted and (pair.found.server or not given) else Severity.WARNING,
-        extent={"replicas": abs(wanted - given)},
+        severity=Severity.ERROR if is_broken else Severity.WARNING,
+        extent={"replicas": abs(documented - found)},
+        facts=Facts.about(replicas_of=[pair.found.workload.id]),
     )
 
 
 def _limits(pair: Pair, sides: Sides) -> Result:
-    texts, extent = [], {}
-    limits = [
-        {name: amount(at(part.container.spec, "resources", "limits", name)) for name in ("memory", "cpu")}
-        for part in (pair.documented, pair.found)
-    ]
-    for own in limits:
-        memory, cpu = own["memory"], own["cpu"]
-        parts = [format_memory(int(memory)) if memory else "", f"{format_cpu(cpu)} CPU" if cpu else ""]
-        texts.append(", ".join(filter(None, parts)) or "none")
-    for name, wanted in limits[0].items():
-        if wanted and wanted != (given := limits[1][name]):
-            # Only a limit that shrinks or goes makes things worse.
-            extent[name] = max(0.0, 1 - (given or 0) / wanted)
+    documented, found = _limits_of(pair.documented), _limits_of(pair.found)
+    # Only a limit that shrinks or goes makes things worse.
+    extent = {
+        resource: max(0.0, 1 - found[resource] / limit)
+        for resource, limit in documented.items()
+        if limit and limit != found[resource]
+    }
     place = _in_container(pair.found, sides, "resources", "limits")
-    both = texts[0], texts[1]
+    both = _limits_text(documented), _limits_text(found)
     return compared(rules.LIMITS, pair.found.workload.id, "limits", both, same=not extent, place=place, extent=extent)
+
+
+def _limits_of(part: Part) -> dict[str, float]:
+    """Its limits for memory and CPU; 0 for one that it lacks."""
+    limits = at(part.container.spec, "resources", "limits")
+    return {resource: amount(at(limits, resource)) or 0 for resource in ("memory", "cpu")}
+
+
+def _limits_text(limits: Mapping[str, float]) -> str:
+    texts = []
+    if limits["memory"]:
+        texts.append(format_memory(int(limits["memory"])))
+    if limits["cpu"]:
+        texts.append(f"{format_cpu(limits['cpu'])} CPU")
+    return ", ".join(texts) or "none"
 
 
 def _probes(pair: Pair, sides: Sides) -> Iterator[Result]:
     for kind in ("liveness", "readiness"):
         if pair.documented.container.spec.get(f"{kind}Probe"):
-            given = "present" if pair.found.container.spec.get(f"{kind}Probe") else "none"
+            presence = "present" if pair.found.container.spec.get(f"{kind}Probe") else "none"
             place = _in_container(pair.found, sides)
             subject, facts = pair.found.workload.id, Facts(probe=f"{kind}Probe")
-            yield compared(rules.PROBES, subject, f"{kind} probe", ("present", given), place=place, facts=facts)
+            yield compared(rules.PROBES, subject, f"{kind} probe", ("present", presence), place=place, facts=facts)
 
 
-def _confinement(pair: Pair, sides: Sides) -> Iterator[Result]:
+def _user_and_account(pair: Pair, sides: Sides) -> Iterator[Result]:
     row = partial(compared, rules.POD_SECURITY, pair.found.workload.id)
     found = pair.found
     if _user(pair.documented) == "not root":
         place = _place(found, sides, *found.workload.path, "securityContext")
-        mend = "Set securityContext.runAsNonRoot, with a runAsUser that the image supports."
+        fix = "Set securityContext.runAsNonRoot, with a runAsUser that the image supports."
         extent = {"root": float(_user(found) == "root")}
-        yield row("user", ("not root", _user(found)), place=place, mend=mend, extent=extent)
+        yield row("user", ("not root", _user(found)), place=place, mend=fix, extent=extent)
     if pair.documented.workload.spec.get("serviceAccountName"):
-        given = "default" if found.workload.spec.get("serviceAccountName") in (None, "default") else "named"
-        mend = "Give each service a ServiceAccount, and name it in serviceAccountName."
-        yield row("service account", ("named", given), place=_place(found, sides, *found.workload.path), mend=mend)
+        account = "default" if found.workload.spec.get("serviceAccountName") in (None, "default") else "named"
+        fix = "Give each service a ServiceAccount, and name it in serviceAccountName."
+        yield row("service account", ("named", account), place=_place(found, sides, *found.workload.path), mend=fix)
 
 
 def _user(part: Part) -> str:
     def setting(name: str) -> object:
-        own = at(part.container.spec, "securityContext", name)
-        return at(part.workload.spec, "securityContext", name) if own is None else own
+        of_container = at(part.container.spec, "securityContext", name)
+        return at(part.workload.spec, "securityContext", name) if of_container is None else of_container
 
     user = setting("runAsUser")
-    return "root" if user == 0 else "not root" if user or setting("runAsNonRoot") is True else "the image's"
+    if user == 0:
+        return "root"
+    return "not root" if user or setting("runAsNonRoot") is True else "the image's"
 
 
 def _storage(documented: Server, found: Server, part: Part, sides: Sides) -> Result:
-    wanted, given = documented.data, found.data
-    volumes = enumerate(entries(found.workload.spec.get("volumes")))
-    index = next((index for index, each in volumes if given and at(each, "name") == given.volume), None)
-    path: FieldPath = found.container.path if index is None else (*found.workload.path, "volumes", index)
-    operand = OPERANDS.get(found.workload.id.kind)
-    place = _place(part, sides, *(("spec", operand.storage_field) if operand else path))
-    row = partial(compared, rules.STORAGE, found.workload.id, "storage", place=place)
-    kind = given.kind if given else "no volume"
-    if not (wanted and wanted.persistent):
+    promised, volume = documented.data, found.data
+    row = partial(
+        compared, rules.STORAGE, found.workload.id, "storage", place=_place(part, sides, *_storage_path(found))
+    )
+    kind = volume.kind if volume else "no volume"
+    if not (promised and promised.persistent):
         return row(("emptyDir", kind), same=True)
-    if not (given and given.persistent):
-        facts = Facts(problem=Problem.NO_PVC, data_directory=found.data_path, volume_type=given.kind if given else "")
+    if not (volume and volume.persistent):
+        facts = Facts(problem=Problem.NO_PVC, data_directory=found.data_path, volume_type=volume.kind if volume else "")
         return row(("persistent volume", kind), f"its data is in {found.data_path}", facts=facts)
     # The topology gives a size for these two only.
-    if found.store.section in {Section.BROKER, Section.OBJECT_STORE} and wanted.size_bytes and given.size_bytes:
-        sizes, lacking = (
-            (format_memory(wanted.size_bytes), format_memory(given.size_bytes)),
-            wanted.size_bytes - given.size_bytes,
-        )
+    if found.store.section in {Section.BROKER, Section.OBJECT_STORE} and promised.size_bytes and volume.size_bytes:
+        sizes = format_memory(promised.size_bytes), format_memory(volume.size_bytes)
+        lacking = promised.size_bytes - volume.size_bytes
         return row(sizes, same=lacking <= 0, severity=Severity.WARNING, extent={"bytes": max(0, lacking)})
     return row(("persistent volume", "persistent volume"))
 
 
+def _storage_path(server: Server) -> FieldPath:
+    """The field that gives the server its data volume; its container, if there is none."""
+    if operand := OPERANDS.get(server.workload.id.kind):
+        return "spec", operand.storage_field
+    for index, volume in enumerate(entries(server.workload.spec.get("volumes"))):
+        if server.data and at(volume, "name") == server.data.volume:
+            return (*server.workload.path, "volumes", index)
+    return server.container.path
+
+
 def _credentials(server: Server, part: Part, sides: Sides) -> Result:
-    given = [each for each in (server.credentials.root_password, server.credentials.password) if each is not None]
-    exposed = next((each for each in given if not each.from_secret and each.text is not None), None)
-    path = _variable_path(server.container, exposed)
-    if exposed is None:
-        source = "a Secret" if given else "none"
-    elif exposed.source is not None:
-        source = "a ConfigMap"
+    """Checks that the server's passwords come from a Secret."""
+    credentials = server.credentials
+    passwords = [password for password in (credentials.root_password, credentials.password) if password is not None]
+    exposed = next((password for password in passwords if not password.from_secret and password.text is not None), None)
+    if exposed is not None:
+        source = _source_of(exposed, server.container)
+    elif passwords:
+        source = "a Secret"
     else:
-        written = path or any(exposed.text and exposed.text in (word.text or "") for word in server.container.words)
-        source = "in the manifest" if written else "the image's default"
-    place = _in_container(part, sides, *path)
+        source = "none"
+    place = _in_container(part, sides, *_variable_path(server.container, exposed))
     return compared(rules.CREDENTIALS, server.workload.id, "password", ("a Secret", source), place=place)
 
 
-def _mysql(pair: Pair, server: Server, sides: Sides) -> Iterator[Result]:
-    subject, container = server.workload.id, server.container
-    database = next(
-        (each for each in sides.topology.databases.values() if each.deployment == pair.documented.workload.name), None
-    )
-    if database is not None:
-        given = server.credentials
-        for what, wanted, value in (
-            ("schema", database.schema_name, given.database),
-            ("database user", database.user, given.user),
-        ):
-            if value is not None and value.text is not None:
-                place = _in_container(pair.found, sides, *_variable_path(container, value))
-                yield compared(rules.DATABASE, subject, what, (wanted, value.text), place=place)
-    logs = [
-        "off" if any(word.text in _NO_BINARY_LOG for word in part.container.words) else "on"
-        for part in (pair.documented, pair.found)
-    ]
-    if logs[0] == "on" and sides.topology.backups and sides.topology.backups.point_in_time_recovery:
-        yield compared(
-            rules.BINARY_LOG, subject, "binary log", ("on", logs[1]), place=_in_container(pair.found, sides, "args")
-        )
+def _source_of(exposed: Value, container: Container) -> str:
+    if exposed.source is not None:
+        return "a ConfigMap"
+    is_in_command = any(exposed.text and exposed.text in text_of(word) for word in container.words)
+    return "in the manifest" if is_in_command or _variable_path(container, exposed) else "the image's default"
+
+
+def _schema_and_user(pair: Pair, server: Server, sides: Sides) -> Iterator[Result]:
+    databases = sides.topology.databases.values()
+    database = next((database for database in databases if database.deployment == pair.documented.workload.name), None)
+    if database is None:
+        return
+    for what, documented, value in (
+        ("schema", database.schema_name, server.credentials.database),
+        ("database user", database.user, server.credentials.user),
+    ):
+        if value is not None and value.text is not None:
+            place = _in_container(pair.found, sides, *_variable_path(server.container, value))
+            yield compared(rules.DATABASE, server.workload.id, what, (documented, value.text), place=place)
+
+
+def _binary_log(pair: Pair, sides: Sides) -> Iterator[Result]:
+    backups = sides.topology.backups
+    if backups and backups.point_in_time_recovery and _has_binary_log(pair.documented):
+        both = "on", "on" if _has_binary_log(pair.found) else "off"
+        place = _in_container(pair.found, sides, "args")
+        yield compared(rules.BINARY_LOG, pair.found.workload.id, "binary log", both, place=place)
+
+
+def _has_binary_log(part: Part) -> bool:
+    return all(word.text not in _NO_BINARY_LOG for word in part.container.words)

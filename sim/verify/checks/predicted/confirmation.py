@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from sim.result import Result, Step, StepRun
@@ -10,22 +10,33 @@ from sim.verdict import Status
 
 
 def settled(runs: Sequence[StepRun]) -> list[StepRun]:
-    """Without the predictions that a drill has confirmed or withdrawn. One that it could not decide stays."""
-    results = [each for run in runs for each in run.results]
-    predicted = {each.key: each for each in results if each.rule.step is Step.ACCEPTED and each.status is Status.FAIL}
-    decided = {each.key for each in results if each.rule.step is Step.SURVIVES and each.status is not Status.UNKNOWN}
+    """The runs without the predictions that a drill has confirmed or withdrawn. One that it could not decide stays."""
+    results = [result for run in runs for result in run.results]
+    predictions = {result.key: result for result in results if _is_prediction(result)}
+    decided = {result.key for result in results if _is_verdict_of_a_drill(result)}
 
-    def kept(run: StepRun) -> tuple[Result, ...]:
-        if run.step is Step.ACCEPTED:
-            return tuple(each for each in run.results if each.key not in decided)
-        return tuple(_answering(each, predicted.get(each.key)) if each.key in decided else each for each in run.results)
+    def kept(run: StepRun) -> Iterator[Result]:
+        for result in run.results:
+            if result.key not in decided:
+                yield result
+            elif run.step is not Step.ACCEPTED:
+                yield _with_prediction(result, predictions.get(result.key))
 
-    return [replace(run, results=kept(run)) for run in runs]
+    return [replace(run, results=tuple(kept(run))) for run in runs]
 
 
-def _answering(measured: Result, predicted: Result | None) -> Result:
+def _is_prediction(result: Result) -> bool:
+    return result.rule.step is Step.ACCEPTED and result.status is Status.FAIL
+
+
+def _is_verdict_of_a_drill(result: Result) -> bool:
+    return result.rule.step is Step.SURVIVES and result.status is not Status.UNKNOWN
+
+
+def _with_prediction(measured: Result, predicted: Result | None) -> Result:
+    """The measured result, with a line of evidence that says what became of the prediction."""
     if predicted is None or measured.status is Status.UNKNOWN:
         return measured
     verb = "confirms" if measured.status is Status.FAIL else "withdraws"
-    own = (each for each in measured.evidence if each != predicted.message)
-    return replace(measured, evidence=(*own, f"this {verb} what step 1 predicted: {predicted.message}"))
+    evidence = (line for line in measured.evidence if line != predicted.message)
+    return replace(measured, evidence=(*evidence, f"this {verb} what step 1 predicted: {predicted.message}"))

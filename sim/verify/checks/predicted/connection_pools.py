@@ -13,7 +13,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.pools import Pool, pools_in
 from sim.manifests.read.values import entries
-from sim.result import Details, Origin, Result, Rule, Severity, Step
+from sim.result import Details, Origin, Place, Result, Rule, Severity, Step
 from sim.servers.capacity import ConnectionLimit
 from sim.servers.container import text_of
 from sim.servers.tuning import with_all_flags
@@ -38,7 +38,7 @@ _MAXIMUM_OF = {"HorizontalPodAutoscaler": ("maxReplicas", 1), "ScaledObject": ("
 
 @dataclass(frozen=True, slots=True)
 class _Demand:
-    """``scaler`` allows that many ``pods``; a rollout adds ``surge`` more."""
+    """The connections that one client may open. ``scaler`` allows that many ``pods``; a rollout adds ``surge`` more."""
 
     pool: Pool
     pods: int
@@ -55,16 +55,19 @@ class _Demand:
 
     @property
     def product(self) -> str:
-        return " x ".join(map(str, (self.pods, *[self.pool.processes] * (self.pool.processes > 1), self.pool.size)))
+        if self.pool.processes > 1:
+            return f"{self.pods} x {self.pool.processes} x {self.pool.size}"
+        return f"{self.pods} x {self.pool.size}"
 
     def __str__(self) -> str:
-        pool, why = self.pool, f" (the maximum of {self.scaler.kind} {self.scaler.name})" if self.scaler else ""
-        processes = f" x {pool.processes} processes" * (pool.processes > 1)
+        pool = self.pool
+        why = f" (the maximum of {self.scaler.kind} {self.scaler.name})" if self.scaler else ""
+        processes = f" x {pool.processes} processes" if pool.processes > 1 else ""
         return f"{pool.workload.name}: {self.pods} pods{why}{processes} x {pool.size} connections ({pool.variable})"
 
 
 def connection_pool_results(inventory: Inventory) -> Iterator[Result]:
-    """One for each server, about the client that opens the most."""
+    """One result for each server, about the client that opens the most."""
     by_server: dict[ObjectId, list[_Demand]] = {}
     for pool in pools_in(inventory):
         if not pool.workload.runs_to_completion:
@@ -72,69 +75,113 @@ def connection_pool_results(inventory: Inventory) -> Iterator[Result]:
     for demands in by_server.values():
         server = demands[0].pool.server
         if limit := server.store.connection_limit(with_all_flags(server.container)):
-            yield _judged(sorted(demands, key=lambda each: -each.connections), limit, inventory)
+            yield _judged(sorted(demands, key=lambda demand: -demand.connections), limit, inventory)
 
 
 def _demand(pool: Pool, inventory: Inventory) -> _Demand:
     workload = pool.workload
-    for known, data in inventory.of(*_MAXIMUM_OF):
+    for scaler, data in inventory.of(*_MAXIMUM_OF):
         kind, name = (at(data, "spec", "scaleTargetRef", key) for key in ("kind", "name"))
-        if (known.created_in, kind or "Deployment", name) == (workload.namespace, workload.id.kind, workload.name):
-            field, default = _MAXIMUM_OF[known.kind]
-            pods = most if isinstance(most := at(data, "spec", field), int) else default
-            return _Demand(pool, pods, _surge(workload, pods, inventory), known)
+        if (scaler.created_in, kind or "Deployment", name) == (workload.namespace, workload.id.kind, workload.name):
+            field, default = _MAXIMUM_OF[scaler.kind]
+            maximum = at(data, "spec", field)
+            pods = maximum if isinstance(maximum, int) else default
+            return _Demand(pool, pods, _surge(workload, pods, inventory), scaler)
     return _Demand(pool, workload.replicas, _surge(workload, workload.replicas, inventory), None)
 
 
 def _surge(workload: Workload, pods: int, inventory: Inventory) -> int:
+    """How many pods a rolling update adds."""
     strategy = at(inventory.objects[workload.id], "spec", "strategy")
     if workload.id.kind != "Deployment" or at(strategy, "type") == "Recreate":
         return 0
-    given = at(strategy, "rollingUpdate", "maxSurge")
-    text = "25%" if given is None else str(given)
+    max_surge = at(strategy, "rollingUpdate", "maxSurge")
+    text = "25%" if max_surge is None else str(max_surge)
     number = int(text.removesuffix("%")) if text.removesuffix("%").isdecimal() else 0
     return math.ceil(number * pods / 100) if text.endswith("%") else number
 
 
 def _mentions(server: Server, setting: str) -> bool:
-    """As a script does that runs ALTER SYSTEM or SET PERSIST."""
-    texts = (text_of(each) for each in server.container.files_in_use.values())
-    return any(re.search(rf"^[^#\n]*\b{re.escape(setting)}\b", each, re.MULTILINE | re.IGNORECASE) for each in texts)
+    """Whether one of its files has the setting's name, as a script does that runs ALTER SYSTEM or SET PERSIST."""
+    outside_comments = re.compile(rf"^[^#\n]*\b{re.escape(setting)}\b", re.MULTILINE | re.IGNORECASE)
+    return any(outside_comments.search(text_of(file)) for file in server.container.files_in_use.values())
 
 
 def _judged(demands: Sequence[_Demand], limit: ConnectionLimit, inventory: Inventory) -> Result:
+    """Compares the sum of the demands on one server with its limit. The largest comes first, and is the subject."""
     pool = demands[0].pool
     server, subject = pool.server, pool.workload.id
-    # A Service with an address spreads connections over the server's pods; a pod's own name does not.
-    services = (each.pool.host.service for each in demands)
-    is_spread = all(each and not each.headless and not each.selects_one_pod for each in services)
-    pods = max(server.workload.replicas, 1) if is_spread else 1
-    total, most = sum(each.connections for each in demands), limit.connections * pods
-    in_rollout = total + sum(each.surge * each.per_pod for each in demands)
-    names = [at(each, "name") for each in entries(pool.container.spec.get("env"))]
-    field = ("env", names.index(pool.variable)) if pool.variable in names else ()
+    server_pods = _pods_that_share(demands)
+    capacity = limit.connections * server_pods
+    total = sum(demand.connections for demand in demands)
+    in_rollout = total + sum(demand.surge * demand.per_pod for demand in demands)
     details: Details = {
         "aspect": f"connections to {server.workload.name}",
-        "place": inventory.locate(subject, *pool.container.path, *field),
-        "numbers": {"connections": total, "in_rollout": in_rollout, "limit": most},
-        "facts": Facts(referenced=str(server.workload.id), variable=pool.variable),
+        "place": _place(pool, inventory),
+        "numbers": {"connections": total, "in_rollout": in_rollout, "limit": capacity},
+        "facts": _facts(demands, limit, capacity),
     }
-    setting = f"{limit.setting}{', by default' * limit.is_default}{f', on {pods} pods' * (pods > 1)}"
-    added = f"{' + '.join(each.product for each in demands)} = {total}"
-    evidence = [*map(str, demands), *[f"with the surge of a rollout: {in_rollout}"] * (in_rollout > total)]
-    accepted = f"{most} that {server.workload.name} accepts ({setting})"
-    if total <= most and any(each.pool.workload.id.kind == "DaemonSet" for each in demands):
-        details |= {"origin": Origin.SIM, "beyond_fidelity": True}
-        message = "a DaemonSet's connections depend on the number of your nodes"
-        return POOLS_EXCEED_LIMIT.unknown(subject, message, f"with one node: {added}, of {accepted}", **details)
-    if total <= most:
-        return POOLS_EXCEED_LIMIT.passed(
-            subject, f"pools open {added} connections, of {accepted}", *evidence, **details
-        )
-    message = f"pools open up to {added} connections > {accepted}"
+    addition = f"{' + '.join(demand.product for demand in demands)} = {total}"
+    accepted = f"{capacity} that {server.workload.name} accepts ({_setting_text(limit, server_pods)})"
+    evidence = [str(demand) for demand in demands]
+    if in_rollout > total:
+        evidence.append(f"with the surge of a rollout: {in_rollout}")
+
+    if total <= capacity:
+        if _has_daemon_set(demands):
+            message = "a DaemonSet's connections depend on the number of your nodes"
+            return _unknown(subject, message, f"with one node: {addition}, of {accepted}", details)
+        message = f"pools open {addition} connections, of {accepted}"
+        return POOLS_EXCEED_LIMIT.passed(subject, message, *evidence, **details)
+    message = f"pools open up to {addition} connections > {accepted}"
     if limit.is_default and (server.has_unread_settings or _mentions(server, limit.setting)):
-        details |= {"origin": Origin.SIM, "beyond_fidelity": True}
-        return POOLS_EXCEED_LIMIT.unknown(subject, "sim could not read all settings of its server", message, **details)
+        return _unknown(subject, "sim could not read all settings of its server", message, details)
     details["mend"] = f"Lower {pool.variable}, raise {limit.setting} above {in_rollout}, or put a pooler in between."
-    details["extent"] = {"connections": total - most}
+    details["extent"] = {"connections": total - capacity}
     return POOLS_EXCEED_LIMIT.failed(subject, message, *evidence, **details)
+
+
+def _unknown(subject: ObjectId, message: str, evidence: str, details: Details) -> Result:
+    return POOLS_EXCEED_LIMIT.unknown(
+        subject, message, evidence, **details | {"origin": Origin.SIM, "beyond_fidelity": True}
+    )
+
+
+def _pods_that_share(demands: Sequence[_Demand]) -> int:
+    """How many of the server's pods get the connections. A cluster IP spreads them; a pod's own name does not."""
+    services = (demand.pool.host.service for demand in demands)
+    is_spread = all(service and not service.headless and not service.selects_one_pod for service in services)
+    return max(demands[0].pool.server.workload.replicas, 1) if is_spread else 1
+
+
+def _has_daemon_set(demands: Sequence[_Demand]) -> bool:
+    return any(demand.pool.workload.id.kind == "DaemonSet" for demand in demands)
+
+
+def _place(pool: Pool, inventory: Inventory) -> Place:
+    names = [at(entry, "name") for entry in entries(pool.container.spec.get("env"))]
+    field = ("env", names.index(pool.variable)) if pool.variable in names else ()
+    return inventory.locate(pool.workload.id, *pool.container.path, *field)
+
+
+def _facts(demands: Sequence[_Demand], limit: ConnectionLimit, capacity: int) -> Facts:
+    pool = demands[0].pool
+    values = [*(demand.product for demand in demands), str(capacity)]
+    if not limit.is_default:
+        values.append(limit.setting)
+    scaled_by = (demand.scaler or demand.pool.workload.id for demand in demands)
+    return Facts(
+        referenced=str(pool.server.workload.id),
+        variable=pool.variable,
+        values=tuple(values),
+        replicas_of=tuple(map(str, (*scaled_by, pool.server.workload.id))),
+    )
+
+
+def _setting_text(limit: ConnectionLimit, server_pods: int) -> str:
+    text = limit.setting
+    if limit.is_default:
+        text += ", by default"
+    if server_pods > 1:
+        text += f", on {server_pods} pods"
+    return text

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from sim.manifests.discover.clusters import clusters_of
+from sim.facts import Facts
+from sim.manifests.discover.clusters import Cluster, clusters_of
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Rule, Severity, Step
 
@@ -24,23 +25,31 @@ NO_FAILOVER = Rule(
 
 
 def predict_failover(inventory: Inventory) -> Iterator[Result]:
-    """A failover takes the quorum and a majority. A monitor in the primary's own pod is lost with it."""
-    for cluster in (each for each in clusters_of(inventory) if each.watchers):
-        if any(each.workload.id.kind == "DaemonSet" for each in cluster.watchers):
-            continue
-        watcher = min(cluster.watchers, key=lambda each: each.monitor.quorum or 0)
-        monitors, title = sum(each.workload.replicas for each in cluster.watchers), watcher.monitor.title
-        left = monitors - any(each.workload.id == cluster.server.workload.id for each in cluster.watchers)
-        needed = max(watcher.monitor.quorum or 0, monitors // 2 + 1)
-        if needed > left:
-            there = (
-                f"there are {monitors}"
-                if left == monitors
-                else f"{left} of {monitors} survive the loss of the primary's pod"
-            )
-            yield NO_FAILOVER.failed(
-                cluster.server.workload.id,
-                f"a failover needs {needed} {title}s to agree, and {there}",
-                place=inventory.locate(watcher.workload.id, *watcher.container.path),
-                mend=f"Run three {title}s or more, with a quorum that is a majority of them: 2 of 3.",
-            )
+    """Finds clusters whose monitors cannot decide a failover. The number of a DaemonSet's pods is not known."""
+    for cluster in clusters_of(inventory):
+        if cluster.watchers and all(watcher.workload.id.kind != "DaemonSet" for watcher in cluster.watchers):
+            yield from _too_few_monitors(cluster, inventory)
+
+
+def _too_few_monitors(cluster: Cluster, inventory: Inventory) -> Iterator[Result]:
+    """A failure if fewer monitors outlast the primary's pod than a failover takes: the quorum, and a majority."""
+    workloads = [watcher.workload for watcher in cluster.watchers]
+    monitors = sum(workload.replicas for workload in workloads)
+    one_is_in_primary_pod = any(workload.id == cluster.server.workload.id for workload in workloads)
+    left = monitors - 1 if one_is_in_primary_pod else monitors
+    most_lenient = min(cluster.watchers, key=lambda watcher: watcher.monitor.quorum or 0)
+    needed = max(most_lenient.monitor.quorum or 0, monitors // 2 + 1)
+    if needed <= left:
+        return
+    title = most_lenient.monitor.title
+    if one_is_in_primary_pod:
+        available = f"{left} of {monitors} survive the loss of the primary's pod"
+    else:
+        available = f"there are {monitors}"
+    yield NO_FAILOVER.failed(
+        cluster.server.workload.id,
+        f"a failover needs {needed} {title}s to agree, and {available}",
+        place=inventory.locate(most_lenient.workload.id, *most_lenient.container.path),
+        mend=f"Run three {title}s or more, with a quorum that is a majority of them: 2 of 3.",
+        facts=Facts.about(needed, left, monitors, replicas_of=[workload.id for workload in workloads]),
+    )

@@ -28,28 +28,33 @@ UNSAFE_FLUSH = Rule(
 
 
 def predict_unsafe_flush(inventory: Inventory) -> Iterator[Result]:
-    """Not for a server that loses its data with its pod anyway."""
+    """Finds servers that are set not to sync their writes, except those that lose their data with their pod anyway."""
     for server in inventory.servers:
         tuning = server.store.tuning
         if tuning is None or server.has_no_persistent_volume or not server.workload.replicas:
             continue
-        if found := [each for each in tuning.unsynced(tuning.configured(server.container)) if not each.is_default]:
-            message = f"With {named(found)}, {server.store.title} loses acknowledged writes in a power loss."
-            yield UNSAFE_FLUSH.failed(server.workload.id, message, *at_stake(found), **to_fix(server, found, inventory))
+        risks = [risk for risk in tuning.unsynced(tuning.configured(server.container)) if not risk.is_default]
+        if risks:
+            message = f"With {named(risks)}, {server.store.title} loses acknowledged writes in a power loss."
+            details = to_fix(server, risks, inventory)
+            details["facts"] = replace(details["facts"], values=tuple(risk.setting for risk in risks))
+            yield UNSAFE_FLUSH.failed(server.workload.id, message, *at_stake(risks), **details)
 
 
-def named(found: Sequence[Unsynced]) -> str:
-    return " and ".join(each.setting for each in found)
+def named(risks: Sequence[Unsynced]) -> str:
+    return " and ".join(risk.setting for risk in risks)
 
 
-def at_stake(found: Sequence[Unsynced]) -> list[str]:
+def at_stake(risks: Sequence[Unsynced]) -> list[str]:
+    """A line of evidence for each setting: what a power loss can lose with it."""
     unbounded = "any write, and can leave its files corrupt"
-    return [f"with {each.setting} a power loss can lose {each.window or unbounded}" for each in found]
+    return [f"with {risk.setting} a power loss can lose {risk.window or unbounded}" for risk in risks]
 
 
-def to_fix(server: Server, found: Sequence[Unsynced], inventory: Inventory) -> Details:
+def to_fix(server: Server, risks: Sequence[Unsynced], inventory: Inventory) -> Details:
+    """The place, the advice and the facts of a failure."""
     place = inventory.locate(server.workload.id, *server.container.path)
-    facts = Facts(server=server.store.title, problem=Problem.WRITES_BUFFERED if found[0].is_buffered else None)
+    facts = Facts(server=server.store.title, problem=Problem.WRITES_BUFFERED if risks[0].is_buffered else None)
     if server.store.ledger:
         facts = replace(facts, entries=server.store.ledger.entries)
-    return {"place": place, "mend": " ".join(each.fix for each in found), "facts": facts}
+    return {"place": place, "mend": " ".join(risk.fix for risk in risks), "facts": facts}

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import cache
 
+from sim.facts import Facts
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.dependencies import dependencies, is_program, named_in, probe_text
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Workload
 from sim.result import Result, Rule, Severity, Step
+from sim.servers.container import Container
 from sim.support.wording import listed
 
 CASCADE = Rule(
@@ -29,27 +33,42 @@ _OWN_URL = re.compile(r"(?:localhost|127\.0\.0\.1)(?::[\w${}]+)?(/[\w/.-]*)")
 
 
 def predict_cascades(inventory: Inventory) -> Iterator[Result]:
-    probed = [
-        (workload, container)
-        for workload in inventory.workloads
-        for container in workload.containers
-        if container.spec.get("livenessProbe") and not workload.runs_to_completion and is_program(workload, inventory)
-    ]
-    servers, named = {each.workload.id for each in inventory.servers}, None
-    for workload, container in probed:
-        text, path = probe_text(container, "livenessProbe"), at(container.spec, "livenessProbe", "httpGet", "path")
-        path = path or next(iter(_OWN_URL.findall(text)), "")
-        asked, message = named_in(text, workload, container, inventory) if text else set(), ""
+    """Finds liveness probes that ask another workload, or request a path that usually checks the servers."""
+    servers = {server.workload.id for server in inventory.servers}
+    all_dependencies = cache(lambda: dependencies(inventory))  # slow, and rarely needed
+    for workload, container in _with_liveness_probe(inventory):
+        command = probe_text(container, "livenessProbe")
+        asked = named_in(command, workload, container, inventory) if command else set()
+        path = _requested_path(container, command)
         if asked:
-            message = f"asks {listed(each.name for each in asked)}"
-        elif _CHECKS_DEPENDENCIES.fullmatch(str(path)):
-            named = named or dependencies(inventory)
-            if needed := named[workload.id] & servers:
-                message = f"requests {path}, which usually checks {listed(each.name for each in needed)} too"
-        if message:
-            yield CASCADE.failed(
-                workload.id,
-                f"the livenessProbe of container {container.name} {message}",
-                place=inventory.locate(workload.id, *container.path, "livenessProbe"),
-                aspect=container.name,
-            )
+            names = listed(dependency.name for dependency in asked)
+            problem, facts = f"asks {names}", Facts.about(names)
+        elif _CHECKS_DEPENDENCIES.fullmatch(path) and (needed := all_dependencies()[workload.id] & servers):
+            names = listed(server.name for server in needed)
+            problem, facts = f"requests {path}, which usually checks {names} too", Facts.about(path, names)
+        else:
+            continue
+        yield CASCADE.failed(
+            workload.id,
+            f"the livenessProbe of container {container.name} {problem}",
+            place=inventory.locate(workload.id, *container.path, "livenessProbe"),
+            aspect=container.name,
+            facts=facts,
+        )
+
+
+def _with_liveness_probe(inventory: Inventory) -> Iterator[tuple[Workload, Container]]:
+    """The containers of applications that keep running, and have one."""
+    for workload in inventory.workloads:
+        for container in workload.containers:
+            has_probe = container.spec.get("livenessProbe")
+            if has_probe and not workload.runs_to_completion and is_program(workload, inventory):
+                yield workload, container
+
+
+def _requested_path(container: Container, command: str) -> str:
+    """The path that the probe requests from its own container, by ``httpGet`` or in its command."""
+    if path := at(container.spec, "livenessProbe", "httpGet", "path"):
+        return str(path)
+    url = _OWN_URL.search(command)
+    return url[1] if url else ""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator
 
+from sim.facts import Facts
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.result import Details, Origin, Result, Rule, Severity, Step
@@ -37,24 +38,35 @@ def log_retention_results(inventory: Inventory) -> Iterator[Result]:
 
 
 def _judged(server: Server, log: KeptLog, volume_bytes: int, inventory: Inventory) -> Result:
-    subject, pvc = server.workload.id, f"its PVC of {size_text(volume_bytes)}"
-    details: Details = {"aspect": log.name, "place": inventory.locate(subject, *server.container.path)}
+    subject = server.workload.id
+    pvc = f"its PVC of {size_text(volume_bytes)}"
+    details: Details = {
+        "aspect": log.name,
+        "place": inventory.locate(subject, *server.container.path),
+        "facts": Facts.about(volume_bytes, log.least_bytes, log.kept_s),
+    }
     needs = f"its {log.name} takes {size_text(log.least_bytes)} ({log.why})" if log.least_bytes else log.why
-    if math.isinf(log.kept_s):
-        kept = "it is never purged"
-    elif log.kept_s:
-        period = counted(log.kept_s / DAY_S, "day") if log.kept_s >= DAY_S else f"{log.kept_s:.0f} s"
-        kept = f"it is kept for {period}, so {size_text(volume_bytes / log.kept_s)} a second would fill the volume"
-    else:
-        kept = ""
+    retention = _retention_text(log, volume_bytes)
+    evidence = [retention] if retention else []
     if log.least_bytes >= volume_bytes:
-        message, evidence = f"{needs}, which leaves no room on {pvc}", kept
+        message = f"{needs}, which leaves no room on {pvc}"
     elif log.kept_s * _LIGHT_LOAD_BYTES_PER_S > volume_bytes:
-        message, evidence = f"its {log.name} outgrows {pvc}: {kept}", needs
+        message = f"its {log.name} outgrows {pvc}: {retention}"
+        evidence = [needs] if needs else []
     else:
-        return LOG_FILLS_VOLUME.passed(subject, f"{needs} of {pvc}", *filter(None, [kept]), **details)
+        return LOG_FILLS_VOLUME.passed(subject, f"{needs} of {pvc}", *evidence, **details)
     if server.has_unread_settings:
         details |= {"origin": Origin.SIM, "beyond_fidelity": True}
         return LOG_FILLS_VOLUME.unknown(subject, "sim could not read all of its settings", message, **details)
     details["mend"] = f"{log.fix}, or request a larger PVC."
-    return LOG_FILLS_VOLUME.failed(subject, message, *filter(None, [evidence]), **details)
+    return LOG_FILLS_VOLUME.failed(subject, message, *evidence, **details)
+
+
+def _retention_text(log: KeptLog, volume_bytes: int) -> str:
+    """How long the log is kept, and at what rate it fills the volume. Empty if it is not kept by time."""
+    if math.isinf(log.kept_s):
+        return "it is never purged"
+    if not log.kept_s:
+        return ""
+    period = counted(log.kept_s / DAY_S, "day") if log.kept_s >= DAY_S else f"{log.kept_s:.0f} s"
+    return f"it is kept for {period}, so {size_text(volume_bytes / log.kept_s)} a second would fill the volume"

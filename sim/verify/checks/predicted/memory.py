@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.facts import Facts, Problem
 from sim.manifests.audit.limit_ranges import quantity
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -32,30 +33,41 @@ _MIB = 2**20
 
 def predict_outgrown_limit(inventory: Inventory) -> Iterator[Result]:
     for server in inventory.servers:
-        tuning, limit_bytes = server.store.tuning, memory_limit_bytes(server)
+        tuning = server.store.tuning
         if tuning is None or not server.known_image or not server.workload.replicas:  # its image may set a bound
             continue
         bound = tuning.memory_bound(tuning.configured(server.container))
+        limit_bytes = memory_limit_bytes(server)
         if bound and (fate := fate_when_full(bound, limit_bytes)):
             message = f"{server.store.title} has {compared(bound, limit_bytes)}: {fate}."
-            yield OUTGROWS_LIMIT.failed(server.workload.id, message, **to_fix(server, bound, limit_bytes, inventory))
+            details = to_fix(server, bound, limit_bytes, inventory)
+            details["facts"] = _facts(server, bound, limit_bytes)
+            yield OUTGROWS_LIMIT.failed(server.workload.id, message, **details)
+
+
+def _facts(server: Server, bound: MemoryBound, limit_bytes: int) -> Facts:
+    sizes = [mebibytes(size_bytes) for size_bytes in (limit_bytes, bound.size_bytes) if size_bytes]
+    problem = Problem.MEMORY_OVER_LIMIT if outgrows(bound, limit_bytes) else None
+    return Facts(problem=problem, server=server.store.title, values=tuple(sizes))
 
 
 def memory_limit_bytes(server: Server) -> int:
-    """0 without one."""
+    """The memory limit of its container; 0 without one."""
     return int(quantity(at(server.container.spec, *_LIMIT)) or 0)
 
 
 def outgrows(bound: MemoryBound, limit_bytes: int) -> bool:
+    """Whether there is a limit, and the server has no bound below it."""
     return limit_bytes > 0 and not 0 < bound.size_bytes < limit_bytes
 
 
 def fate_when_full(bound: MemoryBound, limit_bytes: int) -> str:
-    """Empty if its bound leaves room."""
+    """What happens to the server once it is full. Empty if its bound leaves room."""
     if outgrows(bound, limit_bytes):
         return "it is OOMKilled once it is full"
-    is_tight = 0 < _TIGHT_SHARE * limit_bytes < bound.size_bytes
-    return "with its overhead it is likely to be OOMKilled once it is full" * is_tight
+    if 0 < _TIGHT_SHARE * limit_bytes < bound.size_bytes:
+        return "with its overhead it is likely to be OOMKilled once it is full"
+    return ""
 
 
 def mebibytes(size_bytes: float) -> str:
@@ -63,11 +75,13 @@ def mebibytes(size_bytes: float) -> str:
 
 
 def compared(bound: MemoryBound, limit_bytes: int) -> str:
-    own = f"{bound.setting} {mebibytes(bound.size_bytes)}" if bound.size_bytes else f"no {bound.setting}"
-    return f"a memory limit of {mebibytes(limit_bytes)} and {own}"
+    """The limit and the bound, in words."""
+    setting = f"{bound.setting} {mebibytes(bound.size_bytes)}" if bound.size_bytes else f"no {bound.setting}"
+    return f"a memory limit of {mebibytes(limit_bytes)} and {setting}"
 
 
 def to_fix(server: Server, bound: MemoryBound, limit_bytes: int, inventory: Inventory) -> Details:
+    """The place and the advice of a failure."""
     advised_bytes = _ADVISED_SHARE * min(limit_bytes, bound.size_bytes or limit_bytes)
     place = inventory.locate(server.workload.id, *server.container.path, *_LIMIT)
     return {"place": place, "mend": bound.fix.format(max(1, int(advised_bytes / _MIB)))}

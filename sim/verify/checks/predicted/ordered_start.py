@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.facts import Facts
 from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -24,17 +25,20 @@ START_DEADLOCK = Rule(
 
 
 def predict_ordered_start(inventory: Inventory) -> Iterator[Result]:
-    """A member without a PVC has forgotten its peers when it starts."""
+    """Finds clusters whose first pod waits for peers that are not created yet.
+
+    A member without a PVC does not wait: it has forgotten its peers when it starts.
+    """
     for cluster in clusters_of(inventory):
-        server, known = cluster.server, cluster.server.workload.id
-        is_ordered = (
-            known.kind == "StatefulSet" and at(inventory.objects[known], "spec", "podManagementPolicy") != "Parallel"
-        )
+        server, subject = cluster.server, cluster.server.workload.id
+        policy = at(inventory.objects[subject], "spec", "podManagementPolicy")
+        is_ordered = subject.kind == "StatefulSet" and policy != "Parallel"
         waits = server.store.clustering.waits_for_peers(server.container, cluster.text)
         if is_ordered and waits and not server.has_no_persistent_volume:
             yield START_DEADLOCK.failed(
-                known,
+                subject,
                 f"a {server.store.title} that restarts is not Ready before its peers run, and with podManagementPolicy"
                 " OrderedReady they are not created before it is Ready",
-                place=inventory.locate(known, "spec", "podManagementPolicy"),
+                place=inventory.locate(subject, "spec", "podManagementPolicy"),
+                facts=Facts(server=server.store.title),
             )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.facts import Facts
 from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Rule, Severity, Step
@@ -32,4 +33,5 @@ def predict_partitions(inventory: Inventory) -> Iterator[Result]:
                 f"{setting}: after a network partition its halves go on as separate servers",
                 place=inventory.locate(server.workload.id, *server.container.path),
                 mend=clustering.split_fix,
+                facts=Facts.about(setting),
             )

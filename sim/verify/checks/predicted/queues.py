@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.facts import Facts
 from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Rule, Severity, Step
@@ -34,15 +35,19 @@ NOT_DURABLE = Rule(
 
 
 def predict_queues(inventory: Inventory) -> Iterator[Result]:
-    clusters = {each.server.workload.id: each for each in clusters_of(inventory)}
+    """Finds transient queues, and unreplicated ones in a cluster, in the definitions of brokers."""
+    clusters = {cluster.server.workload.id: cluster for cluster in clusters_of(inventory)}
     for server in inventory.servers:
-        known, queues = server.workload.id, server.store.clustering.queues
+        subject = server.workload.id
+        queues = server.store.clustering.queues
         if queues is None:
             continue
-        for queue in queues.declared(server.container, clusters[known].text if known in clusters else ""):
-            details: Details = {"aspect": queue.label, "place": inventory.locate(known, *server.container.path)}
+        for queue in queues.declared(server.container, clusters[subject].text if subject in clusters else ""):
+            details: Details = {"aspect": queue.label, "place": inventory.locate(subject, *server.container.path)}
             if not queue.is_durable:
-                yield NOT_DURABLE.failed(known, f"its definitions have the transient queue {queue.label}", **details)
-            elif known in clusters and not queue.is_replicated:
+                yield NOT_DURABLE.failed(subject, f"its definitions have the transient queue {queue.label}", **details)
+            elif subject in clusters and not queue.is_replicated:
                 message = f"its definitions have the {queue.type} queue {queue.label}, which nothing replicates"
-                yield ON_ONE_NODE.failed(known, message, **details | {"mend": queues.fix})
+                yield ON_ONE_NODE.failed(
+                    subject, message, **details | {"mend": queues.fix, "facts": Facts.about(queue.type)}
+                )

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.facts import Facts
 from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Workload
 from sim.manifests.discover.probes import probe_number
 from sim.result import Result, Rule, Severity, Step
 
@@ -24,11 +26,14 @@ _SLOW_START_S = 10
 
 
 def predict_early_traffic(inventory: Inventory) -> Iterator[Result]:
-    """Only where the manifests themselves say that it starts slowly. Many programs listen at once."""
-    served = {each.id for service in inventory.services if not service.headless for each in service.workloads}
+    """Finds replicated applications behind a Service that start slowly, and have no probe for that.
+
+    The manifests themselves must say that it starts slowly: many programs listen at once.
+    """
+    served = {workload.id for service in inventory.services if not service.headless for workload in service.workloads}
     for workload in inventory.workloads:
-        probes = (each.spec.get(kind) for each in workload.containers for kind in ("readinessProbe", "startupProbe"))
-        if workload.id not in served or workload.replicas <= 1 or any(probes) or not is_program(workload, inventory):
+        is_balanced = workload.id in served and workload.replicas > 1
+        if not is_balanced or _waits_for_a_probe(workload) or not is_program(workload, inventory):
             continue
         container = workload.containers[0]
         if (delay_s := probe_number(container, "livenessProbe", "initialDelaySeconds")) >= _SLOW_START_S:
@@ -36,4 +41,10 @@ def predict_early_traffic(inventory: Inventory) -> Iterator[Result]:
                 workload.id,
                 f"it has no readinessProbe, although its livenessProbe expects it to need {delay_s} s to start",
                 place=inventory.locate(workload.id, *container.path, "livenessProbe"),
+                facts=Facts.about(delay_s, replicas_of=[workload.id]),
             )
+
+
+def _waits_for_a_probe(workload: Workload) -> bool:
+    probes = ("readinessProbe", "startupProbe")
+    return any(container.spec.get(probe) for container in workload.containers for probe in probes)

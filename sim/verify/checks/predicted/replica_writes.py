@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.facts import Facts
 from sim.manifests.discover.clusters import Cluster, Written, clusters_of, writers_to
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Rule, Severity, Step
@@ -23,25 +24,32 @@ WRITES_TO_REPLICAS = Rule(
 
 
 def predict_replica_writes(inventory: Inventory) -> Iterator[Result]:
+    """Finds Services that select a primary with its replicas, and have clients that know no other way to it."""
     for cluster in clusters_of(inventory):
-        found = writers_to(cluster.server, inventory)
-        right = [each for each in found if _may_lead_to_primary(each, cluster) and not _is_mixed(each, cluster)]
-        for written in (each.without_clients_of(right) for each in found if _is_mixed(each, cluster)):
+        routes = writers_to(cluster.server, inventory)
+        mixed = [route for route in routes if _is_mixed(route, cluster)]
+        to_primary = [
+            route for route in routes if _may_lead_to_primary(route, cluster) and not _is_mixed(route, cluster)
+        ]
+        for route in mixed:
+            written = route.without_clients_of(to_primary)
             if written.hosts:
                 yield WRITES_TO_REPLICAS.failed(
                     written.service.id,
                     f"it selects the primary of {cluster.server.workload.name} and its replicas, which take no writes",
                     f"used by {', '.join(written.clients)}",
                     place=inventory.locate(written.service.id, "spec", "selector"),
+                    facts=Facts.about(cluster.server.workload.name),
                 )
 
 
 def _may_lead_to_primary(written: Written, cluster: Cluster) -> bool:
-    """One that selects no template's labels may select a pod by a label that a controller moves."""
+    """Whether its Service selects the primary, or no template: then a controller may move a label to that pod."""
     return not written.service.workloads or cluster.server.workload in written.service.workloads
 
 
 def _is_mixed(written: Written, cluster: Cluster) -> bool:
+    """Whether its Service selects both the primary and replicas."""
     selected = written.service.workloads
-    has_replicas = cluster.has_own_replicas or any(each.workload in selected for each in cluster.followers)
+    has_replicas = cluster.has_own_replicas or any(follower.workload in selected for follower in cluster.followers)
     return cluster.server.workload in selected and has_replicas and not written.service.selects_one_pod

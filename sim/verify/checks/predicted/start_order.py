@@ -5,11 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterator
 
+from sim.facts import Facts
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.dependencies import dependencies, named_in, probe_text, reachable, with_scripts
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.result import Result, Rule, Severity, Step
+from sim.servers.container import Container, text_of
 from sim.support.wording import listed
 from sim.topology.object_id import ObjectId
 
@@ -47,69 +49,97 @@ _ARGO = "argocd.argoproj.io/"
 def is_ordered(job: ObjectId, servers: Collection[ObjectId], inventory: Inventory) -> bool:
     """Whether Argo CD starts the Job only once these servers are healthy."""
 
-    def annotation(known: ObjectId, name: str) -> str:
-        return str(at(inventory.objects[known], "metadata", "annotations", _ARGO + name) or "")
+    def annotation(object_id: ObjectId, name: str) -> str:
+        return str(at(inventory.objects[object_id], "metadata", "annotations", _ARGO + name) or "")
 
-    def wave(known: ObjectId) -> int:
-        written = annotation(known, "sync-wave").strip()
+    def wave(object_id: ObjectId) -> int:
+        written = annotation(object_id, "sync-wave").strip()
         return int(written) if re.fullmatch(r"-?[0-9]{1,9}", written) else 0
 
-    return "PostSync" in annotation(job, "hook") or all(wave(job) > wave(each) for each in servers)
+    return "PostSync" in annotation(job, "hook") or all(wave(job) > wave(server) for server in servers)
 
 
 def predict_jobs_giving_up(inventory: Inventory) -> Iterator[Result]:
-    jobs = [each for each in inventory.workloads if each.id.kind == "Job" and _is_impatient(each, inventory)]
-    named, servers = dependencies(inventory) if jobs else {}, {each.workload.id for each in inventory.servers}
+    """Finds Jobs that need a server, and may start before it and give up."""
+    jobs = [
+        workload for workload in inventory.workloads if workload.id.kind == "Job" and _is_impatient(workload, inventory)
+    ]
+    if not jobs:
+        return
+    dependencies_of = dependencies(inventory)
+    servers = {server.workload.id for server in inventory.servers}
     for job in jobs:
-        if (needed := named[job.id] & servers) and not is_ordered(job.id, needed, inventory):
+        needed = dependencies_of[job.id] & servers
+        if needed and not is_ordered(job.id, needed, inventory):
+            names = listed(server.name for server in needed)
             limit = at(inventory.objects[job.id], "spec", "backoffLimit")
             yield GIVES_UP.failed(
                 job.id,
-                f"it needs {listed(each.name for each in needed)}, is not seen to wait, and has backoffLimit {limit}",
+                f"it needs {names}, is not seen to wait, and has backoffLimit {limit}",
                 place=inventory.locate(job.id, "spec", "backoffLimit"),
+                facts=Facts.about(names, limit),
             )
 
 
 def _is_impatient(job: Workload, inventory: Inventory) -> bool:
-    """``helm --wait`` holds a hook back, and a suspended Job is started by hand."""
-    written = inventory.objects[job.id]
-    limit = at(written, "spec", "backoffLimit")
-    if at(written, "metadata", "annotations", "helm.sh/hook") or at(written, "spec", "suspend"):
+    """Whether it starts at once, and neither waits nor retries much.
+
+    ``helm --wait`` holds a hook back, and a suspended Job is started by hand.
+    """
+    data = inventory.objects[job.id]
+    if at(data, "metadata", "annotations", "helm.sh/hook") or at(data, "spec", "suspend"):
         return False
-    texts = (
-        text
-        for each in job.containers
-        for text in (each.command_line, *each.variables, *(file.text or "" for file in each.files.values()))
-    )
-    waits = any(each.init for each in job.containers) or any(map(_WAITS.search, texts))
-    return isinstance(limit, int) and limit <= _FEW_RETRIES and not waits
+    limit = at(data, "spec", "backoffLimit")
+    return isinstance(limit, int) and limit <= _FEW_RETRIES and not any(map(_may_wait, job.containers))
+
+
+def _may_wait(container: Container) -> bool:
+    texts = (container.command_line, *container.variables, *map(text_of, container.files.values()))
+    return container.init or any(map(_WAITS.search, texts))
 
 
 def predict_deadlocks(inventory: Inventory) -> Iterator[Result]:
-    edges = {str(each.id): sorted(map(str, _awaited(each, inventory))) for each in inventory.workloads}
-    names = {str(each.id): each.name for each in inventory.workloads}
-    for workload in (each for each in inventory.workloads if edges[str(each.id)]):
+    """Finds the workloads that are in a cycle of waits."""
+    waits_for = {str(workload.id): sorted(map(str, _awaited(workload, inventory))) for workload in inventory.workloads}
+    name_of = {str(workload.id): workload.name for workload in inventory.workloads}
+    for workload in inventory.workloads:
         subject = str(workload.id)
-        if others := [each for each in reachable(subject, edges) - {subject} if subject in reachable(each, edges)]:
+        awaited = reachable(subject, waits_for) - {subject}
+        if cycle := [peer for peer in awaited if subject in reachable(peer, waits_for)]:
+            names = listed(name_of[peer] for peer in cycle)
             yield DEADLOCK.failed(
                 subject,
-                f"it becomes Ready only after {listed(names[each] for each in others)}, which waits for it",
+                f"it becomes Ready only after {names}, which waits for it",
                 place=inventory.locate(workload.id, *workload.path),
+                facts=Facts.about(names),
             )
 
 
 def _awaited(workload: Workload, inventory: Inventory) -> set[ObjectId]:
-    """A Service's name resolves without any pod, and one that publishes unready pods leads to them all the same."""
-    found = set[ObjectId]()
+    """The workloads that must be Ready before this one can be.
+
+    A Service that publishes unready pods leads to them all the same, so those are not among them.
+    """
+    awaited = set[ObjectId]()
     for container in workload.containers:
-        script = with_scripts(container.command_line, container)
-        if not container.init:  # without a probe it is Ready while it waits
-            is_probed = container.spec.get("readinessProbe") or container.spec.get("startupProbe")
-            script = "\n".join(_LOOP_CONDITION.findall(script)) if is_probed else ""
-        waits = script if _LOOPS.search(script) and not re.search(r"nslookup|getent|\bdig\b", script) else ""
-        text = " ".join([waits, probe_text(container, "readinessProbe"), probe_text(container, "startupProbe")])
-        found |= named_in(text, workload, container, inventory) if text.strip() else set()
-    early = (
-        each for each in inventory.services if at(inventory.objects.get(each.id), "spec", "publishNotReadyAddresses")
-    )
-    return found and found - {one.id for each in early for one in each.workloads}
+        probes = probe_text(container, "readinessProbe"), probe_text(container, "startupProbe")
+        text = " ".join((_waiting_loop(container), *probes))
+        if text.strip():
+            awaited |= named_in(text, workload, container, inventory)
+    if not awaited:
+        return awaited
+    for service in inventory.services:
+        if at(inventory.objects.get(service.id), "spec", "publishNotReadyAddresses"):
+            awaited -= {selected.id for selected in service.workloads}
+    return awaited
+
+
+def _waiting_loop(container: Container) -> str:
+    """The part of its script that keeps its pod from being Ready until another is; empty if there is none."""
+    script = with_scripts(container.command_line, container)
+    if not container.init:
+        if not (container.spec.get("readinessProbe") or container.spec.get("startupProbe")):
+            return ""  # it is Ready while it waits
+        script = "\n".join(_LOOP_CONDITION.findall(script))
+    waits_for_dns = re.search(r"nslookup|getent|\bdig\b", script)  # a Service's name resolves without any pod
+    return script if _LOOPS.search(script) and not waits_for_dns else ""

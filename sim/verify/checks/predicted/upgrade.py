@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
+from sim.facts import Facts
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
@@ -11,7 +12,7 @@ from sim.manifests.discover.successors import Succession, successions
 from sim.manifests.read.updates import immutable_changes
 from sim.manifests.read.values import entries
 from sim.result import Place, Result, Rule, Severity, Step
-from sim.servers.container import text_of
+from sim.servers.container import Value, text_of
 from sim.verify.checks.accepted.accounts import changes_accounts
 
 PREFIX = "upgrade-"
@@ -69,16 +70,26 @@ STALLS = Rule(
 
 
 def upgrade_results(old: Inventory, new: Inventory) -> Iterator[Result]:
-    for known, data in new.objects.items():
-        if known in old.objects and (fields := immutable_changes(known.kind, old.objects[known], data)):
-            place = new.locate(known, *fields[0].split("."))
-            yield REJECTED.failed(known, f"it changes {', '.join(fields)}, which is immutable", place=place)
-    for each in (each for each in successions(old, new) if each.had_lasting_data):
-        subject = each.new.workload.id
-        if moved := data_move(each):
-            yield LOSES_DATA.failed(subject, moved, place=data_place(each.new, new))
-        elif not each.gets_filled_volume:
-            yield from _on_the_same_data(each, new)
+    """Finds changes of immutable fields, and changes that a server with data does not survive."""
+    for object_id, data in new.objects.items():
+        if object_id in old.objects and (fields := immutable_changes(object_id.kind, old.objects[object_id], data)):
+            yield REJECTED.failed(
+                object_id,
+                f"it changes {', '.join(fields)}, which is immutable",
+                place=new.locate(object_id, *fields[0].split(".")),
+                facts=Facts.about(*fields),
+            )
+    for succession in successions(old, new):
+        if not succession.had_lasting_data:
+            continue
+        if move := data_move(succession):
+            facts = Facts.about(succession.old_place, succession.new_place or succession.new.data_path)
+            yield LOSES_DATA.failed(
+                succession.new.workload.id, move, place=data_place(succession.new, new), facts=facts
+            )
+        elif not succession.gets_filled_volume:
+            yield from _incompatible_version(succession, new)
+            yield from _changed_accounts(succession, new)
 
 
 def data_move(succession: Succession) -> str:
@@ -89,43 +100,66 @@ def data_move(succession: Succession) -> str:
     is_guess = succession.old.data_path_is_guess or succession.new.data_path_is_guess
     if new is None:
         is_gone = succession.new.has_no_persistent_volume and not is_guess
-        return f"its data is in {old}, and {succession.new.data_path} will be on no PVC" * is_gone
+        return f"its data is in {old}, and {succession.new.data_path} will be on no PVC" if is_gone else ""
     moves = (old.namespace, old.pvc) != (new.namespace, new.pvc) or (old.directory != new.directory and not is_guess)
-    return f"its data is in {old}, and it will look in {new}" * moves
+    return f"its data is in {old}, and it will look in {new}" if moves else ""
 
 
 def data_place(server: Server, inventory: Inventory) -> Place:
+    """Where the volume with its data is mounted."""
     mounts = server.container.mounts
     index = [mounts.index(server.data)] if server.data in mounts else []
     return inventory.locate(server.workload.id, *server.container.path, "volumeMounts", *index)
 
 
-def _on_the_same_data(succession: Succession, inventory: Inventory) -> Iterator[Result]:
+def _incompatible_version(succession: Succession, inventory: Inventory) -> Iterator[Result]:
+    """A failure if the new server cannot read the old one's data directory, and no init container may convert it."""
     old, new = succession.old, succession.new
-    subject, container, title = new.workload.id, new.container, new.store.title
-    versions = [each.store.data_version(each.container) for each in (old, new)]
-    if None not in versions and versions[0] != versions[1] and not any(each.init for each in new.workload.containers):
+    old_version = old.store.data_version(old.container)
+    new_version = new.store.data_version(new.container)
+    if old_version is None or new_version is None or old_version == new_version:
+        return
+    if not any(container.init for container in new.workload.containers):
         yield STALLS.failed(
-            subject,
-            f"{title} {versions[1]} does not start on the data directory of version {versions[0]}",
-            place=inventory.locate(subject, *container.path, "image"),
+            new.workload.id,
+            f"{new.store.title} {new_version} does not start on the data directory of version {old_version}",
+            place=inventory.locate(new.workload.id, *new.container.path, "image"),
             mend="Convert the data directory first, or dump it and restore it into a new server.",
+            facts=Facts.about(new.store.title, old_version, new_version),
         )
-    was, now = old.credentials, new.credentials
-    pairs = {
-        "user": (was.user, now.user),
-        "password": (was.password, now.password),
-        "database": (was.database, now.database),
-        "administrator's password": (was.root_password, now.root_password),
+
+
+def _changed_accounts(succession: Succession, inventory: Inventory) -> Iterator[Result]:
+    """A failure if the server's initial account changes, and nothing changes it in the existing data."""
+    server = succession.new
+    old, new = succession.old.credentials, server.credentials
+    settings = {
+        "user": (old.user, new.user),
+        "password": (old.password, new.password),
+        "database": (old.database, new.database),
+        "administrator's password": (old.root_password, new.root_password),
     }
-    changed = {
-        what: after
-        for what, (before, after) in pairs.items()
-        if after and after.text and (before is None or before.text is not None) and text_of(before) != after.text
-    }
-    if changed and new.store.keeps_accounts and not changes_accounts(new, inventory):
-        names = [at(each, "name") for each in entries(container.spec.get("env"))]
-        given = (name for name, value in container.variables.items() if value in changed.values() and name in names)
-        field = next((("env", names.index(name)) for name in given), ())
-        message = f"it changes its {' and '.join(changed)}, which {title} reads only when its data directory is empty"
-        yield BREAKS_LOGIN.failed(subject, message, place=inventory.locate(subject, *container.path, *field))
+    changed = {what: after for what, (before, after) in settings.items() if _surely_differs(before, after)}
+    if changed and server.store.keeps_accounts and not changes_accounts(server, inventory):
+        title = server.store.title
+        yield BREAKS_LOGIN.failed(
+            server.workload.id,
+            f"it changes its {' and '.join(changed)}, which {title} reads only when its data directory is empty",
+            place=_place_of_first(list(changed.values()), server, inventory),
+            facts=Facts.about(title, *changed),
+        )
+
+
+def _surely_differs(before: Value | None, after: Value | None) -> bool:
+    was_unknown = before is not None and before.text is None
+    return bool(text_of(after)) and not was_unknown and text_of(before) != text_of(after)
+
+
+def _place_of_first(values: Sequence[Value | None], server: Server, inventory: Inventory) -> Place:
+    """The first variable in the server's ``env`` that has one of these values; otherwise its container."""
+    container = server.container
+    names = [at(entry, "name") for entry in entries(container.spec.get("env"))]
+    for name, value in container.variables.items():
+        if value in values and name in names:
+            return inventory.locate(server.workload.id, *container.path, "env", names.index(name))
+    return inventory.locate(server.workload.id, *container.path)

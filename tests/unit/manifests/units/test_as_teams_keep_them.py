@@ -45,6 +45,20 @@ def test_fields_with_placeholders_are_not_checked_until_they_are_given():
     assert (given.errors, given.not_read) == ([("service-port-unknown", "web.yaml")], "")
 
 
+@pytest.mark.parametrize("by_hpa", [False, True])
+def test_only_findings_that_rest_on_a_made_up_replica_count_are_left_out(by_hpa):
+    pdb = {"selector": {"matchLabels": {"app": "web"}}, "minAvailable": 1}
+    text = deployment("web", replicas=2 if by_hpa else "${PODS}", env=[_from_secret("TOKEN", "absent")])
+    text += made("policy/v1", "PodDisruptionBudget", "keep-one", spec=pdb)
+    if by_hpa:
+        hpa = {"scaleTargetRef": {"kind": "Deployment", "name": "web"}, "minReplicas": "${PODS}", "maxReplicas": 5}
+        text += made("autoscaling/v2", "HorizontalPodAutoscaler", "scaler", spec=hpa | {"metrics": [{"type": "Pods"}]})
+    guessed = verified({"web.yaml": text})
+    assert guessed.errors == []
+    assert "reference-missing" in guessed.warnings
+    assert verified({}, ".", "--set", "PODS=1").errors == [("drain-blocked", "web.yaml")]
+
+
 def test_a_shells_variables_are_no_placeholders():
     assert verified({"web.yaml": deployment("web", command=["sh", "-c", "${PROGRAM}"])}).not_read == ""
 

@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
+from sim.facts import NO_FACTS, Facts, Problem
+from sim.manifests.audit.audit import audit_manifests
 from sim.result import Origin, Result, Rule, Severity, Step
 from sim.verdict import Fidelity
-from sim.verify.checks.against import compare_results
+from sim.verify.checks.against import Changes, compare_results
 from sim.verify.checks.isolated.connections import OPEN_SERVER
 from sim.verify.checks.left_out import left_out
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.starts import NOT_STARTED
 from sim.verify.checks.survives.availability import NO_RETURN, SINGLE_POINT
 from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.earlier_releases import with_facts
+from tests.unit.samples.repositories import deployment
 
 _DB = "Deployment shop/db"
 _LOST = WRITES_LOST.failed(_DB, "lost", aspect="pod deleted")
@@ -70,3 +75,37 @@ def test_a_change_is_called_what_the_evidence_shows(case: str) -> None:
     changes = compare_results(old, new)
     found = [word for word in ("worse", "better", "undecided") for _ in getattr(changes, word)]
     assert found == [expected] * bool(expected)
+
+
+def _audited(folder: Path, *secrets: str, replicas: int = 2) -> list[Result]:
+    """The findings for a database with several replicas, whose variables come from Secrets that do not exist."""
+    variables = [{"name": name.upper(), "valueFrom": {"secretKeyRef": {"name": name, "key": "k"}}} for name in secrets]
+    (folder / "db.yaml").write_text(deployment("db", image="mysql:8.0", replicas=replicas, env=variables))
+    return list(audit_manifests(folder, folder).findings)
+
+
+def test_a_reworded_old_side_is_unchanged(tmp_path: Path) -> None:
+    findings = _audited(tmp_path, "first", "second")
+    changes = compare_results([replace(finding, message="in other words") for finding in findings], findings)
+    assert changes == Changes(worse=(), better=(), undecided=(), unchanged=len(findings))
+
+
+def test_a_reworded_reason_for_asking_no_api_server_is_no_doubt() -> None:
+    unasked = replace(_UNASKED, facts=Facts(problem=Problem.NO_API_SERVER))
+    broken_yaml = _REFUSED.failed(_DB, "no")
+    old = [broken_yaml, replace(unasked, message="in other words")]
+    assert compare_results(old, [broken_yaml, unasked]).undecided == ()
+
+
+@pytest.mark.parametrize("has_facts", [True, False])
+@pytest.mark.parametrize("secrets", [("second", "first"), ("second",)])
+def test_another_missing_secret_is_worse_and_another_number_is_not(
+    tmp_path: Path, secrets: tuple[str, ...], has_facts: bool
+) -> None:
+    old = _audited(tmp_path, "first")
+    if not has_facts:
+        old = [with_facts(replace(finding, facts=NO_FACTS)) for finding in old]
+    changes = compare_results(old, _audited(tmp_path, *secrets, replicas=3))
+    assert [finding.facts.referenced for finding in changes.worse] == ["Secret second"]
+    assert len(changes.better) + changes.unchanged == len(old)
+    assert len(changes.better) == int("first" not in secrets)

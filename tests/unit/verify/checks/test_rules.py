@@ -22,6 +22,7 @@ from sim.verify.causes.links import LINKS
 from sim.verify.checks.acceptance import parse_acceptances, with_acceptances
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.rules import rule_groups, rules_by_name
+from sim.verify.earlier_releases import with_facts
 
 _ROOT = Path(__file__).parents[4]
 _RULES = rules_by_name()
@@ -121,7 +122,8 @@ def test_a_misspelt_name_gets_suggestions(typed: str, meant: str) -> None:
     ],
 )
 def test_a_reworded_finding_is_the_one_in_a_stored_report(name: str, stored: str, today: str) -> None:
-    old = _RULES[name].failed("Deployment shop/web", stored)
-    same = compare_results([old], [replace(old, message=today)])
+    new = _RULES[name].failed("Deployment shop/web", today)
+    old = with_facts(replace(new, message=stored))
+    same = compare_results([old], [new])
     assert (same.worse, same.better, same.unchanged) == ((), (), 1)
-    assert compare_results([old], [replace(old, message=f"other {today}")]).worse
+    assert compare_results([old], [replace(new, message=f"other {today}")]).worse
