@@ -10,7 +10,7 @@ from pathlib import Path
 from sim.facts import Facts, Problem
 from sim.manifests.audit.audit import RULES
 from sim.result import Place, Result, Step, StepRun
-from sim.verify.checks.starts import NOT_STARTED
+from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.checks.survives.durability import WRITES_LOST
 from sim.verify.report.model import Report

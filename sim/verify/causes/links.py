@@ -9,9 +9,8 @@ from dataclasses import dataclass
 from sim.facts import Facts, Problem
 from sim.result import Result
 from sim.verify.causes.edits import in_namespace, name_of, namespace_of
-from sim.verify.checks.starts import NETWORK_ERROR
-from sim.verify.checks.survives.availability import DRAINED
-from sim.verify.checks.survives.partition import PARTITION
+from sim.verify.checks.starts.doubts import NETWORK_ERROR
+from sim.verify.events.drill_names import DRAINED, PARTITION
 
 About = Callable[[Result], Iterable[str]]
 """The things that a result is about. A cause and its effect have one in common."""

@@ -10,12 +10,13 @@ from dataclasses import dataclass, field, replace
 from sim.facts import Problem
 from sim.result import Origin, Result, Step, unfinished
 from sim.verdict import Status
-from sim.verify.checks import starts
 from sim.verify.checks.isolated import buckets
 from sim.verify.checks.left_out import left_out_rule
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.predicted import upgrade
-from sim.verify.checks.survives import availability, durability
+from sim.verify.checks.starts.objects import NOT_APPLIED
+from sim.verify.checks.starts.workloads import CRASHED_FIRST, RESTARTED
+from sim.verify.checks.survives import availability, drain, durability
 from sim.verify.earlier_releases import in_released_words
 
 # kustomize ends the name of a generated Secret or ConfigMap with a hash of its content.
@@ -24,8 +25,8 @@ _NUMBER = re.compile(r"(?<![\w-])\d+")
 _NEVER_PASS = frozenset(
     rule.name
     for rules in (
-        (starts.CRASHED_FIRST, starts.RESTARTED, starts.NOT_APPLIED, buckets.MISSING_BUCKET, durability.NOT_SHARED),
-        (availability.SINGLE_POINT, availability.DRAIN_BLOCKED, availability.CANNOT_MOVE),
+        (CRASHED_FIRST, RESTARTED, NOT_APPLIED, buckets.MISSING_BUCKET, durability.NOT_SHARED),
+        (availability.SINGLE_POINT, drain.DRAIN_BLOCKED, drain.CANNOT_MOVE),
     )
     for rule in rules
 )

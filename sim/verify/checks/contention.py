@@ -2,35 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
-
 from sim.checks.attempts import released_cpu_share
 from sim.result import Details
 from sim.support.contention import Contention, Period
+from sim.verify.events.common import NotReady, Timed
 
 
-def shortage_in(detail: Mapping[str, Any]) -> str:
-    """What kept the run waiting during the measurement with these details; empty if nothing outside it did."""
-    if "contention" in detail:
-        return str(Contention.from_rows(detail["contention"]).shortage())
-    return str(Contention((Period(0.0, 1.0, cpu=released_cpu_share(detail.get("outside_share"))),)).shortage())
+def shortage_in(measurement: Timed) -> str:
+    """What kept the run waiting during the measurement; empty if nothing outside it did."""
+    if measurement.contention is not None:
+        return str(Contention.from_rows(measurement.contention).shortage())
+    whole_time = Period(0.0, 1.0, cpu=released_cpu_share(measurement.outside_share))
+    return str(Contention((whole_time,)).shortage())
 
 
-def undecided_by(detail: Mapping[str, Any]) -> Details:
-    """For the UNKNOWN that stands in place of an error, which the run's verdict must not hide.
+def undecided_by(measurement: Timed) -> Details:
+    """The details of the UNKNOWN that stands in place of an error, which the run's verdict must not hide.
 
     Releases up to 0.4 counted the run's own pods as contention, and their reports keep it as "not checked".
     """
-    return {"shortage": shortage_in(detail), "beyond_fidelity": "contention" not in detail}
+    return {"shortage": shortage_in(measurement), "beyond_fidelity": measurement.contention is None}
 
 
-def doubt_of(cause: Mapping[str, Any]) -> str:
+def doubt_of(cause: NotReady) -> str:
     """Why a workload that is not Ready for that cause may only be late; empty if it may not."""
-    return str(cause.get("doubt") or shortage_behind(cause))
+    return cause.doubt or shortage_behind(cause)
 
 
-def shortage_behind(cause: Mapping[str, Any]) -> str:
+def shortage_behind(cause: NotReady) -> str:
     """What was short, if that cause is one that a delay can bring about."""
-    shortage = shortage_in(cause)
-    return shortage if shortage and (not cause["definite"] or cause["reason"] == "Unhealthy") else ""
+    may_be_a_delay = not cause.definite or cause.reason == "Unhealthy"
+    return shortage_in(cause) if may_be_a_delay else ""

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.history import Observation, Outcome, only
+from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Origin, Result, Step
 from sim.verify.checks.outcome import Coverage, no_evidence
-from sim.verify.checks.survives.availability import of_drills
-from sim.verify.checks.survives.drill_runs import by_workload, drills_in
+from sim.verify.checks.survives.attempts import of_drills
+from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
 from sim.verify.checks.survives.same_shape import stood_for
 from sim.verify.events import operations as ops
+from sim.verify.events.start import ImageUnavailable, Start
+from sim.verify.events.upgrade import DataRead, Upgraded
 
 _AFTER_IT_RAN = frozenset({"CrashLoopBackOff", "OOMKilled", "Unhealthy", "NotListening", "BackoffLimitExceeded"})
 
@@ -31,53 +34,78 @@ class Covered:
 
 
 def coverage_of(observations: Sequence[Observation], inventory: Inventory) -> Coverage | None:
-    """None unless a live step had a cluster."""
+    """The coverage of a run; None unless a live step had a cluster."""
     return summed(covered_in(observations, inventory)) if only(observations, ops.CLUSTER) else None
 
 
 def summed(covered: Mapping[str, Covered]) -> Coverage:
+    workloads = covered.values()
     return Coverage(
-        workloads=sum(each.is_workload for each in covered.values()),
-        own_programs=sum(each.own_program for each in covered.values()),
-        disrupted=sum(each.disrupted for each in covered.values()),
-        stateful_servers=sum(each.is_stateful for each in covered.values()),
-        drilled_servers=sum(each.drilled for each in covered.values()),
-        options=tuple(sorted({option for each in covered.values() for option in each.options})),
-        same_servers=sum(each.stood_for for each in covered.values()),
+        workloads=sum(workload.is_workload for workload in workloads),
+        own_programs=sum(workload.own_program for workload in workloads),
+        disrupted=sum(workload.disrupted for workload in workloads),
+        stateful_servers=sum(workload.is_stateful for workload in workloads),
+        drilled_servers=sum(workload.drilled for workload in workloads),
+        options=tuple(sorted({option for workload in workloads for option in workload.options})),
+        same_servers=sum(workload.stood_for for workload in workloads),
     )
 
 
 def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dict[str, Covered]:
-    """A server counts as drilled once its ledger was read after a drill."""
-    own = {
-        each.target
-        for each in only(observations, ops.START)
-        if each.detail["own_program"] and (each.outcome is Outcome.OK or each.detail["reason"] in _AFTER_IT_RAN)
-    }
-    done = {
-        subject: [each for each in drills_in(seen) if each.took_place]
-        for subject, seen in by_workload(of_drills(observations)).items()
-    }
-    upgraded = {each.target for each in only(observations, ops.UPGRADED) if each.detail.get("replaced")}
-    read = {each.target for each in only(observations, ops.DATA_READ) if each.outcome is Outcome.OK}
-    stores = {str(each.workload.id) for each in inventory.stateful if each.workload.replicas}
-    drilled = {name for name in stores if name in read or any(each.was_read for each in done.get(name, ()))}
-    same = {each.target for each in stood_for(observations) if each.detail["same_as"] in drilled}
+    """Each workload's part of the coverage. A server counts as drilled once its ledger was read after a drill."""
+    programs = _programs_that_ran(observations)
+    drills = _drills_that_took_place(observations)
+    disrupted = programs & _disrupted(observations, drills)
+    servers = {str(server.workload.id) for server in inventory.stateful if server.workload.replicas}
+    drilled = servers & _read_after_a_drill(observations, drills)
+    represented = {twin.target for twin in stood_for(observations) if twin.same_as in drilled} - drilled
     # A CronJob has no pod unless its schedule happens to fire, so nobody expects it to have run.
-    workloads = {str(workload.id) for workload in inventory.workloads if workload.id.kind != "CronJob"} | own
-    images = only(observations, ops.IMAGE)
+    workloads = {str(workload.id) for workload in inventory.workloads if workload.id.kind != "CronJob"} | programs
+    options = _options_for_images(observations)
     return {
-        name: Covered(
-            is_workload=name in workloads,
-            own_program=name in own,
-            disrupted=name in own and (bool(done.get(name)) or name in upgraded),
-            is_stateful=name in stores,
-            drilled=name in drilled,
-            stood_for=name in same - drilled,
-            options=tuple(sorted({e.detail["option"] for e in images if e.target == name and name not in own} - {""})),
+        subject: Covered(
+            is_workload=subject in workloads,
+            own_program=subject in programs,
+            disrupted=subject in disrupted,
+            is_stateful=subject in servers,
+            drilled=subject in drilled,
+            stood_for=subject in represented,
+            options=() if subject in programs else options.get(subject, ()),
         )
-        for name in sorted(workloads | stores | own | {each.target for each in images})
+        for subject in sorted(workloads | servers | options.keys())
     }
+
+
+def _programs_that_ran(observations: Sequence[Observation]) -> set[str]:
+    """The workloads in which the user's own program ran, even if it did not become Ready."""
+    return {
+        start.target
+        for start in Start.all_in(observations)
+        if start.own_program and (start.cause is None or start.cause.reason in _AFTER_IT_RAN)
+    }
+
+
+def _drills_that_took_place(observations: Sequence[Observation]) -> list[DrillRun]:
+    histories = by_workload(of_drills(observations)).values()
+    return [drill for history in histories for drill in drills_in(history) if drill.took_place]
+
+
+def _disrupted(observations: Sequence[Observation], drills: Sequence[DrillRun]) -> set[str]:
+    upgraded = {rollout.target for rollout in Upgraded.all_in(observations) if rollout.replaced}
+    return upgraded | {drill.subject for drill in drills}
+
+
+def _read_after_a_drill(observations: Sequence[Observation], drills: Sequence[DrillRun]) -> set[str]:
+    after_upgrade = {read.target for read in DataRead.all_in(observations) if read.is_ok}
+    return after_upgrade | {drill.subject for drill in drills if drill.was_read}
+
+
+def _options_for_images(observations: Sequence[Observation]) -> dict[str, tuple[str, ...]]:
+    """For each workload that lacks an image, the options that would supply it."""
+    options: dict[str, set[str]] = defaultdict(set)
+    for image in ImageUnavailable.all_in(observations):
+        options[image.target].add(image.option)
+    return {subject: tuple(sorted(names - {""})) for subject, names in options.items()}
 
 
 def without_evidence(step: Step, why: str) -> Result:

@@ -3,23 +3,21 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
-from typing import Any
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 
 from sim.checks.recovery import GOOD_WITHIN_S, lasted
 from sim.facts import Facts
-from sim.history import Observation, Outcome, only
+from sim.history import Observation, Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.manifests.read.values import mapping
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.support.objectives import Objective
-from sim.verdict import Fidelity
 from sim.verify.checks.contention import shortage_in
-from sim.verify.checks.subjects import FOR_A_STAND_IN, Subjects
-from sim.verify.events import operations as ops
+from sim.verify.checks.subjects import FOR_A_STAND_IN, NOT_CHECKED, Subjects
+from sim.verify.events.load import HttpLoad, LoadFigures, Rate
 
 SLOW_SERVER = Rule(
     "server-too-slow",
@@ -49,47 +47,67 @@ _WORKS_AT_ALL = Objective(GOOD_WITHIN_S * 1000)
 _FEWEST_ANSWERS = 100
 _SATURATED = 0.7
 _NO_OBJECTIVE = "For a verdict, set an objective in sim.toml: objectives = {%s = {p99_ms = 100, rate_per_s = 50}}."
-_NOT_CHECKED: Details = {"origin": Origin.SIM, "beyond_fidelity": True}
 
 
 def judge_fast(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
-    subjects, rates, loads = Subjects(inventory), only(observations, ops.RATE), only(observations, ops.HTTP_LOAD)
-    for rate in (each for each in rates if "same_as" not in each.detail):
-        alike = [each.target for each in rates if each.detail.get("same_as") == rate.target]
-        yield _server(rate, alike, subjects)
-    for load in loads:
-        yield _service(load, subjects)
-    if not rates and not loads:
+    subjects = Subjects(inventory)
+    rates = Rate.all_in(observations)
+    http_loads = HttpLoad.all_in(observations)
+    for rate in rates:
+        if rate.same_as is None:
+            alike = [twin.target for twin in rates if twin.same_as == rate.target]
+            yield _judge_server(rate, alike, subjects)
+    for http_load in http_loads:
+        yield _judge_service(http_load, subjects)
+    if not rates and not http_loads:
         message = "Nothing was measured: no server that sim can write to ran, and no --url was given."
-        yield SLOW_SERVER.unknown("", message, **_NOT_CHECKED)
+        yield SLOW_SERVER.unknown("", message, **NOT_CHECKED)
 
 
-def _server(seen: Observation, alike: Sequence[str], subjects: Subjects) -> Result:
-    """``alike`` have the same image, settings and limits. They were not measured, so they get no result."""
-    subject, server, burst = seen.target, subjects.servers[seen.target], seen.detail
+def is_too_slow(load: LoadFigures) -> bool:
+    """Whether these figures of a burst, a steady rate or an HTTP load miss what is asked of them."""
+    objective = _objective_of(load)
+    sent = load.acknowledged + load.failed
+    return load.p99_s * 1000 > objective.p99_ms or load.failed > objective.error_share * sent
+
+
+def _objective_of(load: LoadFigures) -> Objective:
+    if load.objective is not None:
+        return load.objective
+    if load.connections is not None:  # the response times of a burst are those of the queue that it has built
+        return replace(_WORKS_AT_ALL, p99_ms=math.inf)
+    return _WORKS_AT_ALL
+
+
+def _judge_server(rate: Rate, alike: Sequence[str], subjects: Subjects) -> Result:
+    """The result of a server. Those ``alike`` have its image, settings and limits, and get none of their own."""
+    subject, burst = rate.target, rate.load
+    server = subjects.servers[subject]
     details: Details = {"place": subjects.place(subject, *server.container.path, "resources")}
-    if seen.outcome is Outcome.INDETERMINATE or server.store.ledger is None:
-        return SLOW_SERVER.unknown(subject, f"Its rate was not checked: {burst['message']}.", **details | _NOT_CHECKED)
-    if seen.outcome is not Outcome.OK:
-        return SLOW_SERVER.unknown(subject, "It accepted no writes.", burst["message"], **details)
-    details |= {"fidelity": Fidelity(burst["fidelity"]), "numbers": _numbers(burst)}
-    what, how = server.store.ledger.operations, f"{burst['connections']} connections for {burst['duration_s']:.0f} s"
-    evidence = [_limits(server)]
+    if rate.outcome is Outcome.INDETERMINATE or server.store.ledger is None:
+        return SLOW_SERVER.unknown(subject, f"Its rate was not checked: {rate.message}.", **details | NOT_CHECKED)
+    if burst is None:
+        return SLOW_SERVER.unknown(subject, "It accepted no writes.", rate.message, **details)
+
+    details |= {"fidelity": burst.fidelity, "numbers": _numbers(burst)}
+    noun = server.store.ledger.operations
+    how = f"{burst.connections} connections for {burst.duration_s:.0f} s"
+    setup = [_limits(server)]
     if alike:
-        evidence.append(f"not measured, with the same image, settings and limits: {subjects.names(alike)}")
-    if burst["restarts"]:
+        setup.append(f"not measured, with the same image, settings and limits: {subjects.names(alike)}")
+    if burst.restarts:
         details["severity"] = Severity.ERROR
-        return SLOW_SERVER.failed(subject, "It was restarted under the load.", how, *evidence, **details)
-    if steady := burst.get("steady"):
-        evidence[:0] = (steady["how"], f"in a burst of {how}: {_figures(burst, what)}")
+        return SLOW_SERVER.failed(subject, "It was restarted under the load.", how, *setup, **details)
+    if steady := burst.steady:
+        evidence = [steady.how, f"in a burst of {how}: {_in_words(burst, noun)}", *setup]
         details["numbers"] = _numbers(steady) | {"burst_per_s": _numbers(burst)["rate_per_s"]}
-        return _judged(SLOW_SERVER, subject, steady, what, evidence=evidence, details=details)
-    evidence += _earlier(burst, what)
-    if not burst["acknowledged"] or is_too_slow(burst):
-        return _failed(SLOW_SERVER, subject, burst, what, evidence=[how, *evidence], details=details)
+        return _Measurement(SLOW_SERVER, subject, steady, noun).against_objective(evidence, details)
+    evidence = [how, *setup, *_earlier_attempts(burst, noun)]
+    if not burst.acknowledged or is_too_slow(burst):
+        return _Measurement(SLOW_SERVER, subject, burst, noun).too_slow(evidence, details)
     details["mend"] = _NO_OBJECTIVE % subjects.name(subject)
-    message = f"No objective; in a burst: {_figures(burst, what)}."
-    return SLOW_SERVER.unknown(subject, message, how, *evidence, **details | _NOT_CHECKED)
+    message = f"No objective; in a burst: {_in_words(burst, noun)}."
+    return SLOW_SERVER.unknown(subject, message, *evidence, **details | NOT_CHECKED)
 
 
 def _limits(server: Server) -> str:
@@ -97,88 +115,84 @@ def _limits(server: Server) -> str:
     return f"limits: {', '.join(f'{name} {value}' for name, value in limits.items()) or 'none'}"
 
 
-def _service(seen: Observation, subjects: Subjects) -> Result:
-    subject, load = seen.target, seen.detail
+def _judge_service(http_load: HttpLoad, subjects: Subjects) -> Result:
+    subject, load = http_load.target, http_load.load
     details: Details = {"place": subjects.place(subject)}
-    if load.get("stand_in"):
+    if http_load.stand_in:
         details["mend"] = FOR_A_STAND_IN
         return SLOW_SERVICE.unknown(subject, "No load was sent: a stand-in runs behind it.", **details)
-    if seen.outcome is not Outcome.OK:
-        return SLOW_SERVICE.unknown(subject, "The load test did not run.", load["message"], **details)
+    if load is None:
+        return SLOW_SERVICE.unknown(subject, "The load test did not run.", http_load.message, **details)
     details |= {"origin": Origin.IMAGES, "numbers": _numbers(load)}
-    if load.get("objective") or _misses(load, _WORKS_AT_ALL):
-        return _judged(SLOW_SERVICE, subject, load, "answers", evidence=[load["how"]], details=details)
+    if load.objective or is_too_slow(load):
+        return _Measurement(SLOW_SERVICE, subject, load, "answers").against_objective([load.how], details)
     details["mend"] = _NO_OBJECTIVE % subjects.name(subject)
-    message = f"No objective; measured: {_figures(load, 'answers')}."
-    return SLOW_SERVICE.unknown(subject, message, load["how"], *_earlier(load, "answers"), **details | _NOT_CHECKED)
+    message = f"No objective; measured: {_in_words(load, 'answers')}."
+    evidence = [load.how, *_earlier_attempts(load, "answers")]
+    return SLOW_SERVICE.unknown(subject, message, *evidence, **details | NOT_CHECKED)
 
 
-def _judged(
-    rule: Rule, subject: str, load: Mapping[str, Any], what: str, *, evidence: Sequence[str], details: Details
-) -> Result:
-    objective = _objective_of(load)
-    limits = f"99 % within {lasted(objective.p99_ms)}, at most {objective.error_share * 100:g} % failed"
-    evidence = [
-        *evidence,
-        f"{'objective' if load.get('objective') else 'default threshold'}: {limits}",
-        *_earlier(load, what),
-    ]
-    if _misses(load, objective):
-        return _failed(rule, subject, load, what, evidence=evidence, details=details)
-    good = load["acknowledged"]
-    if good < _FEWEST_ANSWERS:
-        return rule.unknown(subject, f"Only {good} {what}: too few to evaluate.", *evidence, **details)
-    # Locust's users set their own pace.
-    if load.get("offered_per_s", good / load["duration_s"]) < (objective.rate_per_s or 0):
-        details["mend"] = "Send more load, with --workers or in the Locust file."
-        message = f"{_figures(load, what)}, but its objective is for {objective.rate_per_s:g} a second."
-        return rule.unknown(subject, message, *evidence, **details)
-    return rule.passed(subject, f"{_figures(load, what)}.", *evidence, **details)
+@dataclass(frozen=True, slots=True)
+class _Measurement:
+    """The load on one subject. ``noun`` names its operations, such as "answers"."""
+
+    rule: Rule
+    subject: str
+    load: LoadFigures
+    noun: str
+
+    def against_objective(self, evidence: Sequence[str], details: Details) -> Result:
+        load, objective = self.load, _objective_of(self.load)
+        label = "objective" if load.objective else "default threshold"
+        limits = f"99 % within {lasted(objective.p99_ms)}, at most {objective.error_share * 100:g} % failed"
+        evidence = [*evidence, f"{label}: {limits}", *_earlier_attempts(load, self.noun)]
+        if is_too_slow(load):
+            return self.too_slow(evidence, details)
+        if load.acknowledged < _FEWEST_ANSWERS:
+            message = f"Only {load.acknowledged} {self.noun}: too few to evaluate."
+            return self.rule.unknown(self.subject, message, *evidence, **details)
+        figures = _in_words(load, self.noun)
+        # Locust's users set their own pace.
+        offered_per_s = load.acknowledged_per_s if load.offered_per_s is None else load.offered_per_s
+        if offered_per_s < (objective.rate_per_s or 0):
+            details = details | {"mend": "Send more load, with --workers or in the Locust file."}
+            message = f"{figures}, but its objective is for {objective.rate_per_s:g} a second."
+            return self.rule.unknown(self.subject, message, *evidence, **details)
+        return self.rule.passed(self.subject, f"{figures}.", *evidence, **details)
+
+    def too_slow(self, evidence: Sequence[str], details: Details) -> Result:
+        """FAIL, or UNKNOWN on a busy machine: that can make a fast program look slow, but not a slow one fast."""
+        load = self.load
+        message = f"{_in_words(load, self.noun)}."
+        if load.message:
+            evidence = [*evidence, load.message]
+            details = details | {"facts": Facts(quotes=(load.message,))}
+        if load.acknowledged and (shortage := shortage_in(load)):
+            return self.rule.unknown(self.subject, message, *evidence, shortage, **details | {"shortage": shortage})
+        if load.acknowledged and load.cpu_share > _SATURATED:
+            why = f"sim's load generator used {load.cpu_share:.0%} of a core, and may itself have been too slow"
+            return self.rule.unknown(self.subject, message, *evidence, why, **details | {"origin": Origin.SIM})
+        return self.rule.failed(self.subject, message, *evidence, **details)
 
 
-def _failed(
-    rule: Rule, subject: str, load: Mapping[str, Any], what: str, *, evidence: Sequence[str], details: Details
-) -> Result:
-    """A busy machine can make a fast program look slow, but not a slow one fast."""
-    message, evidence = f"{_figures(load, what)}.", [*evidence, *filter(None, [load["message"]])]
-    if load["message"]:
-        details = details | {"facts": Facts(quotes=(load["message"],))}
-    if (shortage := shortage_in(load)) and load["acknowledged"]:
-        return rule.unknown(subject, message, *evidence, shortage, **details | {"shortage": shortage})
-    if load.get("cpu_share", 0) > _SATURATED and load["acknowledged"]:
-        why = f"sim's load generator used {load['cpu_share']:.0%} of a core, and may itself have been too slow"
-        return rule.unknown(subject, message, *evidence, why, **details | {"origin": Origin.SIM})
-    return rule.failed(subject, message, *evidence, **details)
+def _earlier_attempts(load: LoadFigures, noun: str) -> list[str]:
+    attempts = enumerate(load.earlier, start=1)
+    return [f"attempt {number}: {_in_words(attempt, noun)}, but {shortage_in(attempt)}" for number, attempt in attempts]
 
 
-def is_too_slow(load: Mapping[str, Any]) -> bool:
-    """Whether these figures of a burst, a steady rate or an HTTP load miss what is asked of them."""
-    return _misses(load, _objective_of(load))
+def _numbers(load: LoadFigures) -> dict[str, float]:
+    return {
+        "rate_per_s": round(load.acknowledged_per_s, 1),
+        "p99_ms": round(load.p99_s * 1000, 1),
+        "failed": float(load.failed),
+    }
 
 
-def _objective_of(load: Mapping[str, Any]) -> Objective:
-    if load.get("objective"):
-        return Objective(**load["objective"])
-    # The response times of a burst are those of the queue that it has built.
-    return replace(_WORKS_AT_ALL, p99_ms=math.inf) if "connections" in load else _WORKS_AT_ALL
-
-
-def _earlier(load: Mapping[str, Any], what: str) -> list[str]:
-    attempts = enumerate(load.get("earlier", ()), start=1)
-    return [f"attempt {number}: {_figures(figures, what)}, but {shortage_in(figures)}" for number, figures in attempts]
-
-
-def _misses(load: Mapping[str, Any], objective: Objective) -> bool:
-    sent = load["acknowledged"] + load["failed"]
-    return bool(load["p99_s"] * 1000 > objective.p99_ms or load["failed"] > objective.error_share * sent)
-
-
-def _numbers(load: Mapping[str, Any]) -> dict[str, float]:
-    per_s = load["acknowledged"] / load["duration_s"]
-    return {"rate_per_s": round(per_s, 1), "p99_ms": round(load["p99_s"] * 1000, 1), "failed": float(load["failed"])}
-
-
-def _figures(load: Mapping[str, Any], what: str) -> str:
-    good, failed, within = load["acknowledged"], load["failed"], lasted(load["p99_s"] * 1000)
-    text = f"{good / load['duration_s']:.0f} {what} a second, 99 % within {within}" if good else f"No {what}"
-    return text + f"; {failed} of {good + failed} failed" * bool(failed)
+def _in_words(load: LoadFigures, noun: str) -> str:
+    if load.acknowledged:
+        text = f"{load.acknowledged_per_s:.0f} {noun} a second, 99 % within {lasted(load.p99_s * 1000)}"
+    else:
+        text = f"No {noun}"
+    if load.failed:
+        text += f"; {load.failed} of {load.acknowledged + load.failed} failed"
+    return text

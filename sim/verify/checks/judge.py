@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from sim.history import Observation, Outcome, only
+from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Step
 from sim.topology.model import Topology
@@ -17,10 +17,9 @@ from sim.verify.checks.isolated.buckets import judge_buckets
 from sim.verify.checks.isolated.connections import judge_isolated
 from sim.verify.checks.isolated.host_names import judge_needs
 from sim.verify.checks.left_out import left_out
-from sim.verify.checks.starts import judge_starts
+from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.subjects import is_shared
-from sim.verify.checks.survives.attempts import over_attempts
-from sim.verify.checks.survives.availability import judge_survives, of_all_attempts
+from sim.verify.checks.survives.attempts import of_all_attempts, over_attempts
 from sim.verify.checks.survives.cascades import judge_cascades
 from sim.verify.checks.survives.cold_start import judge_cold_start
 from sim.verify.checks.survives.dropped_requests import judge_dropped
@@ -34,8 +33,11 @@ from sim.verify.checks.survives.reconnects import judge_reconnects
 from sim.verify.checks.survives.replica_writes import judge_replica_writes
 from sim.verify.checks.survives.same_shape import with_same_shapes
 from sim.verify.checks.survives.sigterm import judge_stopping
-from sim.verify.checks.survives.upgrade import judge_upgrade
+from sim.verify.checks.survives.upgrade.judge import judge_upgrade
+from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
+from sim.verify.events.isolation import Parts
+from sim.verify.events.start import LeftOut
 
 LIVE_STEPS = (Step.STARTS, Step.ISOLATED, Step.SURVIVES, Step.FAST)
 """Each records under its own name."""
@@ -64,65 +66,99 @@ class Evidence:
     topology: Topology | None
 
     def of(self, step: Step) -> list[Observation]:
-        return [each for each in self.observations if each.scenario == step.value]
+        return [observation for observation in self.observations if observation.scenario == step.value]
 
 
 def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finished: bool) -> list[Result]:
-    """``steps``: all of the run. One that has not ``finished`` has a result that says so, and needs no second."""
-    if step not in LIVE_STEPS:
+    """The results of one of the run's ``steps``.
+
+    A step that has not ``finished`` already has an UNKNOWN that says so, and gets no second one without a subject.
+    """
+    if step not in LIVE_STEPS or not (finished or _has_begun(step, evidence)):
         return []
-    is_upgraded = step is Step.SURVIVES and only(evidence.observations, ops.UPGRADE_BEGAN)
-    if not finished and not evidence.of(step) and not is_upgraded:
-        return []
-    omitted = only(evidence.of(step), ops.LEFT_OUT)
-    results = [
-        left_out(step, each.detail["what"], each.detail["why"], on_purpose=each.outcome is Outcome.OK)
-        for each in omitted
+    skipped = [
+        left_out(step, omission.what, omission.why, on_purpose=omission.is_ok)
+        for omission in LeftOut.all_in(evidence.of(step))
     ]
-    results += (
-        each for each in _judged(step, evidence) if finished or each.subject or each.status is not Status.UNKNOWN
-    )
-    if finished and (why := _why_no_evidence(step, steps, evidence, results)):
+    judged = _JUDGES[step](evidence)
+    if not finished:
+        return [*skipped, *(result for result in judged if result.subject or result.status is not Status.UNKNOWN)]
+    results = [*skipped, *judged]
+    if why := _why_no_evidence(step, steps, evidence, results):
         results.append(without_evidence(step, why))
     return results
 
 
-def _judged(step: Step, evidence: Evidence) -> Iterator[Result]:
-    inventory, topology, started = evidence.inventory, evidence.topology, evidence.of(Step.STARTS)
-    seen = [*only(started, ops.CLUSTER), *evidence.of(step)]
-    if step is Step.STARTS:
-        yield from judge_starts(started, inventory)
-    elif step is Step.ISOLATED:
-        yield from judge_buckets([*started, *seen], inventory, topology)
-        for probed in only(seen, ops.PARTS):
-            yield from judge_isolated(seen, inventory, topology, probed.detail["parts"])
-            yield from judge_needs(seen, inventory)
-    elif step is Step.SURVIVES:
-        before = [each for each in started if each.op in {ops.CLUSTER, ops.START}]
-        drilled = [*before, *of_all_attempts(evidence.observations)]
-        upgraded = [each for each in evidence.observations if each.scenario == ops.UPGRADE]
-        if len(drilled) > len(before) or not upgraded:  # otherwise that was the only drill
-            yield from over_attempts(partial(_with_same_shapes, inventory), drilled)
-        yield from judge_upgrade(upgraded, inventory)
-    elif only(seen, ops.HTTP_LOAD) or not (is_shared(seen) or only(seen, ops.LEFT_OUT)):
-        yield from judge_fast(seen, inventory)
+def _has_begun(step: Step, evidence: Evidence) -> bool:
+    if step is Step.SURVIVES and only(evidence.observations, ops.UPGRADE_BEGAN):
+        return True
+    return bool(evidence.of(step))
+
+
+def _with_cluster(step: Step, evidence: Evidence) -> list[Observation]:
+    """The step's observations, and the one that says whose cluster it is."""
+    return [*only(evidence.of(Step.STARTS), ops.CLUSTER), *evidence.of(step)]
+
+
+def _judge_starts(evidence: Evidence) -> Iterator[Result]:
+    return judge_starts(evidence.of(Step.STARTS), evidence.inventory)
+
+
+def _judge_isolation(evidence: Evidence) -> Iterator[Result]:
+    inventory, topology = evidence.inventory, evidence.topology
+    observations = _with_cluster(Step.ISOLATED, evidence)
+    yield from judge_buckets([*evidence.of(Step.STARTS), *observations], inventory, topology)
+    for probed in Parts.all_in(observations):
+        yield from judge_isolated(observations, inventory, topology, probed.parts)
+        yield from judge_needs(observations, inventory)
+
+
+def _judge_drills(evidence: Evidence) -> Iterator[Result]:
+    started = [observation for observation in evidence.of(Step.STARTS) if observation.op in {ops.CLUSTER, ops.START}]
+    drilled = of_all_attempts(evidence.observations)
+    upgraded = [observation for observation in evidence.observations if observation.scenario == ops.UPGRADE]
+    if drilled or not upgraded:  # otherwise the upgrade was the only drill
+        yield from over_attempts(partial(_with_same_shapes, evidence.inventory), [*started, *drilled])
+    yield from judge_upgrade(upgraded, evidence.inventory)
 
 
 def _with_same_shapes(inventory: Inventory, drilled: Sequence[Observation]) -> list[Result]:
-    return with_same_shapes(partial(_of_all_drills, drilled), drilled, inventory)
+    return with_same_shapes(partial(_run_drill_checks, drilled), drilled, inventory)
 
 
-def _of_all_drills(drilled: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
-    return (result for check in DRILL_CHECKS for result in check(drilled, inventory))
+def _run_drill_checks(drilled: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    for check in DRILL_CHECKS:
+        yield from check(drilled, inventory)
+
+
+def _judge_load(evidence: Evidence) -> Iterator[Result]:
+    observations = _with_cluster(Step.FAST, evidence)
+    rates_were_left_out = is_shared(observations) or only(observations, ops.LEFT_OUT)
+    if only(observations, ops.HTTP_LOAD) or not rates_were_left_out:
+        yield from judge_fast(observations, evidence.inventory)
+
+
+_JUDGES = {
+    Step.STARTS: _judge_starts,
+    Step.ISOLATED: _judge_isolation,
+    Step.SURVIVES: _judge_drills,
+    Step.FAST: _judge_load,
+}
 
 
 def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, results: Sequence[Result]) -> str:
-    """Empty also for a step that had nothing to try. Policies are tested as well on a stand-in as on a program."""
-    covered = coverage_of(evidence.observations, evidence.inventory)
-    about_programs: Sequence[Step] = [each for each in steps if each in {Step.STARTS, Step.SURVIVES}] or [steps[-1]]
-    if step in about_programs and covered and not covered.own_programs:
-        return "none of your applications ran"
-    if step is Step.SURVIVES and covered and not covered.disrupted:
-        return "none of your applications was disrupted"
-    is_owed = any(each.detail["owed"] for each in only(evidence.of(step), ops.LEFT_OUT))
-    return "all of its checks were skipped" if is_owed and all(e.status is Status.UNKNOWN for e in results) else ""
+    """Why the step has shown nothing; empty if it has, or had nothing to try."""
+    if coverage := coverage_of(evidence.observations, evidence.inventory):
+        if step in _steps_that_need_programs(steps) and not coverage.own_programs:
+            return "none of your applications ran"
+        if step is Step.SURVIVES and not coverage.disrupted:
+            return "none of your applications was disrupted"
+    is_owed = any(omission.owed for omission in LeftOut.all_in(evidence.of(step)))
+    if is_owed and all(result.status is Status.UNKNOWN for result in results):
+        return "all of its checks were skipped"
+    return ""
+
+
+def _steps_that_need_programs(steps: Sequence[Step]) -> Sequence[Step]:
+    """Steps 3 and 5, or else the run's last. Policies are tested as well on a stand-in as on a program."""
+    return [step for step in steps if step in {Step.STARTS, Step.SURVIVES}] or steps[-1:]

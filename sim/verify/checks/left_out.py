@@ -21,6 +21,6 @@ def left_out_rule(step: Step) -> Rule:
 
 
 def left_out(step: Step, what: str, why: str, *, on_purpose: bool = True) -> Result:
-    """One that was not left out ``on_purpose`` makes the whole verdict unknown."""
+    """The result of a skipped check. Unless it was skipped ``on_purpose``, the whole verdict is unknown."""
     message = f"Skipped: {what}, because {why}."
     return left_out_rule(step).unknown("", message, aspect=what, origin=Origin.SIM, beyond_fidelity=on_purpose)

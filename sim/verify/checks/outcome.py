@@ -26,12 +26,15 @@ class Coverage:
 
     def __str__(self) -> str:
         ran = "workload ran its" if self.workloads == 1 else "workloads ran their"
-        were = "server was" if self.stateful_servers == 1 else "servers were"
-        drilled = f"; {self.drilled_servers} of {self.stateful_servers} stateful {were} drilled"
-        drilled += f", representing {self.same_servers} more" * bool(self.same_servers)
-        own = f"{self.own_programs} of {self.workloads} {ran} own application"
-        own += f" ({' or '.join(self.options)} would run more)" * bool(self.options)
-        return own + drilled * bool(self.stateful_servers)
+        text = f"{self.own_programs} of {self.workloads} {ran} own application"
+        if self.options:
+            text += f" ({' or '.join(self.options)} would run more)"
+        if self.stateful_servers:
+            were = "server was" if self.stateful_servers == 1 else "servers were"
+            text += f"; {self.drilled_servers} of {self.stateful_servers} stateful {were} drilled"
+            if self.same_servers:
+                text += f", representing {self.same_servers} more"
+        return text
 
 
 def no_evidence(step: Step) -> Rule:
@@ -51,24 +54,35 @@ def no_evidence(step: Step) -> Rule:
 
 
 def is_measurement(result: Result) -> bool:
-    """Figures of step 6 that have no objective to be held to. Nothing is missing, so they change no exit code."""
+    """Whether it has figures of step 6 without an objective. Nothing is missing, so it changes no exit code."""
     return result.rule.step is Step.FAST and result.beyond_fidelity and bool(result.numbers)
 
 
 def counted_status(result: Result, *, strict: bool) -> Status | None:
     """What a result means for the verdict, if anything. A warning or an accepted failure is evidence of a check."""
     if result.status is Status.FAIL:
-        return Status.PASS if result.accepted or (result.severity is Severity.WARNING and not strict) else Status.FAIL
-    return None if (result.beyond_fidelity and not strict) or is_measurement(result) else result.status
+        is_tolerated = result.accepted or (result.severity is Severity.WARNING and not strict)
+        return Status.PASS if is_tolerated else Status.FAIL
+    if is_measurement(result) or (result.beyond_fidelity and not strict):
+        return None
+    return result.status
 
 
 def step_status(results: Iterable[Result], *, strict: bool) -> Status | None:
-    """UNKNOWN without results. None if all that the step found is beyond what can be shown here."""
-    statuses = [counted_status(each, strict=strict) for each in results]
-    return None if statuses and not any(statuses) else worst(filter(None, statuses))
+    """The worst status that counts: UNKNOWN without results, and None if all are beyond what can be shown here."""
+    statuses = [counted_status(result, strict=strict) for result in results]
+    counting = [status for status in statuses if status is not None]
+    if statuses and not counting:
+        return None
+    return worst(counting)
 
 
 def overall_status(steps: Iterable[Iterable[Result]], *, strict: bool) -> Status:
-    listed = [list(results) for results in steps]
-    measured = [Status.PASS for results in listed if any(map(is_measurement, results))]
-    return worst([*measured, *filter(None, (step_status(results, strict=strict) for results in listed))])
+    """The worst status of the steps. A measurement is evidence, so a run that has nothing else passes."""
+    statuses = []
+    for results in map(list, steps):
+        if any(map(is_measurement, results)):
+            statuses.append(Status.PASS)
+        if status := step_status(results, strict=strict):
+            statuses.append(status)
+    return worst(statuses)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.history import Observation, only
 from sim.result import Result, Step
 from sim.topology.object_id import ObjectId
 from sim.verdict import Status
@@ -14,6 +13,7 @@ from sim.verify.checks.predicted.upgrade import PREFIX as OF_AN_UPGRADE
 from sim.verify.checks.survives.attempts import last_attempts
 from sim.verify.checks.survives.turns import all_needs
 from sim.verify.events import operations as ops
+from sim.verify.events.drills import TurnEnd
 
 _REPLACING = ("delete", "rollout", "drain")
 DRILLS_OF: Mapping[str, tuple[str, ...]] = {
@@ -48,37 +48,47 @@ class Repeat:
 
 
 def repeats_in(evidence: Evidence, results: Iterable[Result]) -> tuple[Repeat, ...]:
-    """One for each failure of a live step."""
-    # An earlier version has not recorded the option.
-    turns = [each for each in only(last_attempts(evidence.observations), ops.TURN) if "option" in each.detail]
-    needs, inventory = all_needs(evidence.observations), evidence.inventory
-    behind = {str(each.id): {str(one.id) for one in each.workloads} for each in inventory.services}
-    ids = [each.id for each in inventory.workloads]
-    names = {str(each): shortest_name(each, ids) for each in ids}
+    """A repeat for each failure of a live step."""
+    finder = _RepeatFinder(evidence)
+    failures = (result for result in results if result.status is Status.FAIL and result.rule.step in LIVE_STEPS)
+    return tuple(map(finder.repeat_of, failures))
 
-    def repeat(result: Result) -> Repeat:
+
+class _RepeatFinder:
+    def __init__(self, evidence: Evidence) -> None:
+        inventory = evidence.inventory
+        turns = TurnEnd.all_in(last_attempts(evidence.observations))
+        self._turns = [turn for turn in turns if turn.option is not None]
+        self._needs = all_needs(evidence.observations)
+        self._behind_service = {
+            str(service.id): {str(workload.id) for workload in service.workloads} for service in inventory.services
+        }
+        ids = [workload.id for workload in inventory.workloads]
+        self._names = {str(object_id): shortest_name(object_id, ids) for object_id in ids}
+
+    def repeat_of(self, result: Result) -> Repeat:
         if result.rule.name.startswith(OF_AN_UPGRADE):
             return Repeat(result.key, Step.SURVIVES, ops.UPGRADE)
-        own = behind.get(result.subject, {result.subject})
-        concerned = own | needs.get(result.subject, set())
-        touching = [each for each in turns if not concerned.isdisjoint(each.detail["hit"])]
-        if result.rule.step is not Step.SURVIVES or not touching:
+        workloads = self._behind_service.get(result.subject, {result.subject})
+        concerned = workloads | self._needs.get(result.subject, set())
+        turns = [turn for turn in self._turns if not concerned.isdisjoint(turn.hit)]
+        if result.rule.step is not Step.SURVIVES or not turns:
             return Repeat(result.key, result.rule.step)
-        turn = _most_telling(result, touching, own)
-        hit = tuple(names[each] for each in turn.detail["hit"] if each in concerned)
-        return Repeat(result.key, Step.SURVIVES, turn.detail["option"], hit)
-
-    return tuple(repeat(each) for each in results if each.status is Status.FAIL and each.rule.step in LIVE_STEPS)
+        turn = _most_telling(result, turns, workloads)
+        names = tuple(self._names[workload] for workload in turn.hit if workload in concerned)
+        return Repeat(result.key, Step.SURVIVES, drill=turn.option or "", workloads=names)
 
 
-def _most_telling(result: Result, turns: Sequence[Observation], own: set[str]) -> Observation:
-    """The turn that has shown the result, or else the one that is most likely to."""
-    facts, usual = result.facts, DRILLS_OF.get(result.rule.name, ())
+def _most_telling(result: Result, turns: Sequence[TurnEnd], workloads: set[str]) -> TurnEnd:
+    """The turn that has shown the result of these workloads, or else the one that is most likely to."""
+    usual = DRILLS_OF.get(result.rule.name, ())
 
-    def rank(turn: Observation) -> tuple[bool, bool, int, bool]:
-        hit, option = set(turn.detail["hit"]), turn.detail["option"]
-        preference = usual.index(option) if option in usual else len(usual)
-        return turn.scenario not in facts.drills, hit.isdisjoint(facts.faulted), preference, hit.isdisjoint(own)
+    def rank(turn: TurnEnd) -> tuple[bool, bool, int, bool]:
+        is_another_drill = turn.part not in result.facts.drills
+        misses_the_cause = set(turn.hit).isdisjoint(result.facts.faulted)
+        preference = usual.index(turn.option) if turn.option in usual else len(usual)
+        misses_the_subject = workloads.isdisjoint(turn.hit)
+        return is_another_drill, misses_the_cause, preference, misses_the_subject
 
     return min(turns, key=rank)
 
@@ -90,5 +100,8 @@ def names_of(workload: ObjectId) -> tuple[str, ...]:
 
 
 def shortest_name(workload: ObjectId, among: Sequence[ObjectId]) -> str:
-    others = {name for each in among if each != workload and each.name == workload.name for name in names_of(each)}
-    return next((each for each in names_of(workload) if each not in others), names_of(workload)[-1])
+    """The shortest of its names that no other of these workloads has."""
+    namesakes = [object_id for object_id in among if object_id != workload and object_id.name == workload.name]
+    taken = {name for namesake in namesakes for name in names_of(namesake)}
+    names = names_of(workload)
+    return next((name for name in names if name not in taken), names[-1])

@@ -2,39 +2,49 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable, Sequence
 
 from sim.facts import Facts
-from sim.history import Observation, only
+from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
-from sim.result import NOWHERE, Place
+from sim.result import NOWHERE, Details, Origin, Place
 from sim.servers.container import Container
 from sim.support.wording import listed
 from sim.topology.policy.kinds import decides_elsewhere
 from sim.verdict import Fidelity
-from sim.verify.events import operations as ops
+from sim.verify.events.common import NotReady
+from sim.verify.events.drills import DrillSubject
+from sim.verify.events.start import ClusterUsed
 
 _QUOTED_LINES = 4
 FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE."
+NOT_CHECKED: Details = {"origin": Origin.SIM, "beyond_fidelity": True}
+"""For an UNKNOWN that sim cannot decide on this cluster, and that therefore does not count."""
+ONLY_A_STAND_IN: Details = {"origin": Origin.STAND_IN, "beyond_fidelity": True, "mend": FOR_A_STAND_IN}
+"""For an UNKNOWN that only the real image would decide."""
 
 
 class Subjects:
+    """The objects of an inventory, by the names that observations and results have for them."""
+
     def __init__(self, inventory: Inventory) -> None:
         self.inventory = inventory
-        self.ids = {str(known): known for known in inventory.objects}
-        self.workloads = {str(each.id): each for each in inventory.workloads}
-        self.servers = {str(each.workload.id): each for each in reversed(inventory.servers)}
+        self.ids = {str(object_id): object_id for object_id in inventory.objects}
+        self.workloads = {str(workload.id): workload for workload in inventory.workloads}
+        self.servers = {str(server.workload.id): server for server in reversed(inventory.servers)}
 
     def place(self, subject: str, *path: str | int) -> Place:
         return self.inventory.locate(self.ids[subject], *path) if subject in self.ids else NOWHERE
 
     def foreign_policy(self, subjects: Iterable[str]) -> str:
         """An object that may decide on these workloads' connections, and that only Cilium or its like enforces."""
-        namespaces = {self.ids[each].created_in for each in subjects if each in self.ids}
-        foreign = (known for known in self.ids.values() if decides_elsewhere(known.kind, known.group))
-        return next((str(each) for each in foreign if not each.namespace or each.namespace in namespaces), "")
+        namespaces = {self.ids[subject].created_in for subject in subjects if subject in self.ids}
+        for object_id in self.ids.values():
+            applies = not object_id.namespace or object_id.namespace in namespaces
+            if applies and decides_elsewhere(object_id.kind, object_id.group):
+                return str(object_id)
+        return ""
 
     def name(self, subject: str) -> str:
         return self.ids[subject].name if subject in self.ids else subject
@@ -45,28 +55,36 @@ class Subjects:
 
 def is_shared(observations: Sequence[Observation]) -> bool:
     """Whether they are of the user's own cluster, which has everything that sim's lacks."""
-    return any(each.detail["shared"] for each in only(observations, ops.CLUSTER))
+    return any(cluster.shared for cluster in ClusterUsed.all_in(observations))
 
 
 def fidelity_of(subject: str, observations: Sequence[Observation]) -> Fidelity:
-    """Of what ran for that workload in step 5."""
-    own = (each for each in only(observations, ops.SUBJECT) if each.target == subject)
-    return next((Fidelity(each.detail["fidelity"]) for each in own), Fidelity.DOCUMENTED)
+    """The fidelity of what ran for that workload in step 5."""
+    for workload in DrillSubject.all_in(observations):
+        if workload.target == subject:
+            return workload.fidelity
+    return Fidelity.DOCUMENTED
 
 
 def container_named(workload: Workload, name: str) -> Container | None:
-    return next((each for each in workload.containers if each.name == name), None)
+    return next((container for container in workload.containers if container.name == name), None)
 
 
-def log_lines(detail: Mapping[str, Any]) -> list[str]:
-    return [f"log: {line}" for line in end_of_log(detail)]
+def log_lines(log: str) -> list[str]:
+    """The end of a log, as lines of evidence."""
+    return [f"log: {line}" for line in end_of_log(log)]
 
 
-def end_of_log(detail: Mapping[str, Any]) -> tuple[str, ...]:
-    lines = str(detail.get("log", "")).splitlines()[-_QUOTED_LINES:]
+def end_of_log(log: str) -> tuple[str, ...]:
+    lines = log.splitlines()[-_QUOTED_LINES:]
     return tuple(line.strip() for line in lines if line.strip())
 
 
-def not_ready_facts(cause: Mapping[str, Any], *drills: str) -> Facts:
+def not_ready_evidence(cause: NotReady) -> tuple[str, ...]:
+    """Kubernetes' event, and the end of the workload's log."""
+    return cause.message, *log_lines(cause.log)
+
+
+def not_ready_facts(cause: NotReady, *drills: str) -> Facts:
     """The facts of a workload that is not Ready: Kubernetes' reason and event, and the end of its log."""
-    return Facts(drills=drills, reason=str(cause["reason"]), quotes=(str(cause["message"]), *end_of_log(cause)))
+    return Facts(drills=drills, reason=cause.reason, quotes=(cause.message, *end_of_log(cause.log)))

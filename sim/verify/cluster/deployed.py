@@ -24,7 +24,7 @@ from sim.support.waiting_text import waiting_text
 from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity, furthest
 from sim.verify.checks.repeats import shortest_name
-from sim.verify.checks.starts import NETWORK_ERROR
+from sim.verify.checks.starts.doubts import NETWORK_ERROR
 from sim.verify.cluster.existing_workloads import has_unread_secrets
 from sim.verify.cluster.mesh import mesh_of
 from sim.verify.cluster.not_ready import UNSCHEDULABLE, Cause, cause_of

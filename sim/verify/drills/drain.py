@@ -17,13 +17,13 @@ from sim.errors import Refused
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
-from sim.verify.checks.survives.availability import DRAINED, EVICTED
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import why_unschedulable
 from sim.verify.cluster.view import controller_of, is_ending
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone
 from sim.verify.drills.survey import READ_PDBS, Survey
 from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.drill_names import DRAINED, EVICTED
 
 _ASK_AGAIN_S = 1.0
 _BLOCKED_S = 10.0

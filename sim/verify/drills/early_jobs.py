@@ -15,10 +15,10 @@ from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.predicted.start_order import is_ordered
-from sim.verify.checks.survives.cold_start import JobRun
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
+from sim.verify.events.drills import JobRun
 from sim.verify.observers.clients import needs_of
 
 _STARTED_S = 60.0

@@ -18,14 +18,15 @@ from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
-from sim.verify.checks.survives.full_stop import DEADLOCK, FULL_STOP
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause, why_unschedulable
 from sim.verify.cluster.view import controller_of, is_ready
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone
 from sim.verify.drills.survey import Survey
 from sim.verify.events import operations as ops
+from sim.verify.events.common import DEADLOCK
 from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.drill_names import FULL_STOP
 
 _MOST_GRACE_S = 60
 """A preStop hook may wait for a quorum that never returns. A node that shuts down does not wait for it, either."""

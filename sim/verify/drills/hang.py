@@ -15,6 +15,7 @@ from sim.verify.drills.dependency import hold, in_turns, stands_alone
 from sim.verify.drills.drill import Attempt, Drill, Hits
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.drill_names import HANG
 
 _REPORTED_S = 10.0
 
@@ -59,7 +60,7 @@ def _freeze(attempt: Attempt) -> Hits:
 
 
 DRILL = Drill(
-    name="hang",
+    name=HANG,
     option="hang",
     facts=DrillFacts("it hung", replaces_pod=False, stops_all_pods=True),
     does="Stops the server's processes, for longer than its clients' liveness probes tolerate",

@@ -12,7 +12,6 @@ from sim.errors import RigError, SimError
 from sim.manifests.discover.clusters import Cluster, clusters_of
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
-from sim.verify.checks.survives.partition import PARTITION
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.server_access import backends_of
@@ -21,6 +20,7 @@ from sim.verify.drills.network_partition import cut_off
 from sim.verify.drills.survey import Survey
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.drill_names import PARTITION
 from sim.verify.observers.cluster_membership import Rejoining, memberships, until_set
 from sim.verify.observers.failover import Takeover
 from sim.verify.observers.ledgers import why_not_written

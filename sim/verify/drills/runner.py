@@ -19,7 +19,8 @@ from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.support.wording import counted
 from sim.topology.object_id import ObjectId
-from sim.verify.checks.survives.availability import lost_with_its_pod, of_drills
+from sim.verify.checks.survives.attempts import of_drills
+from sim.verify.checks.survives.durability import lost_with_its_pod
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import Recorder

@@ -1,1 +1,1 @@
-"""The entries of the history. The steps write them, and the checks read them."""
+"""The entries of the history, each as a typed record. The steps write them, and the checks read them."""

@@ -11,7 +11,8 @@ from sim.topology.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.fast import SLOW_SERVER
 from sim.verify.checks.repeats import Repeat
-from sim.verify.checks.starts import NOT_APPLIED, NOT_STARTED
+from sim.verify.checks.starts.objects import NOT_APPLIED
+from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.incremental.digests import Images
 from sim.verify.incremental.relations import Relations
 from sim.verify.saved.carried import OF_CLIENTS, OF_CONNECTIONS

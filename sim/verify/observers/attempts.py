@@ -15,6 +15,7 @@ from sim.verify.checks.survives.attempts import part_of
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.events import operations as ops
+from sim.verify.events.load import LoadFigures
 
 Figures = dict[str, Any]
 
@@ -25,10 +26,11 @@ def load_until_decided(platform: Deployed, load: Callable[[], Figures], before_a
     while True:
         began_s = platform.recorder.clock.now_s()
         figures = load()
-        if is_too_slow(figures):
+        if is_too_slow(LoadFigures.from_detail(figures)):
             platform.meter.catch_up()
         figures["contention"] = platform.contention(began_s)
-        shortage = shortage_in(figures) if is_too_slow(figures) else ""
+        measured = LoadFigures.from_detail(figures)
+        shortage = shortage_in(measured) if is_too_slow(measured) else ""
         if not shortage or len(earlier) + 1 == MOST_ATTEMPTS:
             return {**figures, "earlier": earlier}
         earlier.append(figures)

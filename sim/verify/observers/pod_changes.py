@@ -12,11 +12,11 @@ from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of, uid_of
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
-from sim.verify.checks.survives.turns import Change
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import controller_of, is_ending, owner_of
 from sim.verify.events import operations as ops
+from sim.verify.events.pods import Change
 
 _SIGKILL = 137
 _EARLY_S = 2.0

@@ -15,7 +15,7 @@ from sim.report.groups import short_name
 from sim.result import Result, Severity, Step
 from sim.support.wording import counted, some
 from sim.verdict import Fidelity, Status
-from sim.verify.checks.starts import NOT_STARTED
+from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.report.charts.connection_matrix import Matrix, connection_matrix
 from sim.verify.report.charts.lanes import strip

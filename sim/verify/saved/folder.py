@@ -38,6 +38,7 @@ _SCHEMA = 1
 _SIMS_OWN_WORDS = frozenset(
     {"phase", "of", "id", "whole", "broken", "facts", "drill", "fidelity", "reach", "resolved", "before", "after"}
     | {"option", "kind", "software", "group", "protocol", "source", "parts", "places"}
+    | {"change", "run", "closed_as"}
 )
 """Keys whose values never come from a Secret. Redacting one, because a password is the same word, would garble it."""
 

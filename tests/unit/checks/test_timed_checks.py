@@ -47,8 +47,9 @@ def _compares_a_time(condition: ast.expr) -> bool:
 
 def test_every_check_of_a_time_applies_the_rule() -> None:
     files = [*_ROOT.glob("scenarios/*/checks/*.py"), *_ROOT.glob("sim/checks/*.py")]
-    for folder in ("", "isolated", "survives"):
-        files += (_ROOT / "sim/verify/checks" / folder).glob("*.py")
+    files += _ROOT.glob("sim/verify/checks/*.py")
+    for folder in ("starts", "isolated", "survives"):
+        files += (_ROOT / "sim/verify/checks" / folder).rglob("*.py")
     assert len(files) > 100
     found = {str(file.relative_to(_ROOT)): _unruled_conditions(file.read_text()) for file in files}
     assert {name: conditions for name, conditions in found.items() if conditions} == _NOT_A_DELAY

@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
+from sim.checks import operations as ledger
+from sim.checks.outages import INJECT
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.result import Place, Result
 from sim.topology.object_id import ObjectId
+from sim.verify.events import operations as ops
 
 Object = dict[str, Any]
 
@@ -51,11 +54,76 @@ def inventory_of(*objects: Object) -> Inventory:
     )
 
 
+_ANSWER: Object = {"port": 80, "path": "/", "probe": False, "status": 0, "failure": "", "latency_s": 0.0}
+_ALWAYS_RECORDED: dict[str, Object] = {
+    ops.CLUSTER: {"command": "sim verify PATH"},
+    ops.START: {
+        "wanted": 1,
+        "after_s": None,
+        "restarts": 0,
+        "fidelity": "documented",
+        "own_program": False,
+        "versions": {},
+    },
+    ops.CANARY: {"closed_as": "dropped"},
+    ops.HOST_NAME: {
+        "variable": "HOST",
+        "resolved": "connected",
+        "udp": False,
+        "by_operator": False,
+        "mesh": "",
+        "target_runs": True,
+        "target_is_stand_in": False,
+    },
+    ops.SUBJECT: {
+        "wanted": 1,
+        "no_drill": False,
+        "fidelity": "documented",
+        "service": "",
+        "real_server": False,
+        "mesh": "",
+        "node_bound": "",
+    },
+    ops.TURN: {"began_s": 0.0, "fault_s": 0.0, "facts": {"when": ""}},
+    ops.POD: {"pod": "a", "container": "main", "exit_code": 0, "pre_stop": False},
+    ops.STUCK: {"pod": "a", "log": ""},
+    ops.SAMPLE: {"latency_s": 0.0},
+    ops.REQUEST: _ANSWER | {"kept_alive": False, "retried": False},
+    ops.FIRST_ANSWER: _ANSWER,
+    ops.ANSWERS: _ANSWER | {"log": ""},
+    ops.LEDGER: {"kind": "", "message": ""},
+    ops.FAILOVER: {"successor": ""},
+    ops.WRITTEN_THROUGH: {"primaries": []},
+    ledger.FAULT: {"name": ""},
+    ledger.WRITE: {"latency_s": 0.0, "intended_s": 0.0},
+}
+"""By operation, ordinary values for the keys that the real writers record, and that few tests care about."""
+_INJECTION: Object = {"evidence": "", "by_budget": False, "stranded": "", "left_out": False, "facts": {"when": ""}}
+NOT_READY: Object = {"container": "", "definite": False, "doubt": "", "uncreated": 0, "log": "", "evidence": ""}
+_RECORDED_WITH: dict[str, Object] = {
+    "reason": NOT_READY,
+    "bucket": {"opened_by": []},
+    "connections": {"kind": "", "steady": None},
+    "exit_code": {"ended_at": ""},
+}
+"""The same for keys that are recorded together with another."""
+
+
+def _completed(op: str, detail: Object) -> Object:
+    usual = dict(_ALWAYS_RECORDED.get(op, {}))
+    if detail.get("phase") == INJECT:
+        usual |= _INJECTION
+    for key, companions in _RECORDED_WITH.items():
+        if key in detail:
+            usual |= companions
+    return usual | detail
+
+
 def seen(
     op: str, target: Object | str, *, ok: bool = True, at_s: float = 0.0, part: str = "", **detail: Any
 ) -> Observation:
     name = target if isinstance(target, str) else subject(target)
-    return Observation(at_s, part, "rig", op, name, Outcome.OK if ok else Outcome.FAILED, detail)
+    return Observation(at_s, part, "rig", op, name, Outcome.OK if ok else Outcome.FAILED, _completed(op, detail))
 
 
 def outcomes(results: Iterable[Result], rule: str) -> list[tuple[str, str]]:

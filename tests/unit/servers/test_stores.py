@@ -16,6 +16,7 @@ from sim.verify.checks.fast import judge_fast
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.durability import judge_ledger
 from sim.verify.events import operations as ops
+from sim.verify.events.drills import DrillSubject
 from tests.unit.samples.stores_sample import audited, on_pvc, server_of
 from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, made, outcomes, seen, subject
 
@@ -155,7 +156,9 @@ def test_a_limit_or_a_refused_login_shows_no_damage(software, about_the_session,
 def _unwritten(server, *, real=True):
     before = seen(ops.SUBJECT, server, fidelity="documented", real_server=real)
     skipped = replace(seen(ops.LEDGER, server, message="sim has no client"), outcome=Outcome.INDETERMINATE)
-    (result,) = judge_ledger(before, [skipped] * real, [], Subjects(inventory_of(server)))
+    (result,) = judge_ledger(
+        DrillSubject.from_observation(before), [skipped] * real, [], Subjects(inventory_of(server))
+    )
     return result
 
 

@@ -11,7 +11,8 @@ from sim.history import Observation, Outcome
 from sim.support.project import find_project
 from sim.verdict import Status
 from sim.verify.checks.coverage import coverage_of
-from sim.verify.checks.starts import NO_IMAGE, judge_starts
+from sim.verify.checks.starts.judge import judge_starts
+from sim.verify.checks.starts.objects import NO_IMAGE
 from sim.verify.events import operations as ops
 from sim.verify.images import can_be_pulled, needs_no_consent, paired_builds
 from tests.unit.samples.repositories import deployment, write
@@ -53,7 +54,7 @@ def test_an_image_is_an_error_only_if_its_registry_says_that_it_lacks_it(is_abse
     detail |= {"is_absent": is_absent, "build_failed": build_failed}
     seen = [
         Observation(0, ops.STARTS, "rig", ops.IMAGE, "Deployment web", Outcome.FAILED, detail),
-        Observation(0, ops.STARTS, "rig", ops.CLUSTER, "", Outcome.OK, {"shared": False}),
+        Observation(0, ops.STARTS, "rig", ops.CLUSTER, "", Outcome.OK, {"shared": False, "command": ""}),
     ]
     assert [each.status for each in judge_starts(seen, inventory) if each.rule is NO_IMAGE] == expected
     assert "(--pull would run more)" in str(coverage_of(seen, inventory))

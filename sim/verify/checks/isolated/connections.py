@@ -8,14 +8,15 @@ from dataclasses import dataclass
 
 from sim.backends.probing.model import Reach
 from sim.facts import Facts
-from sim.history import Observation, only
+from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.store import Section
 from sim.support.wording import counted, listed
 from sim.topology.model import Topology
-from sim.verify.checks.subjects import Subjects, is_shared
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, is_shared
 from sim.verify.events import operations as ops
+from sim.verify.events.isolation import Canary, NothingToProbe, Probe
 
 AS_WRITTEN = Rule(
     "policies-in-force",
@@ -77,165 +78,194 @@ OPEN_SERVER = Rule(
     mend="Allow ingress only from its clients' pods, with a podSelector in its NetworkPolicy.",
 )
 
-ARRIVES = frozenset({Reach.CONNECTED.value, Reach.REFUSED.value})
+ARRIVES = frozenset({Reach.CONNECTED, Reach.REFUSED})
 """A refusal comes from the pod, so the packet was let through."""
 
 
 def canary_doubt(observations: Sequence[Observation]) -> str:
     """Why probes prove nothing; empty if they saw both an open and a closed connection."""
-    canary = next(iter(only(observations, ops.CANARY)), None)
+    canary = Canary.first_in(observations)
     if canary is None:
         return "the canary connection was not tested"
-    if (canary.detail["before"], canary.detail["after"]) != (Reach.CONNECTED.value, Reach.DROPPED.value):
-        return f"the canary was {canary.detail['before']} while open, and {canary.detail['after']} while closed"
+    if (canary.before, canary.after) != (Reach.CONNECTED, Reach.DROPPED):
+        return f"the canary was {canary.before} while open, and {canary.after} while closed"
     return ""
+
+
+def connection_key(probe: Probe) -> str:
+    """The name of its connection in a failure's ``extent``."""
+    return f"{probe.source} → {probe.target}:{probe.port}"
 
 
 def judge_isolated(
     observations: Sequence[Observation], inventory: Inventory, topology: Topology | None, parts: Mapping[str, str]
 ) -> Iterator[Result]:
-    """``parts``: a workload → the name of the topology's workload whose part it plays."""
-    probes, subjects = only(observations, ops.PROBE), Subjects(inventory)
-    if not canary_doubt(observations) and only(observations, ops.NOTHING_TO_PROBE):
-        message = "No connection was measured: no pod has a TCP port that another pod could connect to."
-        yield AS_WRITTEN.unknown("", message, origin=Origin.SIM, beyond_fidelity=True)
+    """The results of the probes. ``parts``: a workload → the name of the topology's workload whose part it plays."""
+    probes = Probe.all_in(observations)
+    if unmeasured := _not_measured(observations, probes):
+        yield unmeasured
         return
-    if doubt := canary_doubt(observations) or ("" if probes else "no pod with a port was running"):
-        yield AS_WRITTEN.unknown("", f"No connection was measured: {doubt}.", origin=Origin.SIM)
-        return
+    subjects = Subjects(inventory)
     shared = is_shared(observations)
-    yield _as_written(probes, subjects, shared=shared)
-    by_target: dict[str, list[Observation]] = defaultdict(list)
+    yield _against_policies(probes, subjects, shared=shared)
+    by_target: dict[str, list[Probe]] = defaultdict(list)
     for probe in probes:
         by_target[probe.target].append(probe)
     for ban in _bans(subjects, topology, parts):
         yield from ban.judge(by_target, subjects, shared=shared)
 
 
-def _as_written(probes: Sequence[Observation], subjects: Subjects, *, shared: bool) -> Result:
-    """The cluster enforces the policies, so a difference is never the fault of the manifests."""
+def _not_measured(observations: Sequence[Observation], probes: Sequence[Probe]) -> Result | None:
+    if doubt := canary_doubt(observations):
+        return AS_WRITTEN.unknown("", f"No connection was measured: {doubt}.", origin=Origin.SIM)
+    if NothingToProbe.first_in(observations):
+        message = "No connection was measured: no pod has a TCP port that another pod could connect to."
+        return AS_WRITTEN.unknown("", message, **NOT_CHECKED)
+    if not probes:
+        return AS_WRITTEN.unknown("", "No connection was measured: no pod with a port was running.", origin=Origin.SIM)
+    return None
 
-    def agrees(probe: Observation) -> bool:
-        return probe.detail["reach"] in (ARRIVES if probe.detail["allowed"] else {Reach.DROPPED.value})
 
-    if others := [each for each in probes if not agrees(each)]:
-        evidence = [f"{_edge(each, subjects)}: {each.detail['reach']}" for each in others[:5]]
-        message = f"{len(others)} of {len(probes)} probes did not match the NetworkPolicies."
-        if shared and (foreign := subjects.foreign_policy(_ends(others))):
+def _against_policies(probes: Sequence[Probe], subjects: Subjects, *, shared: bool) -> Result:
+    """Whether the probes match the policies. The cluster enforces those, so the manifests are never at fault."""
+    if mismatches := [probe for probe in probes if not _matches_policies(probe)]:
+        evidence = [_in_words(probe, subjects) for probe in mismatches[:5]]
+        message = f"{len(mismatches)} of {len(probes)} probes did not match the NetworkPolicies."
+        if shared and (foreign := subjects.foreign_policy(_ends(mismatches))):
             message = f"{message} {foreign} also applies, and sim does not read that kind."
-            return AS_WRITTEN.unknown("", message, *evidence, origin=Origin.SIM, beyond_fidelity=True)
+            return AS_WRITTEN.unknown("", message, *evidence, **NOT_CHECKED)
         return AS_WRITTEN.unknown("", message, *evidence, origin=Origin.SIM, mend="sim doctor")
-    opened = sum(bool(each.detail["allowed"]) for each in probes)
-    message = f"{opened} connections are open and {len(probes) - opened} closed, all as the NetworkPolicies say."
-    numbers = {"open": float(opened), "closed": float(len(probes) - opened)}
+    opened = sum(probe.allowed for probe in probes)
+    closed = len(probes) - opened
+    message = f"{opened} connections are open and {closed} closed, all as the NetworkPolicies say."
+    numbers = {"open": float(opened), "closed": float(closed)}
     return AS_WRITTEN.passed("", message, "a canary was seen open, and then closed by a policy", numbers=numbers)
 
 
-def connection_key(probe: Observation) -> str:
-    """As a failure's ``extent`` has it."""
-    return f"{probe.detail['source']} → {probe.target}:{probe.detail['port']}"
+def _matches_policies(probe: Probe) -> bool:
+    return probe.reach in ARRIVES if probe.allowed else probe.reach is Reach.DROPPED
 
 
-def _ends(probes: Sequence[Observation]) -> set[str]:
-    return {end for each in probes for end in (each.detail["source"], each.target)}
+def _ends(probes: Sequence[Probe]) -> set[str]:
+    return {end for probe in probes for end in (probe.source, probe.target)}
 
 
-def _edge(probe: Observation, subjects: Subjects) -> str:
-    return f"{subjects.name(probe.detail['source'])} → {subjects.name(probe.target)}:{probe.detail['port']}"
+def _in_words(probe: Probe, subjects: Subjects) -> str:
+    return f"{subjects.name(probe.source)} → {subjects.name(probe.target)}:{probe.port}: {probe.reach}"
 
 
 @dataclass(frozen=True, slots=True)
 class _Ban:
-    """No connection to ``targets`` for which ``forbids(source, target, port)``."""
+    """The rule that no connection to ``targets`` gets through which it ``forbids``."""
 
     rule: Rule
     targets: Sequence[str]
-    forbids: Callable[[str, str, int], bool]
+    forbids: Callable[[Probe], bool]
 
-    def judge(
-        self, by_target: Mapping[str, Sequence[Observation]], subjects: Subjects, *, shared: bool
-    ) -> Iterator[Result]:
-        """One failure for each cause: a policy that admits too much, or a workload that no policy isolates."""
-        policies = {
-            f"{known.created_in}/{known.name}": str(known) for known, _ in subjects.inventory.of("NetworkPolicy")
-        }
-        by_cause: dict[str, list[Observation]] = defaultdict(list)
+    def judge(self, by_target: Mapping[str, Sequence[Probe]], subjects: Subjects, *, shared: bool) -> Iterator[Result]:
+        """A result for each target that nothing forbidden has reached, and one for each cause of a breach."""
+        breaches: list[Probe] = []
         for target in self.targets:
-            tried = [p for p in by_target.get(target, ()) if self.forbids(p.detail["source"], target, p.detail["port"])]
-            reached = [each for each in tried if each.detail["reach"] in ARRIVES]
-            for probe in reached:
-                for cause in [policies.get(name, name) for name in probe.detail.get("admitted_by", ())] or [target]:
-                    by_cause[cause].append(probe)
-            if tried and all(each.detail["reach"] == Reach.DROPPED.value for each in tried):
-                message = f"{counted(len(tried), 'forbidden connection')} tested, and none got through."
-                yield self.rule.passed(target, message, place=subjects.place(target))
-            elif not reached and (tried or (target not in by_target and not shared)):
-                yield self.rule.unknown(target, "It could not be probed.", place=subjects.place(target))
-        for cause, probes in by_cause.items():
-            if not shared and (foreign := subjects.foreign_policy(_ends(probes))):
-                message = f"Its connections are open here, but {foreign} may close them, and this cluster ignores it."
-                details: Details = {"place": subjects.place(cause), "origin": Origin.SIM, "beyond_fidelity": True}
-                details["mend"] = "--context, on a cluster that enforces it."
-                yield self.rule.unknown(cause, message, **details)
-            else:
-                yield self._failure(cause, probes, subjects)
+            forbidden = [probe for probe in by_target.get(target, ()) if self.forbids(probe)]
+            was_missed = target not in by_target and not shared
+            if arrived := [probe for probe in forbidden if probe.reach in ARRIVES]:
+                breaches += arrived
+            elif forbidden or was_missed:
+                yield self._not_reached(target, forbidden, subjects)
+        for cause, probes in _by_cause(breaches, subjects).items():
+            yield self._breach(cause, probes, subjects, shared=shared)
 
-    def _failure(self, cause: str, probes: Sequence[Observation], subjects: Subjects) -> Result:
-        sources = subjects.names(each.detail["source"] for each in probes)
-        details: Details = {
-            "numbers": {"connections": float(len(probes))},
-            "extent": dict.fromkeys(map(connection_key, probes), 1.0),
-        }
-        evidence = [f"{_edge(each, subjects)}: {each.detail['reach']}" for each in probes[:3]]
+    def _not_reached(self, target: str, forbidden: Sequence[Probe], subjects: Subjects) -> Result:
+        if forbidden and all(probe.reach is Reach.DROPPED for probe in forbidden):
+            message = f"{counted(len(forbidden), 'forbidden connection')} tested, and none got through."
+            return self.rule.passed(target, message, place=subjects.place(target))
+        return self.rule.unknown(target, "It could not be probed.", place=subjects.place(target))
+
+    def _breach(self, cause: str, probes: Sequence[Probe], subjects: Subjects, *, shared: bool) -> Result:
+        details: Details = {"place": subjects.place(cause)}
+        if not shared and (foreign := subjects.foreign_policy(_ends(probes))):
+            message = f"Its connections are open here, but {foreign} may close them, and this cluster ignores it."
+            details["mend"] = "--context, on a cluster that enforces it."
+            return self.rule.unknown(cause, message, **details | NOT_CHECKED)
+        sources = subjects.names(probe.source for probe in probes)
+        evidence = [_in_words(probe, subjects) for probe in probes[:3]]
+        details["numbers"] = {"connections": float(len(probes))}
+        details["extent"] = dict.fromkeys(map(connection_key, probes), 1.0)
         if cause in subjects.workloads:
-            mend = f"Add a NetworkPolicy that selects its pods. {self.rule.mend}"
             message = f"No NetworkPolicy isolates it: it is reachable from {sources}."
-            details |= {"place": subjects.place(cause), "mend": mend}
+            details["mend"] = f"Add a NetworkPolicy that selects its pods. {self.rule.mend}"
             return self.rule.failed(cause, message, *evidence, **details)
-        message = f"It lets {sources} reach {subjects.names(each.target for each in probes)}."
-        evidence.append(
-            f"{counted(len(probes), 'connection')} in all, to ports {listed(str(p.detail['port']) for p in probes)}"
-        )
-        mend = f"NetworkPolicies are additive, so no other policy can block what this one allows. {self.rule.mend}"
-        details |= {"place": subjects.place(cause, "spec", "ingress"), "mend": mend}
+        message = f"It lets {sources} reach {subjects.names(probe.target for probe in probes)}."
+        ports = listed(str(probe.port) for probe in probes)
+        evidence.append(f"{counted(len(probes), 'connection')} in all, to ports {ports}")
+        fix = f"NetworkPolicies are additive, so no other policy can block what this one allows. {self.rule.mend}"
+        details |= {"place": subjects.place(cause, "spec", "ingress"), "mend": fix}
         if policy := subjects.ids.get(cause):
             details["facts"] = Facts(policy=f"{policy.created_in}/{policy.name}")
         return self.rule.failed(cause, message, *evidence, **details)
 
 
+def _by_cause(breaches: Sequence[Probe], subjects: Subjects) -> dict[str, list[Probe]]:
+    """Groups them by each policy that admits too much, or else by the workload that no policy isolates."""
+    policy_ids = (policy for policy, _ in subjects.inventory.of("NetworkPolicy"))
+    policies = {f"{policy.created_in}/{policy.name}": str(policy) for policy in policy_ids}
+    by_cause: dict[str, list[Probe]] = defaultdict(list)
+    for probe in breaches:
+        admitting = [policies.get(name, name) for name in probe.admitted_by]
+        for cause in admitting or [probe.target]:
+            by_cause[cause].append(probe)
+    return by_cause
+
+
 def _bans(subjects: Subjects, topology: Topology | None, parts: Mapping[str, str]) -> Iterator[_Ban]:
-    servers = subjects.servers
-    databases = [name for name, each in servers.items() if each.store.section is Section.DATABASE] if topology else []
-    yield _Ban(
-        OPEN_SERVER,
-        sorted(name for name, each in servers.items() if name not in databases and each.workload.replicas),
-        lambda source, target, port: source == ops.STRANGER and port == servers[target].port,
-    )
+    running = sorted(name for name, server in subjects.servers.items() if server.workload.replicas)
+
+    def is_from_a_stranger(probe: Probe) -> bool:
+        return probe.source == ops.STRANGER and probe.port == subjects.servers[probe.target].port
+
     if topology is None:
+        yield _Ban(OPEN_SERVER, running, is_from_a_stranger)
         return
-    wanted = {name: part for name, part in parts.items() if subjects.workloads[name].replicas}
-    gateways = [name for name, part in wanted.items() if part == topology.gateway.name]
-    services = {name: each for name, part in wanted.items() for each in topology.services.values() if each.name == part}
-    clients = {*gateways, *services, ops.STRANGER}
-    named = {(str(host.workload.id), str(each.id)) for host in subjects.inventory.hosts for each in host.targets}
+    databases = [name for name in running if subjects.servers[name].store.section is Section.DATABASE]
+    roles = _Roles(subjects, topology, parts)
+    yield _Ban(OPEN_SERVER, [name for name in running if name not in databases], is_from_a_stranger)
+    yield _Ban(OWN_DATABASE, databases, roles.is_to_a_foreign_database)
+    yield _Ban(SERVICE_TO_SERVICE, sorted(roles.services), roles.is_an_undeclared_call)
+    yield _Ban(GATEWAY, roles.gateways, roles.is_from_inside)
 
-    def owns(source: str, database: str) -> bool:
-        """By the topology where it has that database, else by the source's environment."""
-        if key := next(
-            (key for key, each in topology.databases.items() if each.deployment == parts.get(database)), None
-        ):
-            return source in services and services[source].database == key
-        return (source, database) in named
 
-    def calls(source: str, target: str) -> bool:
-        return any(topology.services[key].name == services[target].name for key in services[source].depends_on)
+class _Roles:
+    """The running workloads that play the topology's gateway and its services."""
 
-    yield _Ban(
-        OWN_DATABASE,
-        sorted(name for name in databases if servers[name].workload.replicas),
-        lambda source, target, port: source in clients and port == servers[target].port and not owns(source, target),
-    )
-    yield _Ban(
-        SERVICE_TO_SERVICE, sorted(services), lambda source, target, _: source in services and not calls(source, target)
-    )
-    yield _Ban(GATEWAY, gateways, lambda source, _target, _port: source in {*services, *servers, ops.STRANGER})
+    def __init__(self, subjects: Subjects, topology: Topology, parts: Mapping[str, str]) -> None:
+        self._servers = subjects.servers
+        self._topology = topology
+        self._parts = parts
+        self._named_in_variables = {
+            (str(host.workload.id), str(target.id)) for host in subjects.inventory.hosts for target in host.targets
+        }
+        running = {name: part for name, part in parts.items() if subjects.workloads[name].replicas}
+        documented = {service.name: service for service in topology.services.values()}
+        self.gateways = [name for name, part in running.items() if part == topology.gateway.name]
+        self.services = {name: documented[part] for name, part in running.items() if part in documented}
+
+    def is_to_a_foreign_database(self, probe: Probe) -> bool:
+        is_from_a_client = probe.source in {*self.gateways, *self.services, ops.STRANGER}
+        is_to_its_port = probe.port == self._servers[probe.target].port
+        return is_from_a_client and is_to_its_port and not self._owns(probe.source, probe.target)
+
+    def is_an_undeclared_call(self, probe: Probe) -> bool:
+        if probe.source not in self.services:
+            return False
+        declared = {self._topology.services[key].name for key in self.services[probe.source].depends_on}
+        return self.services[probe.target].name not in declared
+
+    def is_from_inside(self, probe: Probe) -> bool:
+        return probe.source in {*self.services, *self._servers, ops.STRANGER}
+
+    def _owns(self, source: str, database: str) -> bool:
+        """Whether the source owns it: by the topology where that has the database, else by the source's variables."""
+        for key, documented in self._topology.databases.items():
+            if documented.deployment == self._parts.get(database):
+                return source in self.services and self.services[source].database == key
+        return (source, database) in self._named_in_variables

@@ -1,4 +1,4 @@
-"""Step 4: whether each host name in a pod's environment resolves there, and takes a connection from there."""
+"""Step 4: whether each host name in a pod's environment resolves there, and accepts a connection from there."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from dataclasses import dataclass
 
 from sim.backends.probing.model import Reach
 from sim.facts import Facts, Problem
-from sim.history import Observation, Outcome, only
+from sim.history import Observation
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference
 from sim.manifests.read.values import entries
-from sim.result import Details, Origin, Place, Result, Rule, Severity, Step
+from sim.result import Details, Place, Result, Rule, Severity, Step
 from sim.support.wording import counted, listed
 from sim.verify.checks.isolated.connections import canary_doubt
-from sim.verify.checks.subjects import Subjects, container_named, is_shared
-from sim.verify.events import operations as ops
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named, is_shared
+from sim.verify.events.isolation import HostName
 
 UNREACHABLE = Rule(
     "host-unreachable",
@@ -48,182 +48,165 @@ _ALIKE = 0.75
 
 
 @dataclass(frozen=True, slots=True)
-class _Problem:
-    """``certain``: it is the fault of the manifests, even if more is deployed beside them. None: nothing is known.
-
-    ``beyond``: nothing could be known here.
-    """
+class _Diagnosis:
+    """Why a host was not reached. Without a ``problem``, it is not known whether anything is wrong."""
 
     what: str
-    mend: str = ""
-    certain: bool | None = True
-    beyond: bool = False
-    kind: Problem | None = None
+    problem: Problem | None = None
+    fix: str = ""
+    is_certain: bool = True
+    """The problem is the fault of the manifests, even if more is deployed beside them."""
+    is_not_checked: bool = False
+    """Nothing could be known on this cluster."""
 
 
 def judge_needs(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
-    """A variable of a ConfigMap or Secret that several pods take whole is reported once, there."""
+    """The results of the host names. One in a ConfigMap or Secret that several pods take whole is reported there."""
     if canary_doubt(observations):
         return
-    subjects, shared = Subjects(inventory), is_shared(observations)
-    tried: dict[str, list[Observation]] = defaultdict(list)
-    problems: dict[tuple[str, str, _Problem], list[HostReference]] = defaultdict(list)
-    for seen in only(observations, ops.HOST_NAME):
-        host = inventory.hosts[seen.detail["number"]]
-        why = _why_not_checked(seen, "" if shared else subjects.foreign_policy(_ends(host)))
-        if seen.outcome is Outcome.OK and not why:
-            tried[seen.target].append(seen)
+    subjects = Subjects(inventory)
+    shared = is_shared(observations)
+    reached: dict[str, list[str]] = defaultdict(list)
+    unreached: dict[tuple[str, str, _Diagnosis], list[HostReference]] = defaultdict(list)
+    for lookup in HostName.all_in(observations):
+        host = inventory.hosts[lookup.number]
+        if diagnosis := _diagnose(lookup, host, subjects, shared=shared):
+            subject = lookup.target if _is_used(host) or host.source is None else str(host.source)
+            unreached[subject, host.variable, diagnosis].append(host)
         else:
-            problem = _Problem(why, certain=None, beyond=True) if why else _problem(seen, host, subjects)
-            subject = seen.target if _is_used(host) or host.source is None else str(host.source)
-            problems[subject, host.variable, problem].append(host)
-    for (subject, variable, problem), hosts in problems.items():
-        yield _result(subject, variable, problem, hosts, subjects)
-    for workload, all_seen in tried.items():
-        reached = [each.detail["variable"] for each in all_seen]
-        message = f"{counted(len(reached), 'host')} resolved and reached: {listed(reached)}."
+            reached[lookup.target].append(lookup.variable)
+    for (subject, _, diagnosis), hosts in unreached.items():
+        yield _unreached(subject, diagnosis, hosts, subjects)
+    for workload, variables in reached.items():
+        message = f"{counted(len(variables), 'host')} resolved and reached: {listed(variables)}."
         yield UNREACHABLE.passed(workload, message, place=subjects.place(workload))
-    if outside := [each.variable for each in inventory.hosts if not each.in_cluster]:
-        message = f"Hosts outside the cluster were not tested: {listed(outside)}."
-        yield UNREACHABLE.unknown("", message, origin=Origin.SIM, beyond_fidelity=True)
+    if outside := [host.variable for host in inventory.hosts if not host.in_cluster]:
+        yield UNREACHABLE.unknown("", f"Hosts outside the cluster were not tested: {listed(outside)}.", **NOT_CHECKED)
 
 
-def _ends(host: HostReference) -> list[str]:
-    return [str(each.id) for each in (host.workload, *host.targets)]
+def _diagnose(lookup: HostName, host: HostReference, subjects: Subjects, *, shared: bool) -> _Diagnosis | None:
+    """What is wrong or unknown about that host; None if it was reached."""
+    ends = [str(workload.id) for workload in (host.workload, *host.targets)]
+    if why := _why_not_checked(lookup, foreign_policy="" if shared else subjects.foreign_policy(ends)):
+        return _Diagnosis(why, is_not_checked=True)
+    return None if lookup.is_ok else _why_unreachable(lookup, host, subjects)
 
 
-def _why_not_checked(seen: Observation, foreign_policy: str) -> str:
-    detail = seen.detail
-    if detail.get("udp") and detail["resolved"] == Reach.CONNECTED.value:
+def _why_unreachable(lookup: HostName, host: HostReference, subjects: Subjects) -> _Diagnosis:
+    if lookup.resolved is Reach.DROPPED:
+        fix = "Allow egress to kube-dns in kube-system, on port 53 of UDP and TCP."
+        return _Diagnosis("DNS does not answer", Problem.DNS_BLOCKED, fix)
+    if lookup.resolved is Reach.NAME_NOT_FOUND:
+        return _why_not_found(lookup, host, subjects)
+    if lookup.reach == Reach.DROPPED:
+        fix = "Allow it in NetworkPolicies: egress at this pod, and ingress at its target."
+        return _Diagnosis("the policies drop the connection", Problem.CONNECTION_DROPPED, fix)
+    if lookup.reach == Reach.REFUSED:
+        return _why_refused(lookup, host)
+    return _Diagnosis(f"it could not be tried ({lookup.reach or lookup.resolved})")
+
+
+def _why_not_checked(lookup: HostName, foreign_policy: str) -> str:
+    if lookup.udp and lookup.resolved is Reach.CONNECTED:
         return "the name resolves; its port is UDP, which was not tested"
-    if detail.get("mesh") and seen.outcome is Outcome.OK:
-        return f"the name resolves; only the proxy of {detail['mesh']} is known to have answered"
-    if detail.get("by_operator") and seen.outcome is not Outcome.OK:
+    if lookup.mesh and lookup.is_ok:
+        return f"the name resolves; only the proxy of {lookup.mesh} is known to have answered"
+    if lookup.by_operator and not lookup.is_ok:
         return "an operator would create it, and this cluster does not have that operator"
-    if foreign_policy and Reach.DROPPED.value in {detail["resolved"], detail["reach"]}:
+    if foreign_policy and Reach.DROPPED in {lookup.resolved, lookup.reach}:
         return f"it is blocked here, but {foreign_policy} may allow it, and this cluster ignores that"
     return ""
 
 
-def _problem(seen: Observation, host: HostReference, subjects: Subjects) -> _Problem:
-    if seen.detail["resolved"] == Reach.DROPPED.value:
-        return _Problem(
-            "DNS does not answer",
-            "Allow egress to kube-dns in kube-system, on port 53 of UDP and TCP.",
-            kind=Problem.DNS_BLOCKED,
-        )
-    if seen.detail["resolved"] == Reach.NAME_NOT_FOUND.value:
-        return _not_found(seen, host, subjects)
-    if seen.detail["reach"] == Reach.DROPPED.value:
-        return _Problem(
-            "the policies drop the connection",
-            "Allow it in NetworkPolicies: egress at this pod, and ingress at its target.",
-            kind=Problem.CONNECTION_DROPPED,
-        )
-    if seen.detail["reach"] != Reach.REFUSED.value:
-        return _Problem(f"it could not be tried ({seen.detail['reach'] or seen.detail['resolved']})", certain=None)
-    return _refused(seen, host)
-
-
-def _not_found(seen: Observation, host: HostReference, subjects: Subjects) -> _Problem:
-    if host.service is not None and seen.detail["target_runs"]:
-        return _Problem(
-            "its Service has no pod of that name",
-            "Use only the names of pods that exist, or add replicas.",
-            kind=Problem.POD_NAME_NOT_FOUND,
-        )
+def _why_not_found(lookup: HostName, host: HostReference, subjects: Subjects) -> _Diagnosis:
+    if host.service is not None and lookup.target_runs:
+        fix = "Use only the names of pods that exist, or add replicas."
+        return _Diagnosis("its Service has no pod of that name", Problem.POD_NAME_NOT_FOUND, fix)
     if host.service is not None:  # a headless Service has records only while its pods are ready
-        return _Problem("its Service has no ready pod", certain=None)
+        return _Diagnosis("its Service has no ready pod")
     name, namespace, *_ = (*host.host.split("."), host.workload.namespace)
-    if others := [
-        each.id.created_in for each in subjects.inventory.services if each.id.name == name and each.workloads
-    ]:
-        return _Problem(
-            "the name does not resolve",
-            f"Add the namespace to the host name: {name}.{others[0]}.",
-            kind=Problem.NAME_NOT_FOUND,
-        )
-    mend = "Add a Service of that name, correct the name, or remove the variable."
-    certain = namespace == host.workload.namespace and _is_meant_as_host(host, subjects)
-    return _Problem("the name does not resolve", mend, certain, kind=Problem.NAME_NOT_FOUND)
+    for service in subjects.inventory.services:
+        if service.id.name == name and service.workloads:
+            fix = f"Add the namespace to the host name: {name}.{service.id.created_in}."
+            return _Diagnosis("the name does not resolve", Problem.NAME_NOT_FOUND, fix)
+    fix = "Add a Service of that name, correct the name, or remove the variable."
+    is_certain = namespace == host.workload.namespace and _is_meant_as_host(host, subjects)
+    return _Diagnosis("the name does not resolve", Problem.NAME_NOT_FOUND, fix, is_certain=is_certain)
 
 
 def _is_meant_as_host(host: HostReference, subjects: Subjects) -> bool:
-    """A bare word may choose a mode or a program, unless it has a port, is in a URL, or nearly names a Service."""
+    """Whether it has a port, is in a URL, or nearly names a Service. A bare word may choose a mode or a program."""
     if host.port or "." in host.host or host.variable.upper().endswith(("URL", "URI", "DSN")):
         return True
     return bool(similar_service(host.host, subjects.inventory))
 
 
 def similar_service(name: str, inventory: Inventory) -> str:
-    """One that shares a word with the name, or is spelt nearly the same; empty if there is none."""
-    names = [each.id.name for each in inventory.services]
-    sharing = [each for each in names if set(name.split("-")) & set(each.split("-"))]
-    return next(iter(sharing or difflib.get_close_matches(name, names, cutoff=_ALIKE)), "")
+    """A Service that shares a word with the name, or is spelt nearly the same; empty if there is none."""
+    services = [service.id.name for service in inventory.services]
+    words = set(name.split("-"))
+    sharing = [service for service in services if words.intersection(service.split("-"))]
+    similar = sharing or difflib.get_close_matches(name, services, cutoff=_ALIKE)
+    return similar[0] if similar else ""
 
 
-def _refused(seen: Observation, host: HostReference) -> _Problem:
+def _why_refused(lookup: HostName, host: HostReference) -> _Diagnosis:
     service = host.service
-    ports = [each.number for each in service.ports] if service and not service.headless else []
+    ports = [port.number for port in service.ports] if service and not service.headless else []
     if ports and host.port and host.port not in ports:
-        return _Problem(
-            "its Service has no such port",
-            f"Use a port that the Service has: {listed(map(str, ports))}.",
-            kind=Problem.SERVICE_LACKS_PORT,
-        )
+        fix = f"Use a port that the Service has: {listed(map(str, ports))}."
+        return _Diagnosis("its Service has no such port", Problem.SERVICE_LACKS_PORT, fix)
     if not host.targets:
-        return _Problem(
-            "its Service selects none of these pods",
-            "Correct the Service's selector.",
-            certain=False,
-            kind=Problem.SERVICE_WITHOUT_PODS,
-        )
-    if not seen.detail["target_runs"]:
-        return _Problem("its target did not start", certain=None)
-    mend = "Set the Service's targetPort to the port on which the container listens."
-    return _Problem(
-        "the connection is refused",
-        mend,
-        certain=not seen.detail["target_is_stand_in"],
-        kind=Problem.CONNECTION_REFUSED,
-    )
+        fix = "Correct the Service's selector."
+        return _Diagnosis("its Service selects none of these pods", Problem.SERVICE_WITHOUT_PODS, fix, is_certain=False)
+    if not lookup.target_runs:
+        return _Diagnosis("its target did not start")
+    fix = "Set the Service's targetPort to the port on which the container listens."
+    is_certain = not lookup.target_is_stand_in
+    return _Diagnosis("the connection is refused", Problem.CONNECTION_REFUSED, fix, is_certain=is_certain)
 
 
-def _own_variables(host: HostReference) -> list[str]:
+def _variables_in_env(host: HostReference) -> list[str]:
+    """The names in its container's ``env``, without those from ``envFrom``."""
     container = container_named(host.workload, host.container)
-    return [str(at(each, "name")) for each in entries(container.spec.get("env"))] if container else []
+    return [str(at(entry, "name")) for entry in entries(container.spec.get("env"))] if container else []
 
 
 def _is_used(host: HostReference) -> bool:
-    """A pod may get a variable with a whole ConfigMap and never read it, unless it has others of the same prefix."""
+    """Whether ``env`` has a variable of the same prefix. One that comes with a whole ConfigMap may never be read."""
     prefix = host.variable.partition("_")[0]
-    return any(name.partition("_")[0] == prefix for name in _own_variables(host))
+    return any(name.partition("_")[0] == prefix for name in _variables_in_env(host))
 
 
-def _result(
-    subject: str, variable: str, problem: _Problem, hosts: Sequence[HostReference], subjects: Subjects
-) -> Result:
-    host = hosts[0]
-    is_secret = host.source is not None and host.source.kind == "Secret"
-    named = "" if is_secret else f" ({listed(f'{h.host}:{h.port}' if h.port else h.host for h in hosts)})"
-    message = f"{variable}{named}: {problem.what}."
-    evidence = f"tested from {listed(each.workload.name for each in hosts)}"
-    details: Details = {
-        "aspect": f"{variable}: {ASPECTS[problem.kind] if problem.kind else problem.what}",
-        "place": _place(host, subjects),
-        "mend": problem.mend,
-        "facts": Facts(problem=problem.kind, variable=variable, host="" if is_secret else min(h.host for h in hosts)),
-    }
-    if problem.beyond:
-        details |= {"origin": Origin.SIM, "beyond_fidelity": True}
-    if problem.certain is None:
+def _unreached(subject: str, diagnosis: _Diagnosis, hosts: Sequence[HostReference], subjects: Subjects) -> Result:
+    """The result of one variable, which these ``hosts`` have in common."""
+    first = hosts[0]
+    variable = first.variable
+    if first.source is not None and first.source.kind == "Secret":
+        message = f"{variable}: {diagnosis.what}."
+        facts = Facts(problem=diagnosis.problem, variable=variable)
+    else:
+        message = f"{variable} ({listed(map(_address, hosts))}): {diagnosis.what}."
+        facts = Facts(problem=diagnosis.problem, variable=variable, host=min(host.host for host in hosts))
+    evidence = f"tested from {listed(host.workload.name for host in hosts)}"
+    details: Details = {"place": _place(first, subjects), "mend": diagnosis.fix, "facts": facts}
+    if diagnosis.is_not_checked:
+        details |= NOT_CHECKED
+    if diagnosis.problem is None:
+        details["aspect"] = f"{variable}: {diagnosis.what}"
         return UNREACHABLE.unknown(subject, message, evidence, **details)
-    details["severity"] = Severity.ERROR if problem.certain and _is_used(host) else Severity.WARNING
+    details["aspect"] = f"{variable}: {ASPECTS[diagnosis.problem]}"
+    details["severity"] = Severity.ERROR if diagnosis.is_certain and _is_used(first) else Severity.WARNING
     return UNREACHABLE.failed(subject, message, evidence, **details)
 
 
+def _address(host: HostReference) -> str:
+    return f"{host.host}:{host.port}" if host.port else host.host
+
+
 def _place(host: HostReference, subjects: Subjects) -> Place:
-    own, container = _own_variables(host), container_named(host.workload, host.container)
-    if container and host.variable in own:
-        return subjects.place(str(host.workload.id), *container.path, "env", own.index(host.variable))
+    variables = _variables_in_env(host)
+    container = container_named(host.workload, host.container)
+    if container and host.variable in variables:
+        return subjects.place(str(host.workload.id), *container.path, "env", variables.index(host.variable))
     return subjects.place(str(host.source), "data", host.variable)

@@ -5,19 +5,32 @@ The last attempt decides what was undecided. What failed in an earlier one stays
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 
-from sim.history import ATTEMPT_MARK, Observation, Outcome, only
+from sim.history import Observation
 from sim.result import Result
 from sim.verdict import Status
+from sim.verify.events import operations as ops
+from sim.verify.events.drills import AttemptEnd
 
 _ORDINALS = {2: "second", 3: "third"}
+_OTHER_PARTS = frozenset({ops.STARTS, ops.ISOLATED, ops.FAST, ops.UPGRADE})
 
 
 def part_of(drill: str, attempt: int) -> str:
     """The part of the history to which that attempt of a drill writes."""
     return drill if attempt == 1 else f"{drill}, {_ORDINALS[attempt]} attempt"
+
+
+def of_all_attempts(observations: Iterable[Observation]) -> list[Observation]:
+    """Step 5's own observations, and those of every attempt of each drill but the upgrade."""
+    return [observation for observation in observations if observation.scenario not in _OTHER_PARTS]
+
+
+def of_drills(observations: Iterable[Observation]) -> list[Observation]:
+    """Step 5's own observations, and those of each drill's last attempt."""
+    return last_attempts(of_all_attempts(observations))
 
 
 def last_attempts(observations: Sequence[Observation]) -> list[Observation]:
@@ -31,60 +44,60 @@ def over_attempts(
     """The results of the last attempts, with what each earlier attempt gave."""
     last = _last_finished(observations)
     results = list(judge(_with_only(observations, last.values())))
-    for attempt in reversed(only(observations, ATTEMPT_MARK)):
-        turn = attempt.detail["turn"]
-        if attempt.outcome is not Outcome.OK or attempt is last[turn]:
+    for attempt in reversed(AttemptEnd.all_in(observations)):
+        if not attempt.is_ok or attempt == last[attempt.turn]:
             continue
-        of_other_turns = [other for number, other in last.items() if number != turn]
+        of_other_turns = [final for final in last.values() if final.turn != attempt.turn]
         without_it = list(judge(_with_only(observations, of_other_turns)))
-        label = f"attempt {attempt.detail['number']} ({attempt.detail['drill']})"
         for result in judge(_with_only(observations, [*of_other_turns, attempt])):
-            if (result.status is Status.FAIL or result.shortage) and result not in without_it:
-                _add_earlier(results, result, label)
+            is_failed_or_undecided = result.status is Status.FAIL or result.shortage
+            if is_failed_or_undecided and result not in without_it:
+                _add_earlier(results, result, label=f"attempt {attempt.number} ({attempt.drill})")
     return results
 
 
+def is_worse_failure(result: Result, *, than: Result) -> bool:
+    """Whether the result is a failure, and the other is none or a less severe one."""
+    if result.status is not Status.FAIL:
+        return False
+    return than.status is not Status.FAIL or result.severity.rank < than.severity.rank
+
+
 def _add_earlier(results: list[Result], earlier: Result, label: str) -> None:
-    """A failure takes the place of a better result; what was undecided becomes evidence of the last attempt's."""
-    place = next((number for number, result in enumerate(results) if result.key == earlier.key), None)
-    if place is None:
+    """Merges in an earlier attempt's result: a failure replaces a better one, and an undecided one is evidence."""
+    index = next((index for index, result in enumerate(results) if result.key == earlier.key), None)
+    if index is None:
         if earlier.status is Status.FAIL:
             results.append(earlier)
         return
-    later = results[place]
+    later = results[index]
     if earlier.status is not Status.FAIL:
         reason = "" if earlier.shortage in earlier.message else f" ({earlier.shortage})"
-        results[place] = replace(later, evidence=(f"{label}: {earlier.message}{reason}", *later.evidence))
-    elif _is_less_bad(later, earlier):
-        results[place] = replace(earlier, evidence=(*earlier.evidence, f"in {label}; the last gave: {later.message}"))
+        results[index] = replace(later, evidence=(f"{label}: {earlier.message}{reason}", *later.evidence))
+    elif is_worse_failure(earlier, than=later):
+        results[index] = replace(earlier, evidence=(*earlier.evidence, f"in {label}; the last gave: {later.message}"))
 
 
-def _is_less_bad(result: Result, failure: Result) -> bool:
-    return result.status is not Status.FAIL or failure.severity.rank < result.severity.rank
+def _last_finished(observations: Sequence[Observation]) -> dict[int, AttemptEnd]:
+    """The last finished attempt of each turn that was repeated, by the turn's number."""
+    return {attempt.turn: attempt for attempt in AttemptEnd.all_in(observations) if attempt.is_ok}
 
 
-def _last_finished(observations: Sequence[Observation]) -> dict[int, Observation]:
-    """By the number of its turn."""
-    return {
-        attempt.detail["turn"]: attempt for attempt in only(observations, ATTEMPT_MARK) if attempt.outcome is Outcome.OK
-    }
-
-
-def _with_only(observations: Sequence[Observation], kept: Iterable[Observation]) -> list[Observation]:
-    """Without the other attempts, and with these under their drill's own name."""
-    attempts, chosen = only(observations, ATTEMPT_MARK), list(kept)
-    drill_of = {part_of(o.detail["drill"], o.detail["number"]): o.detail["drill"] for o in attempts}
-    others = [attempt for attempt in attempts if attempt not in chosen]
-    found = []
+def _with_only(observations: Sequence[Observation], chosen: Collection[AttemptEnd]) -> list[Observation]:
+    """The history without the other attempts, and with the chosen ones under their drill's own name."""
+    attempts = AttemptEnd.all_in(observations)
+    drill_of_part = {part_of(attempt.drill, attempt.number): attempt.drill for attempt in attempts}
+    discarded = [attempt for attempt in attempts if attempt not in chosen]
+    kept = []
     for observation in observations:
-        drill = drill_of.get(observation.scenario)
+        drill = drill_of_part.get(observation.scenario)
         if drill is None:
-            found.append(observation)
-        elif not any(_is_of(observation, attempt) for attempt in others):
-            found.append(replace(observation, scenario=drill))
-    return found
+            kept.append(observation)
+        elif not any(_belongs_to(observation, attempt) for attempt in discarded):
+            kept.append(replace(observation, scenario=drill))
+    return kept
 
 
-def _is_of(observation: Observation, attempt: Observation) -> bool:
-    part = part_of(attempt.detail["drill"], attempt.detail["number"])
-    return observation.scenario == part and attempt.detail["began_s"] <= observation.t_s <= attempt.t_s
+def _belongs_to(observation: Observation, attempt: AttemptEnd) -> bool:
+    is_in_its_part = observation.scenario == part_of(attempt.drill, attempt.number)
+    return is_in_its_part and attempt.began_s <= observation.t_s <= attempt.t_s

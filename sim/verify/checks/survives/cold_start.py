@@ -2,115 +2,139 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from enum import StrEnum
-from typing import Any
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
-from sim.history import Observation, Outcome, only
+from sim.history import Observation
 from sim.manifests.discover.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
-from sim.result import Details, Origin, Result, Severity, measured
+from sim.result import Details, Result, Severity, measured
 from sim.support.wording import counted
 from sim.verify.checks.contention import doubt_of
 from sim.verify.checks.predicted.start_order import DEADLOCK, GIVES_UP
-from sim.verify.checks.starts import NETWORK_ERROR
-from sim.verify.checks.subjects import Subjects, log_lines
-from sim.verify.checks.survives.availability import not_back
-from sim.verify.checks.survives.drill_runs import by_workload, drills_in
-from sim.verify.checks.survives.turns import Change
-from sim.verify.events import operations as ops
+from sim.verify.checks.starts.doubts import NETWORK_ERROR
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines, not_ready_evidence
+from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
+from sim.verify.checks.survives.recovery import not_back
+from sim.verify.events.common import NotReady
+from sim.verify.events.drills import ColdStart, JobRun, JobState
+from sim.verify.events.pods import ContainerRestart
 
-_NOT_CHECKED: Details = {"origin": Origin.SIM, "beyond_fidelity": True}
+_DEADLOCK, _GIVES_UP = measured(DEADLOCK), measured(GIVES_UP)
 _QUICK_RESTARTS = 2
 """Beyond these, a container restarts sooner on sim's nodes than on others, and uses up a backoffLimit sooner."""
 
 
-class JobRun(StrEnum):
-    EARLY = "early"
-    """It has started, and its servers have not."""
-    LATE = "late"
-    """The same run, once they are back."""
-    CONTROL = "control"
-    """Another run, with its servers up."""
-
-
 def judge_cold_start(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     subjects = Subjects(inventory)
-    yield from _workloads(observations, subjects)
-    for subject, seen in by_workload(only(observations, ops.JOB)).items():
-        yield _job(subject, {each.detail["run"]: each.detail for each in seen}, subjects)
+    yield from _judge_workloads(observations, subjects)
+    jobs: dict[str, dict[JobRun, JobState]] = defaultdict(dict)
+    for state in JobState.all_in(observations):
+        jobs[state.target][state.run] = state
+    for job, runs in jobs.items():
+        yield _judge_job(job, runs, subjects)
 
 
-def _workloads(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
-    cold = {each.target: each for each in only(observations, ops.COLD)}
-    seen = by_workload(
-        [each for each in observations if each.target in cold and each.scenario == cold[each.target].scenario]
-    )
-    drills = {subject: drill for subject, own in seen.items() for drill in drills_in(own) if drill.took_place}
-    stuck = {subject for subject, drill in drills.items() if drill.healed.outcome is not Outcome.OK}
-    waits = {subject: stuck.intersection(cold[subject].detail["on"]) for subject in stuck}
+def _judge_workloads(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
+    starts = {start.target: start for start in ColdStart.all_in(observations)}
+    drills = _cold_starts(observations, starts)
+    stuck = {subject: drill.healing.cause for subject, drill in drills.items() if drill.healing.cause}
+    waits_for = {subject: stuck.keys() & starts[subject].on for subject in stuck}
     for subject, drill in drills.items():
         details: Details = {"place": subjects.place(subject)}
-        awaited, cause = reachable(subject, waits), drill.healed.detail
-        # Workloads that name each other also stay down while a server of theirs does.
-        if subject in awaited and all(subject in reachable(each, waits) for each in awaited):
-            names = subjects.names(awaited - {subject})
-            message = f"It ran before, but after a cold start it and {names} wait for each other."
-            evidence = (cause["message"], *log_lines(cause))
-            # One that is only slow holds the others back, too.
-            if doubt := next(filter(None, (doubt_of(drills[each].healed.detail) for each in sorted(awaited))), ""):
-                message = f"After a cold start neither it nor {names} became Ready in time."
-                yield measured(DEADLOCK).unknown(subject, message, *evidence, doubt, **details)
-            else:
-                yield measured(DEADLOCK).failed(subject, message, *evidence, **details | {"severity": Severity.ERROR})
-        elif awaited:
-            message = f"It did not start, but it needs {subjects.names(waits[subject])}, which did not either."
-            yield measured(DEADLOCK).unknown(subject, message, **details | _NOT_CHECKED)
+        if waits_for.get(subject):
+            yield _waiting(subject, stuck, waits_for, details, subjects)
         elif subject in stuck:
-            details["aspect"] = drill.name
-            what = (
-                "It does not start before its servers" if cold[subject].detail["first"] else "It does not start again"
-            )
-            yield not_back(drill.healed, what, details, subjects)
-        elif cold[subject].detail["first"]:
-            restarts = sum(each.detail["change"] == Change.RESTARTED for each in only(drill.seen, ops.POD))
-            healed = f", after {counted(restarts, 'restart')}" * bool(restarts)
-            yield measured(DEADLOCK).passed(subject, f"It started first, and became Ready{healed}.", **details)
+            what = "It does not start before its servers" if starts[subject].first else "It does not start again"
+            yield not_back(drill.healing, stuck[subject], what, details | {"aspect": drill.name}, subjects)
+        elif starts[subject].first:
+            yield _started_first(drill, details)
 
 
-def _job(subject: str, runs: Mapping[str, Mapping[str, Any]], subjects: Subjects) -> Result:
-    rule, early = measured(GIVES_UP), runs[JobRun.EARLY]
-    last, control = runs.get(JobRun.LATE, early), runs.get(JobRun.CONTROL, {"state": ""})
-    names = subjects.names(early["on"])
-    details: Details = {"place": subjects.place(subject, "spec", "backoffLimit")}
-    if last["state"] != "Failed":
-        what = "completed" if last["state"] else f"was still trying after {early['ran_s']:.0f} s"
-        return rule.passed(subject, f"It started before {names}, and {what}.", **details)
-    gave_up_early = early["state"] == "Failed"
-    failure = early if gave_up_early else last
-    evidence = [f"{failure['reason']}, with backoffLimit {early['backoff_limit']}", *log_lines(failure)]
-    # A Job that is not idempotent fails its control too, but not for lack of a connection.
-    by_its_log = bool(NETWORK_ERROR.search(failure["log"])) and control["state"] == "Failed"
-    if control["state"] == "Complete":
-        evidence.append(f"it completed when it ran again with {names} up")
-    elif not (gave_up_early and by_its_log and not NETWORK_ERROR.search(control["log"])):
+def _cold_starts(observations: Sequence[Observation], starts: Mapping[str, ColdStart]) -> dict[str, DrillRun]:
+    """The run of the drill on each workload that it has stopped."""
+    part_of = {subject: start.part for subject, start in starts.items()}
+    of_drill = (observation for observation in observations if observation.scenario == part_of.get(observation.target))
+    histories = by_workload(of_drill).values()
+    return {drill.subject: drill for history in histories for drill in drills_in(history) if drill.took_place}
+
+
+def _started_first(drill: DrillRun, details: Details) -> Result:
+    message = "It started first, and became Ready"
+    if restarts := ContainerRestart.all_in(drill.history):
+        message += f", after {counted(len(restarts), 'restart')}"
+    return _DEADLOCK.passed(drill.subject, f"{message}.", **details)
+
+
+def _waiting(
+    subject: str,
+    stuck: Mapping[str, NotReady],
+    waits_for: Mapping[str, Collection[str]],
+    details: Details,
+    subjects: Subjects,
+) -> Result:
+    """The result of a workload that is stuck, and needs others that are."""
+    awaited = reachable(subject, waits_for)
+    # Workloads that name each other also stay down while a server of theirs does.
+    is_cycle = subject in awaited and all(subject in reachable(workload, waits_for) for workload in awaited)
+    if not is_cycle:
+        message = f"It did not start, but it needs {subjects.names(waits_for[subject])}, which did not either."
+        return _DEADLOCK.unknown(subject, message, **details | NOT_CHECKED)
+    names = subjects.names(awaited - {subject})
+    evidence = not_ready_evidence(stuck[subject])
+    for workload in sorted(awaited):  # one that is only slow holds the others back, too
+        if doubt := doubt_of(stuck[workload]):
+            message = f"After a cold start neither it nor {names} became Ready in time."
+            return _DEADLOCK.unknown(subject, message, *evidence, doubt, **details)
+    message = f"It ran before, but after a cold start it and {names} wait for each other."
+    return _DEADLOCK.failed(subject, message, *evidence, **details | {"severity": Severity.ERROR})
+
+
+def _judge_job(job: str, runs: Mapping[JobRun, JobState], subjects: Subjects) -> Result:
+    early = runs[JobRun.EARLY]
+    last = runs.get(JobRun.LATE, early)
+    control = runs.get(JobRun.CONTROL)
+    servers = subjects.names(early.on)
+    details: Details = {"place": subjects.place(job, "spec", "backoffLimit")}
+    if last.state != "Failed":
+        what = "completed" if last.state else f"was still trying after {early.ran_s:.0f} s"
+        return _GIVES_UP.passed(job, f"It started before {servers}, and {what}.", **details)
+
+    failure = early if early.state == "Failed" else last
+    evidence = [f"{failure.reason}, with backoffLimit {early.backoff_limit}", *log_lines(failure.log)]
+    if control and control.state == "Complete":
+        evidence.append(f"it completed when it ran again with {servers} up")
+    elif not _only_early_run_lacked_a_connection(early, control):
         message = (
-            f"It failed when it started before {names}, but did not complete a second time with {names} up either."
+            f"It failed when it started before {servers}, but did not complete a second time with {servers} up either."
         )
-        return rule.unknown(subject, message, *evidence, **details | _NOT_CHECKED)
-    if early["in_place"] and early["backoff_limit"] > _QUICK_RESTARTS and failure["reason"] == "BackoffLimitExceeded":
+        return _GIVES_UP.unknown(job, message, *evidence, **details | NOT_CHECKED)
+    if _has_restarted_too_quickly(early, failure):
         message = "It reached its backoffLimit, but containers restart sooner on sim's nodes than on yours."
-        return rule.unknown(subject, message, *evidence, **details | _NOT_CHECKED)
-    if not gave_up_early:
-        return rule.failed(
-            subject,
-            f"It kept retrying for {early['ran_s']:.0f} s without {names}, but failed permanently while that "
-            "was starting.",
-            *evidence,
-            **details,
+        return _GIVES_UP.unknown(job, message, *evidence, **details | NOT_CHECKED)
+    return _gave_up(early, servers, evidence, details)
+
+
+def _only_early_run_lacked_a_connection(early: JobState, control: JobState | None) -> bool:
+    """Whether both failed, but the control for another reason, as that of a Job that is not idempotent does."""
+    if control is None or early.state != "Failed" or control.state != "Failed":
+        return False
+    return bool(NETWORK_ERROR.search(early.log)) and not NETWORK_ERROR.search(control.log)
+
+
+def _has_restarted_too_quickly(early: JobState, failure: JobState) -> bool:
+    return early.in_place and early.backoff_limit > _QUICK_RESTARTS and failure.reason == "BackoffLimitExceeded"
+
+
+def _gave_up(early: JobState, servers: str, evidence: Sequence[str], details: Details) -> Result:
+    if early.state != "Failed":
+        message = (
+            f"It kept retrying for {early.ran_s:.0f} s without {servers}, but failed permanently while that "
+            "was starting."
         )
-    if early["helm_hook"]:
-        evidence.append("it is a Helm hook, which waits for its server only with helm --wait")
-    else:
-        details["severity"] = Severity.ERROR
-    return rule.failed(subject, f"It fails permanently when it starts before {names}.", *evidence, **details)
+        return _GIVES_UP.failed(early.target, message, *evidence, **details)
+    message = f"It fails permanently when it starts before {servers}."
+    if early.helm_hook:
+        why_likely = "it is a Helm hook, which waits for its server only with helm --wait"
+        return _GIVES_UP.failed(early.target, message, *evidence, why_likely, **details)
+    return _GIVES_UP.failed(early.target, message, *evidence, **details | {"severity": Severity.ERROR})

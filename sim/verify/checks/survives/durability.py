@@ -4,19 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from sim.checks.findings import Findings
 from sim.facts import Facts, Problem
-from sim.history import Observation, Outcome, only
+from sim.history import Observation, Outcome
 from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.manifests.read.values import entries
-from sim.result import Details, Origin, Result, Rule, Severity, Step
+from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.container import FieldPath
-from sim.verdict import Fidelity
-from sim.verify.checks.subjects import FOR_A_STAND_IN, Subjects
-from sim.verify.checks.survives.drill_runs import Drill
-from sim.verify.events import operations as ops
+from sim.verify.checks.subjects import NOT_CHECKED, ONLY_A_STAND_IN, Subjects
+from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
+from sim.verify.events.drills import DrillSubject
+from sim.verify.events.servers import LedgerOpened, Primary, Rejoined, WriteShared
 
 WRITES_LOST = Rule(
     "writes-lost",
@@ -42,101 +44,165 @@ NOT_SHARED = Rule(
     "happens to reach.",
     mend="Set replicas to 1, or configure replication or clustering between the pods.",
 )
+IF_ONLY_A_CACHE = "Accept this finding if it is only a cache."
+_NUMBERS = ("acknowledged", "lost", "rpo_ms", "rto_ms")
+
+
+class _Remedy(NamedTuple):
+    """The change that keeps a server's writes, the field to make it in, and why they were lost."""
+
+    fix: str
+    field: FieldPath
+    problem: Problem | None = None
 
 
 def judge_ledger(
-    before: Observation, seen: Sequence[Observation], drills: Sequence[Drill], subjects: Subjects
+    workload: DrillSubject, history: Sequence[Observation], drills: Sequence[DrillRun], subjects: Subjects
 ) -> Iterator[Result]:
-    subject, server = before.target, subjects.servers[before.target]
-    details: Details = {"place": subjects.place(subject), "fidelity": Fidelity(before.detail["fidelity"])}
-    opened = next(iter(only(seen, ops.LEDGER)), None)
-    apart = next((each for each in only(seen, ops.SHARED) if each.outcome is not Outcome.OK), None)
-    unwritten = not before.detail["real_server"] or (opened is not None and opened.outcome is not Outcome.OK)
-    if unwritten and (predicted := predicted_loss(server, subjects)):
-        yield predicted
-    elif not before.detail["real_server"]:
-        details |= {
-            "origin": Origin.STAND_IN,
-            "beyond_fidelity": True,
-            "mend": FOR_A_STAND_IN,
-        }
-        yield WRITES_LOST.unknown(subject, "Nothing was written: a stand-in ran for its image.", **details)
-    elif opened is not None and opened.outcome is Outcome.INDETERMINATE:
-        yield not_drilled(server, opened.detail["message"], subjects)
-    elif opened is None or opened.outcome is not Outcome.OK:
-        details["mend"] = "Give it an account that other pods may use, in its variables or its configuration."
-        refusal = opened.detail["message"] if opened else "not tried"
-        yield WRITES_LOST.unknown(
-            subject, "It accepted no write with the credentials in its manifest.", refusal, **details
-        )
-    elif apart is not None and apart.outcome is Outcome.FAILED:
-        details["place"] = subjects.place(subject, "spec", "replicas")
-        yield NOT_SHARED.failed(subject, "A write that one of its pods acknowledged is missing on another.", **details)
-    elif apart is not None:
-        yield WRITES_LOST.unknown(subject, "One of its pods could not be read.", apart.detail["message"], **details)
-    else:
-        for drill in drills:
-            found = drill.durability(server.kind) if drill.took_place and drill.facts.judges_writes else None
-            # A server that did not come back has a result for that, and needs none for what is therefore not known.
-            if found and (found.failures or drill.healed.outcome is Outcome.OK):
-                yield judge_drill(server, drill, found, details, subjects)
+    """What each drill did to the server's test writes, or else why that cannot be told."""
+    server = subjects.servers[workload.target]
+    details: Details = {"place": subjects.place(workload.target), "fidelity": workload.fidelity}
+    if obstacle := _not_written(workload, history, details, subjects) or _not_shared(history, details, subjects):
+        yield obstacle
+        return
+    for drill in drills:
+        findings = drill.durability(server.kind) if drill.took_place and drill.facts.judges_writes else None
+        # A server that did not come back has a result for that, and needs none for what is therefore not known.
+        if findings and (findings.failures or drill.has_recovered):
+            yield judge_drill(server, drill, findings, details, subjects)
+
+
+def _not_written(
+    workload: DrillSubject, history: Sequence[Observation], details: Details, subjects: Subjects
+) -> Result | None:
+    """The result of a server without test writes; None if it has accepted one."""
+    subject = workload.target
+    server = subjects.servers[subject]
+    ledger = LedgerOpened.first_in(history)
+    cannot_be_written = not workload.real_server or (ledger is not None and not ledger.is_ok)
+    if cannot_be_written and (predicted := predicted_loss(server, subjects)):
+        return predicted
+    if not workload.real_server:
+        message = "Nothing was written: a stand-in ran for its image."
+        return WRITES_LOST.unknown(subject, message, **details | ONLY_A_STAND_IN)
+    if ledger and ledger.is_ok:
+        return None
+    if ledger and ledger.outcome is Outcome.INDETERMINATE:
+        return not_drilled(server, ledger.message, subjects)
+    details = details | {"mend": "Give it an account that other pods may use, in its variables or its configuration."}
+    refusal = ledger.message if ledger else "not tried"
+    return WRITES_LOST.unknown(
+        subject, "It accepted no write with the credentials in its manifest.", refusal, **details
+    )
+
+
+def _not_shared(history: Sequence[Observation], details: Details, subjects: Subjects) -> Result | None:
+    """The result of a server whose pods were not seen to have the same data before the drills."""
+    read = next((read for read in WriteShared.all_in(history) if not read.is_ok), None)
+    if read is None:
+        return None
+    if read.outcome is Outcome.INDETERMINATE:
+        return WRITES_LOST.unknown(read.target, "One of its pods could not be read.", read.message, **details)
+    details = details | {"place": subjects.place(read.target, "spec", "replicas")}
+    return NOT_SHARED.failed(read.target, "A write that one of its pods acknowledged is missing on another.", **details)
 
 
 def not_drilled(server: Server, why: str, subjects: Subjects) -> Result:
-    place, message = subjects.inventory.locate(server.workload.id), f"Its writes were not checked: {why}."
-    return WRITES_LOST.unknown(server.workload.id, message, place=place, origin=Origin.SIM, beyond_fidelity=True)
+    details: Details = {"place": subjects.inventory.locate(server.workload.id)}
+    return WRITES_LOST.unknown(server.workload.id, f"Its writes were not checked: {why}.", **details | NOT_CHECKED)
 
 
 def predicted_loss(server: Server, subjects: Subjects) -> Result | None:
-    """For a server that no ledger was written to, where its manifest leaves no doubt."""
+    """The finding for a server without test writes, if its manifest leaves no doubt that it loses its data."""
     if not server.has_no_persistent_volume or server.data_path_is_guess or server.store.often_a_cache:
         return None
     if server.workload.replicas > 1 or server.durability.is_cache:  # the others may have copies
         return None
-    fix, path = _volume_fix(server)
+    remedy = _add_a_pvc(server)
     return WRITES_LOST.failed(
         server.workload.id,
         f"Predicted, not drilled: {server.store.title} loses all data when its pod is replaced.",
         _storage(server),
-        place=subjects.inventory.locate(server.workload.id, *path),
-        mend=fix,
-        facts=replace(storage_facts(server), predicted=True, problem=Problem.NO_PVC),
+        place=subjects.inventory.locate(server.workload.id, *remedy.field),
+        mend=remedy.fix,
+        facts=replace(storage_facts(server), predicted=True, problem=remedy.problem),
     )
 
 
-def judge_drill(server: Server, drill: Drill, found: Findings, details: Details, subjects: Subjects) -> Result:
-    subject, numbers, what = str(server.workload.id), found.numbers, server.store.ledger and server.store.ledger.entries
-    facts = replace(storage_facts(server), drills=(drill.name,))
-    details = details | {"aspect": drill.name, "facts": facts}
-    details["numbers"] = {key: numbers[key] for key in ("acknowledged", "lost", "rpo_ms", "rto_ms") if key in numbers}
-    when = drill.facts.when
-    roles = [f"its primary afterwards: {each.detail['primary']}" for each in only(drill.seen, ops.PRIMARY)]
-    if found.failures:
-        lost = f"{numbers['lost']:.0f} of {numbers['acknowledged']:.0f} acknowledged {what} were lost"
-        message = f"{lost if numbers['lost'] else f'Its {what} were not those written'} when {when}."
-        if not drill.was_read:
-            message, details["numbers"] = f"Its {what} could not be read after {when}.", {}
-        problem, details["mend"], path = _fix(server, drill)
-        details["facts"] = replace(facts, problem=problem)
-        details["place"] = subjects.place(subject, *path)
-        if server.store.often_a_cache:
-            details["severity"] = Severity.WARNING
-            details["mend"] += " Accept this finding if it is only a cache."
-        return WRITES_LOST.failed(subject, message, *found.failures, _storage(server), *roles, **details)
-    if found.inconclusive:
-        return WRITES_LOST.unknown(
-            subject, f"It is not known whether writes were lost when {when}.", *found.inconclusive, **details
-        )
-    message = f"{numbers['acknowledged']:.0f} {what} acknowledged and {numbers['lost']:.0f} lost when {when}."
-    evidence = [*found.notes, *roles, *[drill.injected.detail["evidence"]] * drill.facts.drops_unsynced]
-    return WRITES_LOST.passed(subject, f"{message} {drill.facts.caveat}".strip(), *evidence, **details)
+def judge_drill(server: Server, drill: DrillRun, findings: Findings, details: Details, subjects: Subjects) -> Result:
+    """The result of the test writes in one drill."""
+    subject, when, numbers = drill.subject, drill.facts.when, findings.numbers
+    details = details | {
+        "aspect": drill.name,
+        "facts": replace(storage_facts(server), drills=(drill.name,)),
+        "numbers": {key: numbers[key] for key in _NUMBERS if key in numbers},
+    }
+    if findings.failures:
+        return _lost(server, drill, findings, details, subjects)
+    if findings.inconclusive:
+        message = f"It is not known whether writes were lost when {when}."
+        return WRITES_LOST.unknown(subject, message, *findings.inconclusive, **details)
+    acknowledged = f"{numbers['acknowledged']:.0f} {entries_of(server)} acknowledged"
+    message = f"{acknowledged} and {numbers['lost']:.0f} lost when {when}. {drill.facts.caveat}".strip()
+    evidence = [*findings.notes, *_primaries(drill)]
+    if drill.facts.drops_unsynced:
+        evidence.append(drill.injection.evidence)
+    return WRITES_LOST.passed(subject, message, *evidence, **details)
+
+
+def _lost(server: Server, drill: DrillRun, findings: Findings, details: Details, subjects: Subjects) -> Result:
+    noun, when, numbers = entries_of(server), drill.facts.when, findings.numbers
+    remedy = _remedy(server, drill)
+    details = details | {
+        "mend": remedy.fix,
+        "facts": replace(details["facts"], problem=remedy.problem),
+        "place": subjects.place(drill.subject, *remedy.field),
+    }
+    if not drill.was_read:
+        message = f"Its {noun} could not be read after {when}."
+        details["numbers"] = {}
+    elif numbers["lost"]:
+        message = f"{numbers['lost']:.0f} of {numbers['acknowledged']:.0f} acknowledged {noun} were lost when {when}."
+    else:
+        message = f"Its {noun} were not those written when {when}."
+    if server.store.often_a_cache:
+        details |= {"severity": Severity.WARNING, "mend": f"{remedy.fix} {IF_ONLY_A_CACHE}"}
+    evidence = [*findings.failures, _storage(server), *_primaries(drill)]
+    return WRITES_LOST.failed(drill.subject, message, *evidence, **details)
+
+
+def _primaries(drill: DrillRun) -> list[str]:
+    return [f"its primary afterwards: {role.primary}" for role in Primary.all_in(drill.history)]
+
+
+def lost_with_its_pod(observations: Sequence[Observation], inventory: Inventory) -> set[str]:
+    """The servers with one pod that lost writes when it was replaced."""
+    histories = by_workload(observations)
+    return {
+        subject
+        for subject, server in Subjects(inventory).servers.items()
+        if server.workload.replicas == 1
+        if any(_lost_by_replacement(server, drill) for drill in drills_in(histories.get(subject, ())))
+    }
+
+
+def _lost_by_replacement(server: Server, drill: DrillRun) -> bool:
+    if not (drill.facts.replaces_pod and drill.facts.judges_writes and drill.was_read):
+        return False
+    findings = drill.durability(server.kind)
+    return findings is not None and bool(findings.numbers.get("lost"))
+
+
+def entries_of(server: Server) -> str:
+    """What the server calls the test writes, such as "rows"; empty if sim cannot write to it."""
+    return server.store.ledger.entries if server.store.ledger else ""
 
 
 def storage_facts(server: Server) -> Facts:
     """The server's software, and where it keeps its data."""
     return Facts(
         server=server.store.title,
-        entries=server.store.ledger.entries if server.store.ledger else "",
+        entries=entries_of(server),
         data_directory=server.data_path,
         volume_type=server.data.kind if server.data else "",
     )
@@ -147,25 +213,32 @@ def _storage(server: Server) -> str:
     return f"{server.data_path} is on {volume}"
 
 
-def _volume_fix(server: Server) -> tuple[str, FieldPath]:
-    fix, workload = f"Keep {server.data_path} on a PersistentVolumeClaim.", server.workload
-    if server.data is None:
-        return fix, (*server.container.path, "volumeMounts")
-    names = [at(each, "name") for each in entries(workload.spec.get("volumes"))]
-    index = [names.index(server.data.volume)] if server.data.volume in names else []
-    return fix, (*workload.path, "volumes", *index)
-
-
-def _fix(server: Server, drill: Drill) -> tuple[Problem | None, str, FieldPath]:
-    """Why the writes were lost, the change that keeps them, and the field to make it in."""
+def _remedy(server: Server, drill: DrillRun) -> _Remedy:
     data, settings = server.data, server.durability
     if data and settings.lost_in_crash and (not drill.facts.replaces_pod or data.persistent):
-        return Problem.WRITES_BUFFERED, settings.lost_in_crash.fix, server.container.path
+        return _Remedy(settings.lost_in_crash.fix, server.container.path, Problem.WRITES_BUFFERED)
     if data is None or not data.persistent or data.kind == "hostPath":
-        return Problem.NO_PVC, *_volume_fix(server)
+        return _add_a_pvc(server)
     if settings.lost_with_pod:
-        return None, settings.lost_with_pod.fix, server.workload.path
-    if any(each.scenario == drill.name for each in only(drill.seen, ops.REJOINED)):  # recorded after a failover
-        return None, "Make the primary acknowledge a write only once a replica has it.", server.container.path
+        return _Remedy(settings.lost_with_pod.fix, server.workload.path)
+    if _has_failed_over(drill):
+        return _Remedy("Make the primary acknowledge a write only once a replica has it.", server.container.path)
     fix = "Have it sync each write to its volume before it acknowledges it, and never run two pods on that volume."
-    return None, fix, server.container.path
+    return _Remedy(fix, server.container.path)
+
+
+def _has_failed_over(drill: DrillRun) -> bool:
+    """Whether the drill has waited for the pods to rejoin, which it does only after a failover."""
+    return any(rejoining.part == drill.name for rejoining in Rejoined.all_in(drill.history))
+
+
+def _add_a_pvc(server: Server) -> _Remedy:
+    return _Remedy(f"Keep {server.data_path} on a PersistentVolumeClaim.", _data_volume_field(server), Problem.NO_PVC)
+
+
+def _data_volume_field(server: Server) -> FieldPath:
+    if server.data is None:
+        return *server.container.path, "volumeMounts"
+    volumes = (*server.workload.path, "volumes")
+    names = [at(volume, "name") for volume in entries(server.workload.spec.get("volumes"))]
+    return (*volumes, names.index(server.data.volume)) if server.data.volume in names else volumes

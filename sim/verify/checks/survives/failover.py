@@ -4,39 +4,42 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from sim.history import Observation, Outcome, only
+from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
-from sim.result import Details, Origin, Result, Severity, measured
+from sim.result import Details, Result, Severity, measured
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted.failover import NO_FAILOVER
-from sim.verify.checks.subjects import Subjects, fidelity_of
-from sim.verify.events import operations as ops
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, fidelity_of
+from sim.verify.events.servers import Failover
 
 _RULE = measured(NO_FAILOVER)
 
 
 def judge_failover(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     subjects = Subjects(inventory)
-    for seen in only(observations, ops.FAILOVER):
-        subject, found, waited_s = seen.target, seen.detail, seen.detail["waited_s"]
-        details: Details = {"place": subjects.place(found["watcher"] or subject), "severity": Severity.ERROR}
-        details["fidelity"] = fidelity_of(subject, observations)
-        away = f"{found['primary']} was cut off from its replicas and from {found['monitor']} for {waited_s:.0f} s"
-        if seen.outcome is Outcome.OK:
-            details["numbers"] = {"failover_s": waited_s}
-            message = f"{found['successor']} took over {waited_s:.0f} s after {found['primary']} was cut off."
-            yield _RULE.passed(subject, message, **details)
-        elif found["message"]:
-            details["mend"] = found["fix"]
-            said = f"{found['monitor']} cannot fail over: {found['message']}"
-            yield _RULE.failed(subject, "No replica takes over from the primary.", away, said, **details)
-        elif waited_s < found["allowed_s"]:
-            details |= {"origin": Origin.SIM, "beyond_fidelity": True}
-            message = f"No replica took over, but the settings of {found['monitor']} allow {found['allowed_s']:.0f} s."
-            yield _RULE.unknown(subject, message, away, **details)
-        elif shortage := shortage_in(found):
-            yield _RULE.unknown(
-                subject, f"No replica took over, but {shortage}.", away, **details | {"shortage": shortage}
-            )
-        else:
-            yield _RULE.failed(subject, "No replica takes over from the primary.", away, **details)
+    for failover in Failover.all_in(observations):
+        details: Details = {
+            "place": subjects.place(failover.watcher or failover.target),
+            "severity": Severity.ERROR,
+            "fidelity": fidelity_of(failover.target, observations),
+        }
+        yield _judge(failover, details)
+
+
+def _judge(failover: Failover, details: Details) -> Result:
+    subject, monitor, waited_s = failover.target, failover.monitor, failover.waited_s
+    if failover.is_ok:
+        message = f"{failover.successor} took over {waited_s:.0f} s after {failover.primary} was cut off."
+        return _RULE.passed(subject, message, **details | {"numbers": {"failover_s": waited_s}})
+    cut_off = f"{failover.primary} was cut off from its replicas and from {monitor} for {waited_s:.0f} s"
+    if failover.message:
+        obstacle = f"{monitor} cannot fail over: {failover.message}"
+        details = details | {"mend": failover.fix}
+        return _RULE.failed(subject, "No replica takes over from the primary.", cut_off, obstacle, **details)
+    if waited_s < failover.allowed_s:
+        message = f"No replica took over, but the settings of {monitor} allow {failover.allowed_s:.0f} s."
+        return _RULE.unknown(subject, message, cut_off, **details | NOT_CHECKED)
+    if shortage := shortage_in(failover):
+        message = f"No replica took over, but {shortage}."
+        return _RULE.unknown(subject, message, cut_off, **details | {"shortage": shortage})
+    return _RULE.failed(subject, "No replica takes over from the primary.", cut_off, **details)

@@ -6,15 +6,15 @@ import math
 from collections.abc import Iterator, Sequence
 
 from sim.checks.recovery import lasted
-from sim.history import Observation, Outcome, only
+from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
-from sim.result import Details, Origin, Result, Rule, Severity, Step, measured
+from sim.result import Details, Result, Rule, Severity, Step, measured
 from sim.servers.clustering import Queue, Queues
 from sim.support.wording import counted
 from sim.verify.checks.predicted.queues import NOT_DURABLE, ON_ONE_NODE
-from sim.verify.checks.subjects import Subjects, fidelity_of
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, fidelity_of
 from sim.verify.checks.survives.drill_runs import by_workload, drills_in
-from sim.verify.events import operations as ops
+from sim.verify.events.servers import QueueModel, QueuesRead
 
 FEW_MEMBERS = Rule(
     "queue-under-replicated",
@@ -34,39 +34,52 @@ _OUTLASTS_ONE = 3
 
 
 def judge_queues(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
-    """Each as it was first seen: a drill changes where it is."""
     subjects = Subjects(inventory)
-    for subject, seen in by_workload(observations).items():
-        if not (reads := only(seen, ops.QUEUES)) or not (kind := subjects.servers[subject].store.clustering.queues):
+    for subject, history in by_workload(observations).items():
+        reads = QueuesRead.all_in(history)
+        if not reads or not (broker := subjects.servers[subject].store.clustering.queues):
             continue
-        details: Details = {"place": subjects.place(subject), "fidelity": fidelity_of(subject, seen)}
-        if not (read := [each.detail for each in reads if each.outcome is Outcome.OK]):
-            details |= {"origin": Origin.SIM, "beyond_fidelity": True}
-            yield _ON_ONE_NODE.unknown(subject, "Its queues were not read.", reads[0].detail["message"], **details)
+        details: Details = {"place": subjects.place(subject), "fidelity": fidelity_of(subject, history)}
+        successful = [read for read in reads if read.is_ok]
+        if not successful:
+            yield _ON_ONE_NODE.unknown(subject, "Its queues were not read.", reads[0].message, **details | NOT_CHECKED)
             continue
-        found = (Queue(**row) for each in reversed(read) for row in each["queues"])
-        for label, queue in sorted({each.label: each for each in found}.items()):
-            yield from _of_queue(queue, read[0]["pods"], kind, seen, details | {"aspect": label})
+        for queue in _as_first_seen(successful):
+            yield from _judge_queue(queue, successful[0].pods, broker, history, details | {"aspect": queue.label})
 
 
-def _of_queue(queue: Queue, pods: int, kind: Queues, seen: Sequence[Observation], details: Details) -> Iterator[Result]:
-    subject, named, nodes = seen[0].target, f"The {queue.type} queue {queue.label}", f"on {', '.join(queue.nodes)}"
+def _as_first_seen(reads: Sequence[QueuesRead]) -> list[Queue]:
+    """Each queue as it was first read, in the order of their labels. A drill changes where it is."""
+    by_label = {queue.label: queue for read in reversed(reads) for queue in read.queues}
+    return [by_label[label] for label in sorted(by_label)]
+
+
+def _judge_queue(
+    queue: Queue, pods: int, broker: Queues, history: Sequence[Observation], details: Details
+) -> Iterator[Result]:
+    subject = history[0].target
+    named = f"The {queue.type} queue {queue.label}"
+    nodes = f"on {', '.join(queue.nodes)}"
     if not queue.is_durable:
         yield _NOT_DURABLE.failed(subject, f"{named} is transient: a restart deletes its messages.", nodes, **details)
     elif pods > 1 and not queue.is_replicated:
-        details |= {"severity": Severity.ERROR, "mend": kind.fix}
+        details = details | {"severity": Severity.ERROR, "mend": broker.fix}
         message = f"{named} is on a single node of {pods}, and unavailable without it."
-        yield _ON_ONE_NODE.failed(subject, message, nodes, *_downtime(queue, seen), **details)
+        yield _ON_ONE_NODE.failed(subject, message, nodes, *_downtime_of_test_queue(queue, history), **details)
     elif pods > 1:
         yield _ON_ONE_NODE.passed(subject, f"{named} is of a replicated type.", nodes, **details)
         if not queue.replication and 0 < len(queue.nodes) < _OUTLASTS_ONE <= pods:
             message = f"{named} has {counted(len(queue.nodes), 'member')} on {pods} nodes, and stops when one is lost."
-            yield FEW_MEMBERS.failed(subject, message, nodes, **details | {"mend": kind.grow_fix})
+            yield FEW_MEMBERS.failed(subject, message, nodes, **details | {"mend": broker.grow_fix})
 
 
-def _downtime(queue: Queue, seen: Sequence[Observation]) -> Iterator[str]:
-    if any(each.detail["type"] == queue.type for each in only(seen, ops.QUEUE_MODEL)):
-        of_one_pod = (each for each in drills_in(seen) if each.took_place and not each.facts.stops_all_pods)
-        gaps = [(gap_s, each.name) for each in of_one_pod if (gap_s := each.outage_s) and math.isfinite(gap_s)]
-        for gap_s, name in sorted(gaps)[-1:]:
-            yield f"a test queue with the same settings had {lasted(gap_s * 1000)} of downtime ({name})"
+def _downtime_of_test_queue(queue: Queue, history: Sequence[Observation]) -> list[str]:
+    """The evidence of its longest downtime, if sim's own queue was of the same type."""
+    if not any(model.type == queue.type for model in QueueModel.all_in(history)):
+        return []
+    drills = [drill for drill in drills_in(history) if drill.took_place and not drill.facts.stops_all_pods]
+    outages = [(outage_s, drill.name) for drill in drills if (outage_s := drill.outage_s) and math.isfinite(outage_s)]
+    if not outages:
+        return []
+    longest_s, name = max(outages)
+    return [f"a test queue with the same settings had {lasted(longest_s * 1000)} of downtime ({name})"]

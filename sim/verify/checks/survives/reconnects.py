@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 
 from sim.facts import Facts
-from sim.history import Observation, Outcome, only
+from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.verify.checks.contention import shortage_in, undecided_by
-from sim.verify.checks.subjects import Subjects, log_lines
-from sim.verify.checks.survives.turns import Turn, all_needs, failed, how_it_failed, turns_in
-from sim.verify.events import operations as ops
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines
+from sim.verify.checks.survives.requests import failed, how_it_failed
+from sim.verify.checks.survives.turns import Turn, all_needs, turns_in
+from sim.verify.events.clients import Stuck, WorksAgain
+from sim.verify.events.drills import DroppedOut
 
 NO_RECONNECT = Rule(
     "does-not-reconnect",
@@ -27,69 +29,104 @@ NO_RECONNECT = Rule(
     "container.",
 )
 _NO_HELP = "A restart does not help, so check whether the server has lost data or accounts that it needs."
+_RETRY_AT_STARTUP = "Have it retry its startup until its servers answer, or exit if that fails."
+_EFFECT_OF_A_RESTART = {
+    Outcome.OK: "it worked again once sim had restarted those pods",
+    Outcome.FAILED: "a restart of those pods did not help",
+    Outcome.INDETERMINATE: "sim has not restarted those pods, so they may still be failing",
+}
 
 
 def judge_reconnects(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     """One result for each program, however many drills show it."""
-    subjects, turns = Subjects(inventory), turns_in(observations, inventory)
-    dropped_out = {each.target for each in only(observations, ops.DROPPED_OUT)}
-    for subject, needs in all_needs(observations).items():
-        stuck = [(turn, each) for turn in turns for each in turn.of(ops.STUCK, subject)]
-        if subject in subjects.workloads and subjects.workloads[subject].runs_to_completion:
+    subjects = Subjects(inventory)
+    turns = turns_in(observations, inventory)
+    dropped_out = {dropout.target for dropout in DroppedOut.all_in(observations)}
+    for program, needs in all_needs(observations).items():
+        if program in subjects.workloads and subjects.workloads[program].runs_to_completion:
             continue
-        if not stuck:
-            yield from _works_again(subject, needs, turns, subjects)
-        elif subject not in dropped_out or stuck[0][1].outcome is Outcome.OK:  # else ``does-not-recover`` says it
-            yield _stuck(*stuck[0], needs, [turn.drill for turn, _ in stuck[1:]], subjects)
+        occasions = [(turn, stuck) for turn in turns for stuck in turn.of(Stuck, program)]
+        if not occasions:
+            yield from _never_stuck(program, needs, turns, subjects)
+            continue
+        (turn, stuck), *later = occasions
+        if stuck.is_ok or program not in dropped_out:  # otherwise ``does-not-recover`` reports it
+            yield _got_stuck(turn, stuck, needs, [later_turn.drill for later_turn, _ in later], subjects)
 
 
-def _stuck(turn: Turn, stuck: Observation, needs: Collection[str], again: Sequence[str], subjects: Subjects) -> Result:
-    subject, seen = stuck.target, stuck.detail
-    others = [each for each in turn.hit if each != subject]
-    faulted = [each for each in others if each in needs] or others or turn.hit
-    named = subjects.names(faulted)
-    how = f"GET {seen['answer']['path']}: {how_it_failed(seen['answer'])}" if seen["answer"] else "not Ready"
-    message = f"It worked before {named} was disrupted ({turn.drill}), and still failed {seen['after_s']:.0f} s"
-    message += f" after {named} was back."
-    evidence = [f"{how}, on {seen['pods']} of {seen['wanted']} pods{', which stayed Ready' * seen['ready']}"]
-    details: Details = {"place": subjects.place(subject), "origin": Origin.IMAGES}
-    details["facts"] = Facts(drills=(turn.drill,), faulted=tuple(faulted))
-    if subject in turn.hit and turn.facts.stops_all_pods and turn.facts.replaces_pod and others:
-        message = (
-            f"It started before {named} ({turn.drill}), and still failed {seen['after_s']:.0f} s after that was up."
-        )
-        details["mend"] = "Have it retry its startup until its servers answer, or exit if that fails."
-    if stuck.outcome is Outcome.OK:
-        evidence.append("it worked again once sim had restarted those pods")
-    elif stuck.outcome is Outcome.FAILED:
-        evidence.append("a restart of those pods did not help")
-        details |= {"severity": Severity.WARNING, "mend": _NO_HELP}
+def _got_stuck(
+    turn: Turn, stuck: Stuck, needs: Collection[str], later_drills: Sequence[str], subjects: Subjects
+) -> Result:
+    program = stuck.target
+    others = [workload for workload in turn.hit if workload != program]
+    faulted = _needed(turn, needs) or others or turn.hit
+    names = subjects.names(faulted)
+    place = subjects.place(program)
+    details: Details = {
+        "place": place,
+        "origin": Origin.IMAGES,
+        "facts": Facts(drills=(turn.drill,), faulted=tuple(faulted)),
+    }
+    still_failed = f"still failed {stuck.after_s:.0f} s after"
+    if others and _was_started_anew(program, turn):
+        message = f"It started before {names} ({turn.drill}), and {still_failed} that was up."
+        details["mend"] = _RETRY_AT_STARTUP
     else:
-        evidence.append("sim has not restarted those pods, so they may still be failing")
-        details["severity"] = Severity.ERROR if seen["answer"] and seen["answer"]["status"] else Severity.WARNING
-    evidence += [f"the same after: {', '.join(dict.fromkeys(again))}"] * bool(again) + log_lines(seen)
-    may_be_late = not seen["answer"] or seen["answer"]["failure"] == "timeout"
-    if may_be_late and (shortage := shortage_in(turn.ended.detail)):
-        undecided = undecided_by(turn.ended.detail) | {"place": details["place"]}
-        return NO_RECONNECT.unknown(subject, message, *evidence, shortage, **undecided)
-    return NO_RECONNECT.failed(subject, message, *evidence, **details)
+        message = f"It worked before {names} was disrupted ({turn.drill}), and {still_failed} {names} was back."
+    evidence = _evidence(stuck, later_drills)
+    may_be_late = stuck.answer is None or stuck.answer.failure == "timeout"
+    if may_be_late and (shortage := shortage_in(turn.end)):
+        return NO_RECONNECT.unknown(program, message, *evidence, shortage, **undecided_by(turn.end) | {"place": place})
+    return NO_RECONNECT.failed(program, message, *evidence, **details | _after_restart(stuck))
 
 
-def _works_again(subject: str, needs: Collection[str], turns: Sequence[Turn], subjects: Subjects) -> Iterator[Result]:
-    """Only requests that failed meanwhile show that a path uses the server at all."""
-    tried = [turn for turn in turns if subject not in turn.hit and any(each in needs for each in turn.hit)]
-    shown = [turn for turn in tried if turn.of(ops.WORKS, subject) and failed(turn.requests_to(subject))]
-    details: Details = {"place": subjects.place(subject)}
-    if shown:
-        named = subjects.names(each for turn in shown for each in turn.hit if each in needs)
-        drills = ", ".join(dict.fromkeys(turn.drill for turn in shown))
-        yield NO_RECONNECT.passed(
-            subject, f"Each of its pods answered again when {named} was back ({drills}).", **details
-        )
-    elif away := [each for turn in tried if turn.facts.stops_all_pods for each in turn.hit if each in needs]:
+def _needed(turn: Turn, needs: Collection[str]) -> list[str]:
+    """Those of a program's ``needs`` that the turn has hit."""
+    return [workload for workload in turn.hit if workload in needs]
+
+
+def _was_started_anew(program: str, turn: Turn) -> bool:
+    return program in turn.hit and turn.facts.stops_all_pods and turn.facts.replaces_pod
+
+
+def _evidence(stuck: Stuck, later_drills: Sequence[str]) -> list[str]:
+    how = f"GET {stuck.answer.path}: {how_it_failed(stuck.answer)}" if stuck.answer else "not Ready"
+    where = f"on {stuck.pods} of {stuck.wanted} pods"
+    if stuck.ready:
+        where += ", which stayed Ready"
+    evidence = [f"{how}, {where}", _EFFECT_OF_A_RESTART[stuck.outcome]]
+    if later_drills:
+        evidence.append(f"the same after: {', '.join(dict.fromkeys(later_drills))}")
+    return [*evidence, *log_lines(stuck.log)]
+
+
+def _after_restart(stuck: Stuck) -> Details:
+    """The severity and the fix, by whether a restart has helped. Without one, only an error status is certain."""
+    if stuck.outcome is Outcome.OK:
+        return {}
+    if stuck.outcome is Outcome.FAILED:
+        return {"severity": Severity.WARNING, "mend": _NO_HELP}
+    return {"severity": Severity.ERROR if stuck.answer and stuck.answer.status else Severity.WARNING}
+
+
+def _never_stuck(program: str, needs: Collection[str], turns: Sequence[Turn], subjects: Subjects) -> Iterator[Result]:
+    """PASS if its requests failed and then succeeded again. Only such failures show that a path uses the server."""
+    on_its_needs = [turn for turn in turns if program not in turn.hit and _needed(turn, needs)]
+    recoveries = [turn for turn in on_its_needs if turn.of(WorksAgain, program) and failed(turn.requests_to(program))]
+    details: Details = {"place": subjects.place(program)}
+    if recoveries:
+        names = _names_of_needed(recoveries, needs, subjects)
+        drills = ", ".join(dict.fromkeys(turn.drill for turn in recoveries))
+        message = f"Each of its pods answered again when {names} was back ({drills})."
+        yield NO_RECONNECT.passed(program, message, **details)
+    elif outages := [turn for turn in on_its_needs if turn.facts.stops_all_pods]:
+        names = _names_of_needed(outages, needs, subjects)
         details["mend"] = "Give a path that uses its servers with --url, or under urls in sim.toml."
         message = (
-            f"It is not known whether it reconnects: sim saw no request fail without {subjects.names(away)} and"
-            " succeed afterwards."
+            f"It is not known whether it reconnects: sim saw no request fail without {names} and succeed afterwards."
         )
-        yield NO_RECONNECT.unknown(subject, message, **details | {"origin": Origin.SIM, "beyond_fidelity": True})
+        yield NO_RECONNECT.unknown(program, message, **details | NOT_CHECKED)
+
+
+def _names_of_needed(turns: Sequence[Turn], needs: Collection[str], subjects: Subjects) -> str:
+    return subjects.names(workload for turn in turns for workload in _needed(turn, needs))

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from sim.facts import Facts
-from sim.history import Observation, only
+from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
 from sim.support.wording import listed
 from sim.verify.checks.predicted.replica_writes import WRITES_TO_REPLICAS
 from sim.verify.checks.subjects import Subjects
-from sim.verify.checks.survives.drill_runs import by_workload
 from sim.verify.events import operations as ops
+from sim.verify.events.servers import WriteCounts, WrittenThrough
 
 _RULE = measured(WRITES_TO_REPLICAS)
 _AFTER_FAILOVER = (
@@ -22,31 +23,39 @@ _AFTER_FAILOVER = (
 
 
 def judge_replica_writes(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    """One result for each Service: of the first time that it led to a replica, or else of the first of all."""
     subjects = Subjects(inventory)
-    for seen in by_workload(only(observations, ops.WRITTEN_THROUGH)).values():
-        yield _of_service(next((each for each in seen if each.detail["replicas"]), seen[0]), subjects)
+    by_service: dict[str, list[WrittenThrough]] = defaultdict(list)
+    for routing in WrittenThrough.all_in(observations):
+        by_service[routing.target].append(routing)
+    for routings in by_service.values():
+        yield _judge_routing(next((routing for routing in routings if routing.replicas), routings[0]), subjects)
 
 
-def _of_service(seen: Observation, subjects: Subjects) -> Result:
-    subject, found, server = seen.target, seen.detail, subjects.name(seen.detail["server"])
+def _judge_routing(routing: WrittenThrough, subjects: Subjects) -> Result:
+    subject, writes = routing.target, routing.writes
+    server = subjects.name(routing.server)
     details: Details = {"place": subjects.place(subject, "spec", "selector"), "severity": Severity.ERROR}
-    evidence, was_written = [f"used by {listed(found['clients'])}"], "sent" in found
-    if was_written:
-        details["numbers"] = {key: found[key] for key in ("sent", "refused", "astray")}
-        astray = f", and {found['astray']} more never reached the primary" * bool(found["astray"])
-        evidence += filter(
-            None, (f"{found['refused']} of {found['sent']} writes were rejected{astray}", found["message"])
-        )
-    if not found["replicas"]:
-        if was_written and not found["acknowledged"]:
+    evidence = [f"used by {listed(routing.clients)}"]
+    if writes:
+        details["numbers"] = {"sent": writes.sent, "refused": writes.refused, "astray": writes.astray}
+        evidence += _in_words(writes)
+    if not routing.replicas:
+        if writes and not writes.acknowledged:
             return _RULE.unknown(subject, f"No write to {server} was acknowledged through it.", *evidence, **details)
         return _RULE.passed(subject, f"It routes only to the primary of {server}.", *evidence, **details)
-    replicas = f"read-only replicas of {server}: {listed(found['replicas'])}"
-    if was_written and not found["refused"] and not found["astray"]:
+    replicas = f"read-only replicas of {server}: {listed(routing.replicas)}"
+    if writes and not writes.refused and not writes.astray:
         return _RULE.unknown(subject, f"No write was seen to fail, but it routes to {replicas}.", *evidence, **details)
-    if seen.scenario == ops.SURVIVES:
+    if routing.part == ops.SURVIVES:  # before any drill
         return _RULE.failed(subject, f"Writes through it reach {replicas}.", *evidence, **details)
-    details["mend"] = _AFTER_FAILOVER
-    details["facts"] = Facts(drills=(seen.scenario,))
-    message = f"After a failover ({seen.scenario}), writes through it reach {replicas}."
+    details |= {"mend": _AFTER_FAILOVER, "facts": Facts(drills=(routing.part,))}
+    message = f"After a failover ({routing.part}), writes through it reach {replicas}."
     return _RULE.failed(subject, message, *evidence, **details)
+
+
+def _in_words(writes: WriteCounts) -> list[str]:
+    counts = f"{writes.refused} of {writes.sent} writes were rejected"
+    if writes.astray:
+        counts += f", and {writes.astray} more never reached the primary"
+    return [counts, writes.message] if writes.message else [counts]

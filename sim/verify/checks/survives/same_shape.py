@@ -6,64 +6,66 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from sim.history import Observation, only
+from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Place, Result
 from sim.servers.container import FieldPath
 from sim.topology.object_id import ObjectId
-from sim.verdict import Status
 from sim.verify.checks.subjects import Subjects
-from sim.verify.events import operations as ops
+from sim.verify.checks.survives.attempts import is_worse_failure
+from sim.verify.events.drills import DrillSubject
 
 _Fields = Mapping[tuple[str, Place], FieldPath]
 """A subject and a place in it → the field that is there."""
 
 
-def stood_for(observations: Sequence[Observation]) -> list[Observation]:
-    """``same_as`` names the workload that was drilled in its place, and ``own_drills`` those that it had itself."""
-    return [each for each in only(observations, ops.SUBJECT) if each.detail.get("same_as")]
+def stood_for(observations: Sequence[Observation]) -> list[DrillSubject]:
+    """The workloads in whose place another was drilled."""
+    return [workload for workload in DrillSubject.all_in(observations) if workload.same_as]
 
 
 def with_same_shapes(
     judge: Callable[[Inventory], Iterable[Result]], observations: Sequence[Observation], inventory: Inventory
 ) -> list[Result]:
-    """What was seen of a workload itself stands, unless a drill that it did not have shows worse."""
+    """The results of ``judge``, and copies of them for the workloads of the same shape.
+
+    What was seen of a workload itself stands, unless a drill that it did not have shows worse.
+    """
     fields: dict[tuple[str, Place], FieldPath] = {}
 
-    def locate(known: ObjectId, path: FieldPath) -> Place:
-        fields.setdefault((str(known), place := inventory.locate(known, *path)), path)
+    def locate_and_remember(object_id: ObjectId, path: FieldPath) -> Place:
+        place = inventory.locate(object_id, *path)
+        fields.setdefault((str(object_id), place), path)
         return place
 
-    results, subjects = list(judge(replace(inventory, locator=locate))), Subjects(inventory)
-    position = {each.key: number for number, each in enumerate(results)}
+    results = list(judge(replace(inventory, locator=locate_and_remember)))
+    subjects = Subjects(inventory)
+    index_of = {result.key: index for index, result in enumerate(results)}
     by_subject: dict[str, list[Result]] = defaultdict(list)
-    for each in results:
-        by_subject[each.subject].append(each)
+    for result in results:
+        by_subject[result.subject].append(result)
     for twin in stood_for(observations):
-        for copy in _copies(twin, by_subject[twin.detail["same_as"]], fields, subjects):
-            if copy.key not in position:
+        for copy in _copies(twin, by_subject[twin.same_as], fields, subjects):
+            if copy.key not in index_of:
                 results.append(copy)
-            elif _is_worse(copy, results[position[copy.key]]):
-                results[position[copy.key]] = copy
+            elif is_worse_failure(copy, than=results[index_of[copy.key]]):
+                results[index_of[copy.key]] = copy
     return results
 
 
-def _copies(twin: Observation, measured: Sequence[Result], fields: _Fields, subjects: Subjects) -> Iterator[Result]:
-    """Without the numbers, which were not measured of it."""
-    subject, drilled = twin.target, twin.detail["same_as"]
+def _copies(twin: DrillSubject, measured: Sequence[Result], fields: _Fields, subjects: Subjects) -> Iterator[Result]:
+    """The drilled workload's results as the twin's. They lose their numbers, which were not measured of it."""
+    subject, drilled = twin.target, twin.same_as
     pairs = zip(subjects.workloads[drilled].containers, subjects.workloads[subject].containers, strict=True)
-    containers = {theirs.name: own.name for theirs, own in pairs}
-    for each in (each for each in measured if each.aspect not in twin.detail["own_drills"]):
-        yield replace(
-            each,
-            subject=subject,
-            message=f"Same as {subjects.name(drilled)}: {each.message}",
-            aspect=containers.get(each.aspect, each.aspect),
-            place=subjects.place(subject, *fields.get((drilled, each.place), ())),
-            numbers={},
-            same_as=drilled,
-        )
-
-
-def _is_worse(one: Result, other: Result) -> bool:
-    return one.status is Status.FAIL and (other.status is not Status.FAIL or one.severity.rank < other.severity.rank)
+    container_names = {of_drilled.name: of_twin.name for of_drilled, of_twin in pairs}
+    for result in measured:
+        if result.aspect not in twin.own_drills:
+            yield replace(
+                result,
+                subject=subject,
+                message=f"Same as {subjects.name(drilled)}: {result.message}",
+                aspect=container_names.get(result.aspect, result.aspect),
+                place=subjects.place(subject, *fields.get((drilled, result.place), ())),
+                numbers={},
+                same_as=drilled,
+            )

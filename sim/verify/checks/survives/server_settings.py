@@ -5,22 +5,23 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from sim.history import Observation, Outcome, only
+from sim.history import Observation
 from sim.manifests.discover.model import Server
 from sim.result import Details
 from sim.servers.tuning import SettingValues
 from sim.verdict import Fidelity
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.drill_runs import by_workload
-from sim.verify.events import operations as ops
+from sim.verify.events.drills import DrillSubject
+from sim.verify.events.servers import Settings
 
 
 @dataclass(frozen=True, slots=True)
-class Tuned:
-    """Unless they ``were_read`` from the running server, the ``settings`` are those of its manifest."""
+class TunedServer:
+    """A server with its ``settings``. Unless they ``were_read`` from the running server, they are its manifest's."""
 
     server: Server
-    seen: Sequence[Observation]
+    history: Sequence[Observation]
     settings: SettingValues
     were_read: bool
     fidelity: Fidelity
@@ -31,13 +32,20 @@ class Tuned:
 
     @property
     def evidence(self) -> list[str]:
-        listed = ", ".join(f"{name}={value}" for name, value in self.settings.items())
-        return [f"the running server has {listed}"] * self.were_read
+        if not self.were_read:
+            return []
+        settings = ", ".join(f"{name}={value}" for name, value in self.settings.items())
+        return [f"the running server has {settings}"]
 
 
-def tuned_servers(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Tuned]:
-    for subject, seen in by_workload(observations).items():
-        for before in only(seen, ops.SUBJECT)[:1] if subject in subjects.servers else ():
-            read = next(iter(only(seen, ops.SETTINGS)), None)
-            settings, were_read = (read.detail["settings"], read.outcome is Outcome.OK) if read else ({}, False)
-            yield Tuned(subjects.servers[subject], seen, settings, were_read, Fidelity(before.detail["fidelity"]))
+def tuned_servers(observations: Sequence[Observation], subjects: Subjects) -> Iterator[TunedServer]:
+    for subject, history in by_workload(observations).items():
+        if subject in subjects.servers and (workload := DrillSubject.first_in(history)):
+            recorded = Settings.first_in(history)
+            yield TunedServer(
+                server=subjects.servers[subject],
+                history=history,
+                settings=recorded.settings if recorded else {},
+                were_read=recorded is not None and recorded.is_ok,
+                fidelity=workload.fidelity,
+            )

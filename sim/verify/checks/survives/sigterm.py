@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 
 from sim.facts import Facts
-from sim.history import Observation, only
+from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, measured
 from sim.support.wording import counted
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted.sigterm import IGNORES_SIGTERM
 from sim.verify.checks.subjects import Subjects, container_named
-from sim.verify.checks.survives.turns import Change
-from sim.verify.events import operations as ops
+from sim.verify.events.drills import TurnEnd
+from sim.verify.events.pods import Change, ContainerStop, PodEnding
 
+_RULE = measured(IGNORES_SIGTERM)
 _SHORTEST_S = 5
 """Whoever grants less has chosen the kill, and a program may need that long on a busy machine."""
 _LATE_S = 10.0
@@ -23,40 +24,57 @@ _LATE_S = 10.0
 
 
 def judge_stopping(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
-    subjects, rule = Subjects(inventory), measured(IGNORES_SIGTERM)
-    ends: dict[tuple[str, str], list[Observation]] = defaultdict(list)
-    for each in only(observations, ops.POD):
-        if each.detail["change"] in {Change.KILLED, Change.STOPPED} and each.detail["grace_s"] >= _SHORTEST_S:
-            ends[each.target, each.detail["container"]].append(each)
-    endings = (each for each in only(observations, ops.POD) if each.detail["change"] == Change.ENDING)
-    began_s = {(each.scenario, each.target, each.detail["pod"]): each.t_s for each in endings}
-    turn_ends = only(observations, ops.TURN)
-    for (subject, name), seen in ends.items():
-        container = container_named(subjects.workloads[subject], name) if subject in subjects.workloads else None
+    subjects = Subjects(inventory)
+    by_container: dict[tuple[str, str], list[ContainerStop]] = defaultdict(list)
+    for stop in ContainerStop.all_in(observations):
+        if stop.grace_s >= _SHORTEST_S and stop.target in subjects.workloads:
+            by_container[stop.target, stop.container].append(stop)
+    for (subject, name), stops in by_container.items():
+        container = container_named(subjects.workloads[subject], name)
         if container is None:
             continue
         details: Details = {"aspect": name, "place": subjects.place(subject, *container.path, "command")}
-        if killed := [each for each in seen if each.detail["change"] == Change.KILLED]:
-            details["facts"] = Facts(drills=tuple(dict.fromkeys(kill.scenario for kill in killed)), container=name)
-            grace_s, drills = killed[0].detail["grace_s"], ", ".join(details["facts"].drills)
-            message = f"Container {name} did not stop on SIGTERM, and was killed after {grace_s} s."
-            evidence = f"exit code 137 at the end of the grace period in {len(killed)} of {counted(len(seen), 'stop')}"
-            shortages = [_shortage_of(each, turn_ends) for each in killed]
-            # Either it does stop on SIGTERM when it gets the CPU, or its whole node was starved.
-            if all(shortages) and (len(killed) < len(seen) or all(_was_late(each, began_s) for each in killed)):
-                message = f"Container {name} was killed after {grace_s} s, but {shortages[0]}."
-                details |= {"shortage": shortages[0], "beyond_fidelity": True}  # a warning would not fail, either
-                yield rule.unknown(subject, message, f"{evidence} ({drills})", **details)
-            else:
-                yield rule.failed(subject, message, f"{evidence} ({drills})", **details)
+        if kills := [stop for stop in stops if stop.change is Change.KILLED]:
+            yield _killed(kills, len(stops), observations, details)
         else:
-            yield rule.passed(subject, f"Container {name} stopped within its grace period.", **details)
+            yield _RULE.passed(subject, f"Container {name} stopped within its grace period.", **details)
 
 
-def _was_late(killed: Observation, began_s: Mapping[tuple[str, str, str], float]) -> bool:
-    ending_s = began_s.get((killed.scenario, killed.target, killed.detail["pod"]), killed.t_s)
-    return bool(killed.t_s - ending_s > killed.detail["grace_s"] + _LATE_S)
+def _killed(
+    kills: Sequence[ContainerStop], stops: int, observations: Sequence[Observation], details: Details
+) -> Result:
+    subject, name, grace_s = kills[0].target, kills[0].container, kills[0].grace_s
+    drills = tuple(dict.fromkeys(kill.part for kill in kills))
+    details = details | {"facts": Facts(drills=drills, container=name)}
+    how_often = f"{len(kills)} of {counted(stops, 'stop')}"
+    evidence = f"exit code 137 at the end of the grace period in {how_often} ({', '.join(drills)})"
+    if shortage := _excusing_shortage(kills, stops, observations):
+        message = f"Container {name} was killed after {grace_s} s, but {shortage}."
+        details |= {"shortage": shortage, "beyond_fidelity": True}  # a warning would not fail, either
+        return _RULE.unknown(subject, message, evidence, **details)
+    message = f"Container {name} did not stop on SIGTERM, and was killed after {grace_s} s."
+    return _RULE.failed(subject, message, evidence, **details)
 
 
-def _shortage_of(end: Observation, turn_ends: Sequence[Observation]) -> str:
-    return next((shortage_in(each.detail) for each in turn_ends if each.t_s >= end.t_s), "")
+def _excusing_shortage(kills: Sequence[ContainerStop], stops: int, observations: Sequence[Observation]) -> str:
+    """The first kill's shortage, if contention explains them all.
+
+    It does if the container stops on SIGTERM whenever it gets the CPU, or if its whole node was starved.
+    """
+    turn_ends = TurnEnd.all_in(observations)
+    shortages = [_shortage_around(kill, turn_ends) for kill in kills]
+    if not all(shortages):
+        return ""
+    sometimes_stops = len(kills) < stops
+    return shortages[0] if sometimes_stops or _were_reported_late(kills, observations) else ""
+
+
+def _shortage_around(kill: ContainerStop, turn_ends: Sequence[TurnEnd]) -> str:
+    return next((shortage_in(end) for end in turn_ends if end.t_s >= kill.t_s), "")
+
+
+def _were_reported_late(kills: Sequence[ContainerStop], observations: Sequence[Observation]) -> bool:
+    began_s = {(ending.part, ending.target, ending.pod): ending.t_s for ending in PodEnding.all_in(observations)}
+    return all(
+        kill.t_s - began_s.get((kill.part, kill.target, kill.pod), kill.t_s) > kill.grace_s + _LATE_S for kill in kills
+    )

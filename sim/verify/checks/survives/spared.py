@@ -6,74 +6,68 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-import msgspec
-
 from sim.facts import Facts, Problem
-from sim.history import Observation, only
-from sim.result import Details, Origin, Result, Severity, Step
+from sim.history import Observation
+from sim.result import Details, Result, Severity, Step
 from sim.verify.checks.left_out import left_out_rule
-from sim.verify.checks.subjects import Subjects, container_named
-from sim.verify.checks.survives.durability import WRITES_LOST, storage_facts
-from sim.verify.events import operations as ops
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named
+from sim.verify.checks.survives.durability import IF_ONLY_A_CACHE, WRITES_LOST, storage_facts
 from sim.verify.events.drill_facts import DrillFacts, Loss, Reason
-
-
-def reason_of(spared: Observation) -> Reason:
-    return msgspec.convert(spared.detail["reason"], Reason)
+from sim.verify.events.drills import Spared
+from sim.verify.events.start import ClusterUsed
 
 
 def judge_spared(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
     """One result for each workload and reason, under the first drill that it kept away."""
-    command = next((each.detail["command"] for each in only(observations, ops.CLUSTER)), "sim verify PATH")
-    alike: dict[tuple[str, Reason], list[Observation]] = defaultdict(list)
-    for each in only(observations, ops.SPARED):
-        alike[each.target, reason_of(each)].append(each)
-    for (subject, reason), spared in alike.items():
-        drills = ", ".join(dict.fromkeys(each.detail["drill"] for each in spared))
+    cluster = ClusterUsed.first_in(observations)
+    command = cluster.command if cluster else "sim verify PATH"
+    by_reason: dict[tuple[str, Reason], list[Spared]] = defaultdict(list)
+    for spared in Spared.all_in(observations):
+        by_reason[spared.target, spared.reason].append(spared)
+    for (subject, reason), occasions in by_reason.items():
+        drills = ", ".join(dict.fromkeys(spared.drill for spared in occasions))
         flag = f"--disposable {subjects.ids[subject].created_in}"
         if reason.loss is not None:
             evidence = [
                 f"predicted from its spec, so these drills were skipped: {drills}",
-                *_proof(subject, f"{command} --only {Step.SURVIVES}", subjects),
+                _how_to_see_it(subject, command, subjects),
                 f"{flag} runs the drills here, and loses that data",
             ]
-            yield _predicted(spared[0], reason.why, reason.loss, evidence, subjects)
+            yield _predicted_loss(occasions[0], reason.loss, evidence, subjects)
         elif not reason.blocks_drains:
+            fix = f"{flag}, if everything there may be lost." if reason.unless_disposable else ""
+            details: Details = {"aspect": drills, "mend": fix, "place": subjects.place(subject)}
             message = f"Skipped ({drills}), because {reason.why}."
-            details: Details = {"aspect": drills, "origin": Origin.SIM, "beyond_fidelity": True}
-            details["mend"] = f"{flag}, if everything there may be lost." if reason.unless_disposable else ""
-            details["place"] = subjects.place(subject)
-            yield left_out_rule(Step.SURVIVES).unknown(subject, message, **details)
+            yield left_out_rule(Step.SURVIVES).unknown(subject, message, **details | NOT_CHECKED)
 
 
-def _proof(subject: str, command: str, subjects: Subjects) -> list[str]:
-    """Only a server that takes a ledger can be seen to lose writes."""
+def _how_to_see_it(subject: str, command: str, subjects: Subjects) -> str:
+    """The command that shows the loss, or only its cause if the server accepts no test writes."""
     if subject in subjects.servers and subjects.servers[subject].store.ledger:
-        return [f"to see it on a local cluster: {command}"]
-    static = f"{command.rpartition(' ')[0]} {Step.ACCEPTED}"
-    return [f"sim cannot write test data to it; to see the cause without a cluster: {static}"]
+        return f"to see it on a local cluster: {command} --only {Step.SURVIVES}"
+    return f"sim cannot write test data to it; to see the cause without a cluster: {command} --only {Step.ACCEPTED}"
 
 
-def _predicted(spared: Observation, why: str, loss: Loss, evidence: Sequence[str], subjects: Subjects) -> Result:
-    """Its other pods may have a copy, and a cache's data may be worth nothing: then it is only likely to break."""
-    subject, facts = spared.target, DrillFacts(**spared.detail["facts"])
+def _predicted_loss(spared: Spared, loss: Loss, evidence: Sequence[str], subjects: Subjects) -> Result:
+    subject = spared.target
+    server = subjects.servers.get(subject)
     container = container_named(subjects.workloads[subject], loss.container)
-    when = "with its pod" if facts.replaces_pod else "in a crash"
+    path = container.path if container else ()
+    facts = replace(storage_facts(server), problem=_problem(loss, spared.facts)) if server else Facts()
     details: Details = {
-        "aspect": spared.detail["drill"],
-        "place": subjects.place(subject, *(container.path if container else ()), *loss.field),
-        "mend": loss.fix + " Accept this finding if it is only a cache." * loss.is_cache,
+        "aspect": spared.drill,
+        "place": subjects.place(subject, *path, *loss.field),
+        "mend": f"{loss.fix} {IF_ONLY_A_CACHE}" if loss.is_cache else loss.fix,
+        "facts": replace(facts, predicted=True, drills=(spared.drill,)),
     }
-    if server := subjects.servers.get(subject):
-        problem = _problem(loss, facts)
-        details["facts"] = replace(storage_facts(server), predicted=True, problem=problem, drills=(details["aspect"],))
-    else:
-        details["facts"] = Facts(predicted=True, drills=(details["aspect"],))
-    if loss.is_cache or spared.detail["wanted"] > 1:
+    # Its other pods may have a copy, and a cache's data may be worth nothing: then it is only likely to break.
+    if loss.is_cache or spared.wanted > 1:
         details["severity"] = Severity.WARNING
-    elif subject in subjects.servers and subjects.servers[subject].store.often_a_cache:
+    elif server and server.store.often_a_cache:
         details["severity"] = Severity.ERROR
-    return WRITES_LOST.failed(subject, f"Predicted: it loses data {when}, because {why}.", *evidence, **details)
+    when = "with its pod" if spared.facts.replaces_pod else "in a crash"
+    message = f"Predicted: it loses data {when}, because {spared.reason.why}."
+    return WRITES_LOST.failed(subject, message, *evidence, **details)
 
 
 def _problem(loss: Loss, drill: DrillFacts) -> Problem | None:

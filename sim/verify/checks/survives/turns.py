@@ -2,127 +2,99 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
-from enum import StrEnum
-from typing import Any
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, TypeVar
 
-from sim.history import Observation, Outcome, only
+from sim.history import Observation
 from sim.manifests.discover.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
+from sim.verify.checks.survives.requests import after_good_baseline
 from sim.verify.events import operations as ops
+from sim.verify.events.clients import Depends, Request
 from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.drills import Held, TurnEnd
+from sim.verify.events.event import Event
+from sim.verify.events.pods import Change, PodChange
 
 _OF_CLIENTS = frozenset({ops.REQUEST, ops.FIRST_ANSWER, ops.POD, ops.HELD, ops.WORKS, ops.STUCK, ops.SAMPLE})
-_FAILURES = {"cut": "cut off", "timeout": "timed out"}
-
-
-class Change(StrEnum):
-    CREATED = "created"
-    READY = "ready"
-    UNREADY = "unready"
-    ENDING = "ending"
-    STOPPED = "stopped"
-    """A container of an ending pod has exited within the grace period."""
-    KILLED = "killed"
-    """It had not, and got SIGKILL."""
-    GONE = "gone"
-    RESTARTED = "restarted"
-    LIVENESS_FAILED = "liveness-failed"
-    LIVENESS_KILL = "liveness-kill"
+_Event = TypeVar("_Event", bound=Event)
 
 
 @dataclass(frozen=True, slots=True)
 class Turn:
-    """``hit``: the workloads on which the fault took effect. ``seen``: by operation and target."""
+    """One run of a drill on some of its targets."""
 
-    drill: str
-    ended: Observation
-    seen: Mapping[tuple[str, str], Sequence[Observation]]
+    end: TurnEnd
+    observations: Mapping[tuple[str, str], Sequence[Observation]]
+    """By operation and target."""
     services: Mapping[str, Sequence[str]]
+    """The Services of each workload."""
+    _decoded: dict[tuple[type[Event], str], Sequence[Any]] = field(default_factory=dict, compare=False, repr=False)
+
+    @property
+    def drill(self) -> str:
+        return self.end.part
 
     @property
     def facts(self) -> DrillFacts:
-        return DrillFacts(**self.ended.detail["facts"])
+        return self.end.facts
 
     @property
     def hit(self) -> Sequence[str]:
-        return list(self.ended.detail["hit"])
+        """The workloads on which the fault took effect."""
+        return self.end.hit
 
     @property
     def fault_s(self) -> float:
-        return float(self.ended.detail["fault_s"])
+        return self.end.fault_s
 
-    def of(self, op: str, target: str) -> Sequence[Observation]:
-        return self.seen.get((op, target), ())
+    def of(self, kind: type[_Event], target: str) -> Sequence[_Event]:
+        """The target's events of that kind. They are decoded when first asked for, since a turn has thousands."""
+        if (kind, target) not in self._decoded:
+            self._decoded[kind, target] = kind.all_in(self.observations.get((kind.op, target), ()))
+        return self._decoded[kind, target]
 
-    def changes(self, workload: str, *kinds: Change) -> list[Observation]:
-        return [each for each in self.of(ops.POD, workload) if each.detail["change"] in kinds]
+    def changes(self, workload: str, *kinds: Change) -> list[PodChange]:
+        return [event for event in self.of(PodChange, workload) if event.change in kinds]
 
-    def requests_to(self, workload: str) -> list[Observation]:
-        """Those that the fault could reach, on the paths that answered well before it."""
-        sent = (each for service in self.services.get(workload, ()) for each in self.of(ops.REQUEST, service))
-        return after_good_baseline(sent, self.fault_s)
+    def outages(self) -> list[Held]:
+        """The outage or hang of each dependency that it hit."""
+        return [outage for workload in self.hit for outage in self.of(Held, workload)]
+
+    def all_requests_to(self, workload: str) -> list[Request]:
+        return [request for service in self.services.get(workload, ()) for request in self.of(Request, service)]
+
+    def requests_to(self, workload: str) -> list[Request]:
+        """The requests that the fault could reach, on the paths that answered well before it."""
+        return after_good_baseline(self.all_requests_to(workload), self.fault_s)
 
 
 def turns_in(observations: Sequence[Observation], inventory: Inventory) -> list[Turn]:
-    """In their order. One that was broken off is left out."""
+    """The turns, in their order. One that was broken off is left out."""
     services: dict[str, list[str]] = defaultdict(list)
     for service in inventory.services:
         for workload in service.workloads:
             services[str(workload.id)].append(str(service.id))
-    turns, seen = [], defaultdict[tuple[str, str], list[Observation]](list)
-    for each in observations:
-        if each.op == ops.TURN:
-            began_s = each.detail["began_s"]
-            own = {key: [one for one in found if one.t_s >= began_s] for key, found in seen.items()}
-            turns.append(Turn(each.scenario, each, own, services))
-            seen.clear()
-        elif each.op in _OF_CLIENTS:
-            seen[each.op, each.target].append(each)
+    turns = []
+    pending: dict[tuple[str, str], list[Observation]] = defaultdict(list)
+    for observation in observations:
+        if observation.op in _OF_CLIENTS:
+            pending[observation.op, observation.target].append(observation)
+        elif observation.op == ops.TURN:
+            end = TurnEnd.from_observation(observation)
+            during = {key: _since(end.began_s, earlier) for key, earlier in pending.items()}
+            turns.append(Turn(end, during, services))
+            pending.clear()
     return turns
 
 
-def after_good_baseline(requests: Iterable[Observation], fault_s: float) -> list[Observation]:
-    """The requests that ended after ``fault_s``, on paths where some had ended before it and none of those failed."""
-    by_route: dict[tuple[str, int, str], list[Observation]] = defaultdict(list)
-    for each in requests:
-        by_route[each.target, each.detail["port"], each.detail["path"]].append(each)
-    found = []
-    for sent in by_route.values():
-        before = {each.outcome for each in sent if each.t_s + each.detail["latency_s"] < fault_s}
-        if Outcome.OK in before and Outcome.FAILED not in before:
-            found += [each for each in sent if each.t_s + each.detail["latency_s"] >= fault_s]
-    return sorted(found, key=lambda each: each.t_s)
+def _since(began_s: float, observations: Sequence[Observation]) -> list[Observation]:
+    return [observation for observation in observations if observation.t_s >= began_s]
 
 
-def failed(requests: Iterable[Observation]) -> list[Observation]:
-    return [each for each in requests if each.outcome is Outcome.FAILED]
-
-
-def how_it_failed(detail: Mapping[str, Any]) -> str:
-    return _FAILURES.get(detail["failure"], detail["failure"]) or f"status {detail['status']}"
-
-
-def failures_in_words(requests: Iterable[Observation]) -> str:
-    """``GET /: 4 cut off, 2 refused``."""
-    by_path: dict[str, Counter[str]] = defaultdict(Counter)
-    for each in requests:
-        by_path[each.detail["path"]][how_it_failed(each.detail)] += 1
-    return "; ".join(
-        f"GET {path}: "
-        + ", ".join(f"{count} {'with ' * how.startswith('status')}{how}" for how, count in kinds.most_common())
-        for path, kinds in sorted(by_path.items())
-    )
-
-
-def direct_needs(observations: Iterable[Observation]) -> dict[str, Sequence[str]]:
-    """Of each program."""
-    return {each.target: each.detail["on"] for each in only(observations, ops.DEPENDS)}
-
-
-def all_needs(observations: Iterable[Observation]) -> dict[str, set[str]]:
-    """Also those that it has through other programs."""
-    direct = direct_needs(observations)
-    return {each: reachable(each, direct) - {each} for each in direct}
+def all_needs(observations: Sequence[Observation]) -> dict[str, set[str]]:
+    """The workloads that each program needs, itself or through other programs."""
+    direct = {program.target: program.on for program in Depends.all_in(observations)}
+    return {program: reachable(program, direct) - {program} for program in direct}

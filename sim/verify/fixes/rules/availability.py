@@ -10,7 +10,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.pods import Pods
 from sim.manifests.read.values import selector
 from sim.topology.object_id import ObjectId
-from sim.verify.checks.survives.availability import DRAINED, EVICTED
+from sim.verify.events.drill_names import DRAINED, EVICTED
 from sim.verify.fixes.change import (
     OWN_NAME,
     OWN_SELECTOR,

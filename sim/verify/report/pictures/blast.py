@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sim.history import Observation, Outcome
+from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
-from sim.verify.checks.survives.cascades import Impact, blast_radius
-from sim.verify.checks.survives.turns import Turn, failed, turns_in
-from sim.verify.events import operations as ops
+from sim.verify.checks.survives.cascades import Impact, blast_radius, down_together
+from sim.verify.checks.survives.requests import failed
+from sim.verify.checks.survives.turns import Turn, turns_in
+from sim.verify.events.drills import Held
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,32 +37,41 @@ class Blast:
     together: tuple[str, ...] = ()
 
     def having(self, word: str) -> list[Client]:
-        return [each for each in self.clients if each.word == word]
+        return [client for client in self.clients if client.word == word]
 
 
 def blasts_in(observations: Sequence[Observation], inventory: Inventory) -> tuple[Blast, ...]:
-    """The widest first."""
-    found = (each for turn in turns_in(observations, inventory) for each in _of_turn(turn))
-    return tuple(sorted(found, key=lambda each: (-len(each.having("fail")), each.subject)))
+    """The blast of each outage or hang of a dependency that has clients, the widest first."""
+    turns = turns_in(observations, inventory)
+    blasts = [_blast(turn, outage) for turn in turns for outage in turn.outages() if outage.clients]
+    return tuple(sorted(blasts, key=lambda blast: (-len(blast.having("fail")), blast.subject)))
 
 
-def _of_turn(turn: Turn) -> Iterator[Blast]:
-    faults = [held for each in turn.hit for held in turn.of(ops.HELD, each) if held.detail["clients"]]
-    for held in faults:
-        clients = tuple(_client(turn, each) for each in blast_radius(turn, held))
-        failing = {each.program for each in clients if each.word == "fail"}
-        together = (each.target for each in faults if each is not held and failing & set(each.detail["clients"]))
-        yield Blast(held.target, turn.drill, held.detail["held_s"], clients, tuple(together))
+def _blast(turn: Turn, outage: Held) -> Blast:
+    impacts = blast_radius(turn, outage)
+    affected = [impact.program for impact in impacts if impact.is_affected]
+    return Blast(
+        subject=outage.target,
+        drill=turn.drill,
+        held_s=outage.held_s,
+        clients=tuple(_client(turn, impact) for impact in impacts),
+        together=tuple(down_together(turn, outage, affected)),
+    )
 
 
 def _client(turn: Turn, impact: Impact) -> Client:
-    answered = any(each.outcome is Outcome.OK for each in impact.sent)
     return Client(
-        impact.program,
-        tuple(turn.services.get(impact.program, ())),
-        "fail" if impact.is_affected else "pass" if answered else "beyond",
-        len(impact.sent),
-        len(failed(impact.sent)),
-        impact.unready,
-        impact.restarted,
+        program=impact.program,
+        services=tuple(turn.services.get(impact.program, ())),
+        word=_word(impact),
+        sent=len(impact.sent),
+        failed=len(failed(impact.sent)),
+        unready=impact.unready,
+        restarted=impact.restarted,
     )
+
+
+def _word(impact: Impact) -> str:
+    if impact.is_affected:
+        return "fail"
+    return "pass" if any(request.is_ok for request in impact.sent) else "beyond"

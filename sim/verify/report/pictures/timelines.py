@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from sim.checks import operations as ledger_ops
@@ -12,12 +12,16 @@ from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
 from sim.verdict import Status
-from sim.verify.checks.survives.drill_runs import by_workload, drills_in
-from sim.verify.checks.survives.turns import Change, Turn, after_good_baseline, all_needs, turns_in
+from sim.verify.checks.survives.drill_runs import DrillRun, acknowledged_writes, by_workload, drills_in
+from sim.verify.checks.survives.requests import after_good_baseline
+from sim.verify.checks.survives.turns import Turn, all_needs, turns_in
 from sim.verify.events import operations as ops
+from sim.verify.events.clients import Request, Stuck
+from sim.verify.events.pods import Change
+from sim.verify.events.servers import LedgerRead
+from sim.verify.events.upgrade import DataRead, UpgradeBegan, Upgraded
 
 WRITES, REQUESTS, CHECKS = "write", "request", "check"
-_READS = frozenset({ledger_ops.INVENTORY, ops.DATA_READ})
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,134 +78,201 @@ class Timeline:
 def timelines_in(
     observations: Sequence[Observation], inventory: Inventory, results: Sequence[Result]
 ) -> tuple[Timeline, ...]:
-    """In the order of the drills. One that took effect on nothing has none."""
-    counts: dict[str, list[Result]] = defaultdict(list)
-    for result in results:
-        if "lost" in result.numbers:
-            counts[result.subject].append(result)
+    """The timeline of each drill that took effect on something, in their order."""
+    loss_counts = [result for result in results if "lost" in result.numbers]
     parts: dict[str, list[Observation]] = defaultdict(list)
-    for each in observations:
-        parts[each.scenario].append(each)
-    lanes: dict[str, list[Lane]] = defaultdict(list)
+    for observation in observations:
+        parts[observation.scenario].append(observation)
     needs = all_needs(observations)
+    by_drill: dict[str, list[Lane]] = defaultdict(list)
     for turn in turns_in(observations, inventory):
-        began_s = turn.ended.detail["began_s"]
-        own = by_workload([each for each in parts[turn.drill] if began_s <= each.t_s <= turn.ended.t_s])
-        lanes[turn.drill] += (_since(began_s, each) for each in _of_turn(turn, own, needs, counts))
-    lanes[ops.UPGRADE] += _of_upgrade(parts[ops.UPGRADE], inventory, counts)
-    return tuple(Timeline(drill, tuple(sorted(own, key=_rank))) for drill, own in lanes.items() if own)
+        by_drill[turn.drill] += _TurnLanes(turn, parts[turn.drill], needs, loss_counts).lanes()
+    by_drill[ops.UPGRADE] += _lanes_of_upgrade(parts[ops.UPGRADE], inventory, loss_counts)
+    return tuple(Timeline(drill, tuple(sorted(lanes, key=_worst_first))) for drill, lanes in by_drill.items() if lanes)
 
 
-def _rank(lane: Lane) -> tuple[int, bool, bool, int, float, str]:
+def _worst_first(lane: Lane) -> tuple[int, bool, bool, int, float, str]:
     lost = len(lane.writes.lost_s) if lane.writes and lane.writes.is_finding else 0
-    return -lost, lane.is_back, lane.asked != REQUESTS or not lane.failed, -lane.failed, -lane.downtime_s, lane.subject
+    has_failed_requests = lane.asked == REQUESTS and lane.failed > 0
+    return -lost, lane.is_back, not has_failed_requests, -lane.failed, -lane.downtime_s, lane.subject
 
 
-def _of_turn(
-    turn: Turn,
-    seen: Mapping[str, Sequence[Observation]],
-    needed: Mapping[str, set[str]],
-    counts: Mapping[str, Sequence[Result]],
-) -> Iterator[Lane]:
-    """Those that it hit, their clients, and any other that suffered."""
-    drills = {each: drill for each in turn.hit for drill in drills_in(seen.get(each, ())) if drill.took_place}
-    if not drills:
-        return
-    # A drill may first restart pods to prepare its fault.
-    first_s = min(each.injected.t_s for each in drills.values())
-    for subject in sorted({*drills, *turn.services, *(target for op, target in turn.seen if op == ops.POD)}):
-        own, drill = seen.get(subject, ()), drills.get(subject)
-        needs = [name for name in drills for held in turn.of(ops.HELD, name) if subject in held.detail["clients"]]
-        needs = needs or [name for name in drills if name in needed.get(subject, ())]
-        faults = [drill] if drill else [drills[name] for name in needs or drills]
-        fault_s = min(each.injected.t_s for each in faults), max(each.healed.t_s for each in faults)
-        sent = [each for service in turn.services.get(subject, ()) for each in turn.of(ops.REQUEST, service)]
-        sent = [
-            each
-            for each in _with_baseline(sent, turn.fault_s)
-            if each.outcome is Outcome.OK or each.t_s + each.detail["latency_s"] >= first_s
-        ]
-        lane = _lane(subject, own, sent, (*fault_s, turn.ended.t_s), counts)
-        downtime_s = (drill.outage_s if drill and not drill.facts.stops_all_pods else None) or 0.0
-        lane = replace(
-            lane,
-            restarts_s=tuple(each.t_s for each in turn.changes(subject, Change.RESTARTED) if each.t_s >= first_s),
-            new_pods_s=tuple(each.t_s for each in turn.changes(subject, Change.CREATED)),
-            without=() if drill else tuple(needs or drills),
-            downtime_s=downtime_s if math.isfinite(downtime_s) else 0.0,
-            is_back=not turn.of(ops.STUCK, subject) and (drill is None or drill.healed.outcome is Outcome.OK),
+class _TurnLanes:
+    """The lanes of one turn. ``part``: all that its drill has recorded."""
+
+    def __init__(
+        self,
+        turn: Turn,
+        part: Sequence[Observation],
+        needs: Mapping[str, Collection[str]],
+        loss_counts: Sequence[Result],
+    ) -> None:
+        self._turn = turn
+        self._needs = needs
+        self._loss_counts = loss_counts
+        self._histories = by_workload(
+            observation for observation in part if turn.end.began_s <= observation.t_s <= turn.end.t_s
         )
-        if drill or needs or lane.failed or lane.restarts_s or not lane.is_back:
-            yield lane
+        self._drills = {
+            subject: drill
+            for subject in turn.hit
+            for drill in drills_in(self._histories.get(subject, ()))
+            if drill.took_place
+        }
+
+    def lanes(self) -> Iterator[Lane]:
+        """Those of the workloads that it hit, of their clients, and of any other that suffered."""
+        if not self._drills:
+            return
+        with_pod_changes = (target for op, target in self._turn.observations if op == ops.POD)
+        for subject in sorted({*self._drills, *self._turn.services, *with_pod_changes}):
+            lane = self._lane(subject)
+            has_suffered = lane.failed or lane.restarts_s or not lane.is_back
+            if subject in self._drills or self._hit_dependencies(subject) or has_suffered:
+                yield _since(self._turn.end.began_s, lane)
+
+    def _hit_dependencies(self, subject: str) -> list[str]:
+        outages = (outage for outage in self._turn.outages() if outage.target in self._drills)
+        held = [outage.target for outage in outages if subject in outage.clients]
+        return held or [workload for workload in self._drills if workload in self._needs.get(subject, ())]
+
+    def _lane(self, subject: str) -> Lane:
+        turn = self._turn
+        drill = self._drills.get(subject)
+        without = () if drill else tuple(self._hit_dependencies(subject) or self._drills)
+        faults = [drill] if drill else [self._drills[workload] for workload in without]
+        fault_s = min(fault.injection.t_s for fault in faults), max(fault.healing.t_s for fault in faults)
+        history = self._histories.get(subject, ())
+        asked, done = _operations(history, self._requests(subject))
+        return Lane(
+            subject=subject,
+            fault_s=fault_s,
+            end_s=turn.end.t_s,
+            asked=asked,
+            done=done,
+            writes=_writes(subject, history, self._loss_counts),
+            restarts_s=self._restarts_s(subject),
+            new_pods_s=tuple(creation.t_s for creation in turn.changes(subject, Change.CREATED)),
+            without=without,
+            downtime_s=_downtime_s(drill),
+            is_back=not turn.of(Stuck, subject) and (drill is None or drill.has_recovered),
+        )
+
+    @property
+    def _first_fault_s(self) -> float:
+        """When the first fault began. What fails earlier does not count: a drill may restart pods to prepare it."""
+        return min(drill.injection.t_s for drill in self._drills.values())
+
+    def _requests(self, subject: str) -> list[Request]:
+        first_fault_s = self._first_fault_s
+        requests = _on_counted_paths(self._turn.all_requests_to(subject), self._turn.fault_s)
+        return [request for request in requests if request.is_ok or request.ended_s >= first_fault_s]
+
+    def _restarts_s(self, subject: str) -> tuple[float, ...]:
+        restarts = self._turn.changes(subject, Change.RESTARTED)
+        return tuple(restart.t_s for restart in restarts if restart.t_s >= self._first_fault_s)
 
 
-def _of_upgrade(
-    observations: Sequence[Observation], inventory: Inventory, counts: Mapping[str, Sequence[Result]]
+def _downtime_s(drill: DrillRun | None) -> float:
+    """The downtime that a check has measured, if it has ended and is not the fault itself."""
+    if drill is None or drill.facts.stops_all_pods:
+        return 0.0
+    outage_s = drill.outage_s
+    return outage_s if outage_s and math.isfinite(outage_s) else 0.0
+
+
+def _lanes_of_upgrade(
+    observations: Sequence[Observation], inventory: Inventory, loss_counts: Sequence[Result]
 ) -> Iterator[Lane]:
-    seen = by_workload(observations)
-    for began in only(observations, ops.UPGRADE_BEGAN):
-        asked_s = [each.t_s for each in observations if each.op in {ledger_ops.WRITE, ops.REQUEST}]
-        for ended in only(observations, ops.UPGRADED):
-            services = (each for each in inventory.services if ended.target in {str(one.id) for one in each.workloads})
-            sent = [one for each in services for one in only(seen.get(str(each.id), ()), ops.REQUEST)]
-            times_s = began.t_s, ended.t_s, max([ended.t_s, *asked_s])
-            lane = _lane(ended.target, seen[ended.target], _with_baseline(sent, began.t_s), times_s, counts)
-            yield _since(min([began.t_s, *asked_s]), replace(lane, is_back=ended.outcome is not Outcome.FAILED))
+    began = UpgradeBegan.first_in(observations)
+    if began is None:
+        return
+    histories = by_workload(observations)
+    times_s = [observation.t_s for observation in observations if observation.op in {ledger_ops.WRITE, ops.REQUEST}]
+    for rollout in Upgraded.all_in(observations):
+        subject = rollout.target
+        services = _services_of(subject, inventory)
+        requests = [request for service in services for request in Request.all_in(histories.get(service, ()))]
+        asked, done = _operations(histories[subject], _on_counted_paths(requests, began.t_s))
+        lane = Lane(
+            subject=subject,
+            fault_s=(began.t_s, rollout.t_s),
+            end_s=max([rollout.t_s, *times_s]),
+            asked=asked,
+            done=done,
+            writes=_writes(subject, histories[subject], loss_counts),
+            is_back=rollout.outcome is not Outcome.FAILED,
+        )
+        yield _since(min([began.t_s, *times_s]), lane)
 
 
-def _with_baseline(sent: Sequence[Observation], fault_s: float) -> list[Observation]:
-    """All requests on the paths that the checks count."""
-
-    def route(request: Observation) -> tuple[str, int, str]:
-        return request.target, request.detail["port"], request.detail["path"]
-
-    counted = set(map(route, after_good_baseline(sent, fault_s)))
-    return [each for each in sent if route(each) in counted]
-
-
-def _lane(
-    subject: str,
-    seen: Sequence[Observation],
-    requests: Sequence[Observation],
-    times_s: tuple[float, float, float],
-    counts: Mapping[str, Sequence[Result]],
-) -> Lane:
-    """``times_s``: the fault's beginning and end, and the turn's end."""
-    kinds = {WRITES: only(seen, ledger_ops.WRITE), REQUESTS: requests, CHECKS: only(seen, ops.SAMPLE)}
-    asked = next((kind for kind, own in kinds.items() if own), CHECKS)
-    done = tuple(sorted((each.t_s, each.outcome) for each in kinds[asked]))
-    return Lane(subject, times_s[:2], times_s[2], asked, done, _writes(seen, counts.get(subject, ())))
-
-
-def _writes(seen: Sequence[Observation], results: Iterable[Result]) -> Writes | None:
-    """Only where a result has the same numbers: a check knows when a missing entry proves nothing."""
-    reads = [each.detail for each in seen if each.op in _READS and each.outcome is Outcome.OK]
-    if not reads:
-        return None
-    kept = {*reads[-1]["whole"], *reads[-1].get("broken", ())}
-    written = {each.detail["id"]: each.t_s for each in only(seen, ledger_ops.WRITE) if each.outcome is Outcome.OK}
-    lost_s = tuple(t_s for entry, t_s in written.items() if entry not in kept)
-    alike = [
-        each.status
-        for each in results
-        if (each.numbers.get("acknowledged"), each.numbers["lost"]) == (len(written), len(lost_s))
+def _services_of(subject: str, inventory: Inventory) -> list[str]:
+    return [
+        str(service.id)
+        for service in inventory.services
+        if any(str(workload.id) == subject for workload in service.workloads)
     ]
-    if Status.FAIL in alike and lost_s:
+
+
+def _on_counted_paths(requests: Sequence[Request], fault_s: float) -> list[Request]:
+    """All requests on the paths that the checks count, also those before the fault."""
+    routes = {request.route for request in after_good_baseline(requests, fault_s)}
+    return [request for request in requests if request.route in routes]
+
+
+def _operations(
+    history: Sequence[Observation], requests: Sequence[Request]
+) -> tuple[str, tuple[tuple[float, Outcome], ...]]:
+    """What a lane shows, and the time and outcome of each: test writes, or else requests, or else samples."""
+    if writes := only(history, ledger_ops.WRITE):
+        return WRITES, _times_and_outcomes(writes)
+    if requests:
+        return REQUESTS, _times_and_outcomes(requests)
+    return CHECKS, _times_and_outcomes(only(history, ops.SAMPLE))
+
+
+def _times_and_outcomes(operations: Iterable[Observation | Request]) -> tuple[tuple[float, Outcome], ...]:
+    return tuple(sorted((operation.t_s, operation.outcome) for operation in operations))
+
+
+def _writes(subject: str, history: Sequence[Observation], loss_counts: Iterable[Result]) -> Writes | None:
+    """The lost writes, if a result has the same numbers: only a check knows when a missing entry proves nothing."""
+    kept = _last_read(history)
+    if kept is None:
+        return None
+    written = acknowledged_writes(history)
+    lost_s = tuple(t_s for entry, t_s in written.items() if entry not in kept)
+    statuses = {
+        result.status
+        for result in loss_counts
+        if result.subject == subject
+        if (result.numbers.get("acknowledged"), result.numbers["lost"]) == (len(written), len(lost_s))
+    }
+    if Status.FAIL in statuses and lost_s:
         return Writes(len(written), lost_s, is_finding=True)
-    return Writes(len(written), lost_s, is_finding=False) if set(alike) == {Status.PASS} else None
+    return Writes(len(written), lost_s, is_finding=False) if statuses == {Status.PASS} else None
+
+
+def _last_read(history: Sequence[Observation]) -> set[str] | None:
+    """The entries that the server had after the drill or the upgrade; None if they were not read."""
+    reads = [{*read.whole, *read.broken} for read in LedgerRead.all_in(history) if read.is_ok]
+    reads += [set(read.data.whole) for read in DataRead.all_in(history) if read.data]
+    return reads[-1] if reads else None
 
 
 def _since(origin_s: float, lane: Lane) -> Lane:
-    def moved(times_s: Iterable[float]) -> tuple[float, ...]:
-        return tuple(max(0.0, each - origin_s) for each in times_s)
+    """The lane with its times counted from ``origin_s``."""
 
-    from_s, to_s, end_s = moved((*lane.fault_s, lane.end_s))
+    def shifted(t_s: float) -> float:
+        return max(0.0, t_s - origin_s)
+
+    from_s, to_s = lane.fault_s
     return replace(
         lane,
-        fault_s=(from_s, to_s),
-        end_s=end_s,
-        done=tuple((max(0.0, t_s - origin_s), outcome) for t_s, outcome in lane.done),
-        writes=lane.writes and replace(lane.writes, lost_s=moved(lane.writes.lost_s)),
-        restarts_s=moved(lane.restarts_s),
-        new_pods_s=moved(lane.new_pods_s),
+        fault_s=(shifted(from_s), shifted(to_s)),
+        end_s=shifted(lane.end_s),
+        done=tuple((shifted(t_s), outcome) for t_s, outcome in lane.done),
+        writes=replace(lane.writes, lost_s=tuple(map(shifted, lane.writes.lost_s))) if lane.writes else None,
+        restarts_s=tuple(map(shifted, lane.restarts_s)),
+        new_pods_s=tuple(map(shifted, lane.new_pods_s)),
     )

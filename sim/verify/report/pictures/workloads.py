@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from sim.manifests.discover.dependencies import dependencies
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Workload
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,21 +22,36 @@ class WorkloadRow:
 
 
 def workload_rows(inventory: Inventory) -> tuple[WorkloadRow, ...]:
-    needs, servers = dependencies(inventory), {each.workload.id: each.store.title for each in inventory.stateful}
-    workloads = {each.id: each for each in (*inventory.workloads, *(one.workload for one in inventory.operated))}
+    needs = dependencies(inventory)
+    software = {server.workload.id: server.store.title for server in inventory.stateful}
+    operated = (server.workload for server in inventory.operated)
+    workloads = {workload.id: workload for workload in (*inventory.workloads, *operated)}
     return tuple(
         WorkloadRow(
-            str(known),
-            None if each.runs_to_completion or known.kind == "DaemonSet" else each.replicas,
-            servers.get(known, ""),
-            tuple(sorted(str(one) for one in needs.get(known, ()) if one in workloads)),
+            subject=str(object_id),
+            pods=_pods(workload),
+            server=software.get(object_id, ""),
+            needs=tuple(sorted(str(needed) for needed in needs.get(object_id, ()) if needed in workloads)),
         )
-        for known, each in workloads.items()
+        for object_id, workload in workloads.items()
     )
+
+
+def _pods(workload: Workload) -> int | None:
+    return None if workload.runs_to_completion or workload.id.kind == "DaemonSet" else workload.replicas
 
 
 def short_names(subjects: Iterable[str]) -> dict[str, str]:
     """The shortest name of each that no other has: without kind and namespace, without kind, or whole."""
-    forms = {each: (each.partition(" ")[2].rpartition("/")[2], each.partition(" ")[2]) for each in subjects}
-    taken = Counter(form for own in forms.values() for form in set(own))
-    return {each: next((form for form in own if form and taken[form] == 1), each) for each, own in forms.items()}
+    candidates = {subject: _abbreviations(subject) for subject in subjects}
+    uses = Counter(name for names in candidates.values() for name in set(names))
+    return {
+        subject: next((name for name in names if name and uses[name] == 1), subject)
+        for subject, names in candidates.items()
+    }
+
+
+def _abbreviations(subject: str) -> tuple[str, str]:
+    """``web`` and ``shop/web``, for ``Deployment shop/web``."""
+    without_kind = subject.partition(" ")[2]
+    return without_kind.rpartition("/")[2], without_kind

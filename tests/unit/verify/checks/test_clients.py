@@ -11,11 +11,11 @@ import pytest
 from sim.checks import operations as ledger
 from sim.history import Observation, Outcome
 from sim.verify.checks.subjects import Subjects
-from sim.verify.checks.survives.availability import not_back
 from sim.verify.checks.survives.cascades import judge_cascades
 from sim.verify.checks.survives.cold_start import judge_cold_start
 from sim.verify.checks.survives.dropped_requests import judge_dropped
 from sim.verify.checks.survives.reconnects import judge_reconnects
+from sim.verify.checks.survives.recovery import judge_dropouts
 from sim.verify.checks.survives.sigterm import judge_stopping
 from sim.verify.events import operations as ops
 from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of, outcomes, seen, service, subject
@@ -316,5 +316,6 @@ def test_nothing_passes_without_evidence(check: Any) -> None:
 def test_a_pod_that_holds_its_peers_back_is_told_of_the_pod_management_policy(
     uncreated: int, reason: str, is_named: bool
 ) -> None:
-    cause = seen(ledger.FAULT, WEB, ok=False, reason=reason, message="", definite=False, uncreated=uncreated)
-    assert ("podManagementPolicy" in not_back(cause, "It is not back", {}, Subjects(SHOP)).mend) == is_named
+    down = seen(ops.DROPPED_OUT, WEB, ok=False, reason=reason, message="", definite=False, uncreated=uncreated)
+    (result,) = judge_dropouts([down], Subjects(SHOP))
+    assert ("podManagementPolicy" in result.mend) == is_named

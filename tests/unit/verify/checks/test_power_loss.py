@@ -8,12 +8,12 @@ import pytest
 
 from sim.checks import operations as ledger
 from sim.history import Outcome
-from sim.verify.checks.survives.availability import judge_survives
 from sim.verify.checks.survives.power_loss import judge_power_loss
+from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.drills import kill, power_loss
 from sim.verify.events import operations as ops
 from tests.unit.samples.stores_sample import on_pvc
-from tests.unit.samples.verify_live_sample import inventory_of, seen
+from tests.unit.samples.verify_live_sample import NOT_READY, inventory_of, seen
 
 MYSQL, POSTGRES = on_pvc("mysql:8.0", "/var/lib/mysql"), on_pvc("postgres:16", "/var/lib/postgresql/data")
 REDIS = on_pvc("redis:7", "/data", args=["--appendonly", "yes"])
@@ -89,7 +89,7 @@ def test_a_loss_inside_a_configured_window_is_a_warning_and_any_other_is_not(ser
 def test_a_server_that_does_not_start_again_is_an_error_unless_its_unsynced_log_explains_it(server, settings, expected):
     cause = {"reason": "CrashLoopBackOff", "message": "", "definite": True}
     down = [
-        replace(each, outcome=Outcome.FAILED, detail={**each.detail, **cause})
+        replace(each, outcome=Outcome.FAILED, detail={**each.detail, **NOT_READY, **cause})
         if each.detail.get("phase") == "heal"
         else each
         for each in history(server, settings)[:-1]
@@ -108,8 +108,10 @@ def test_the_finding_has_the_count_and_the_setting():
 
 def test_without_evidence_nothing_passes():
     def unless(op):
-        failed = (replace(e, outcome=Outcome.INDETERMINATE) if e.op == op else e for e in history(MYSQL, SAFE))
-        return outcome(judged(MYSQL, list(failed)))
+        observations = history(MYSQL, SAFE)
+        index = [observation.op for observation in observations].index(op)
+        observations[index] = replace(observations[index], outcome=Outcome.INDETERMINATE)
+        return outcome(judged(MYSQL, observations))
 
     assert not list(judge_power_loss((), inventory_of(MYSQL)))
     assert "writes-lost" not in unless(ledger.FAULT)

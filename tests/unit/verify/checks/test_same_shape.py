@@ -9,9 +9,10 @@ import pytest
 from sim.history import Observation
 from sim.result import Result
 from sim.verify.checks.coverage import coverage_of
-from sim.verify.checks.survives.availability import DRAINED, judge_survives
 from sim.verify.checks.survives.same_shape import with_same_shapes
+from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
+from sim.verify.events.drill_names import DRAINED
 from tests.unit.samples.verify_live_sample import inventory_of, outcomes, seen, subject
 from tests.unit.verify.checks.test_survives import DATABASE, SHOP, with_ledger
 

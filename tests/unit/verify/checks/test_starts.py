@@ -11,7 +11,7 @@ from sim.backends.kubernetes.drilled import STAND_IN, Provided
 from sim.clock import SystemClock
 from sim.history import History, Observation, Outcome
 from sim.verdict import Fidelity, Status
-from sim.verify.checks.starts import judge_starts
+from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.cluster.not_ready import cause_of
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.deployment.adaptations import Supply, adapt

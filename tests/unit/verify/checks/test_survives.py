@@ -11,10 +11,21 @@ from sim.checks import operations as ledger
 from sim.errors import BadInput
 from sim.history import Observation, Outcome
 from sim.verdict import Status
-from sim.verify.checks.survives.availability import DRAINED, judge_survives, lost_with_its_pod
+from sim.verify.checks.survives.durability import lost_with_its_pod
+from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
+from sim.verify.events.drill_names import DRAINED
 from sim.verify.observers.http_load import target_of
-from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of, outcomes, seen, service, subject
+from tests.unit.samples.verify_live_sample import (
+    NOT_READY,
+    Object,
+    deployment,
+    inventory_of,
+    outcomes,
+    seen,
+    service,
+    subject,
+)
 
 _ON_EMPTY_DIR = {"volumeMounts": [{"name": "data", "mountPath": "/var/lib/mysql"}]}
 DATABASE = deployment("db", "mysql:8.0", 1, {"volumes": [{"name": "data", "emptyDir": {}}]}, **_ON_EMPTY_DIR)
@@ -98,7 +109,7 @@ def test_writes_survive_only_with_a_ledger_its_control_and_its_inventory(
 def test_a_rollout_that_does_not_finish_has_lost_nothing() -> None:
     cause: Object = {"reason": "FailedAttachVolume", "message": "", "definite": True}
     history = [
-        replace(each, outcome=Outcome.FAILED, detail={**each.detail, **cause})
+        replace(each, outcome=Outcome.FAILED, detail={**each.detail, **NOT_READY, **cause})
         if each.detail.get("phase") == "heal"
         else each
         for each in with_ledger(loses=False)
@@ -163,6 +174,11 @@ def test_a_running_workload_that_no_chosen_drill_suits_is_not_checked(
     assert (found.status, found.beyond_fidelity) == (Status.UNKNOWN, is_excused)
 
 
+def _not_injected(**why: Any) -> list[Observation]:
+    *before, injection, healing = drill(WEB, gap_s=0)
+    return [*before, replace(injection, outcome=Outcome.FAILED, detail={**injection.detail, **why}), healing]
+
+
 def _altered(history: list[Observation], op: str, outcome: Outcome | None = None, **detail: Any) -> list[Observation]:
     """With other details, and perhaps another outcome, in each observation of that operation."""
     return [
@@ -212,14 +228,14 @@ def test_a_pod_that_does_not_return_gets_the_fix_of_its_cause(
 
 def test_overlapping_pdbs_are_named_as_what_blocks_the_drain() -> None:
     refusal = "This pod has more than one PodDisruptionBudget"
-    history = _altered(drill(WEB, gap_s=0), ledger.FAULT, Outcome.FAILED, by_budget=True, evidence=refusal)
+    history = _not_injected(by_budget=True, evidence=refusal)
     (result,) = judge_survives(history, SHOP)
     assert (result.status, "only one PodDisruptionBudget" in result.mend) == (Status.FAIL, True)
 
 
 @pytest.mark.parametrize("left_out", [True, False])
 def test_a_fault_that_was_not_injected_is_unknown_and_excused_only_if_it_was_left_out(left_out: bool) -> None:
-    history = _altered(drill(WEB, gap_s=0), ledger.FAULT, Outcome.FAILED, left_out=left_out)
+    history = _not_injected(left_out=left_out)
     (result,) = (result for result in judge_survives(history, SHOP) if result.rule.name == "does-not-recover")
     assert (result.status, result.beyond_fidelity) == (Status.UNKNOWN, left_out)
 

@@ -14,7 +14,7 @@ from sim.verify.checks.against import compare_results
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.checks.predicted.upgrade import upgrade_results
-from sim.verify.checks.survives.upgrade import judge_upgrade
+from sim.verify.checks.survives.upgrade.judge import judge_upgrade
 from sim.verify.events import operations as ops
 from tests.unit.samples.verify_live_sample import (
     Object,

@@ -20,8 +20,8 @@ from sim.verify.checks.isolated.connections import judge_isolated
 from sim.verify.checks.isolated.host_names import judge_needs
 from sim.verify.checks.judge import LIVE_STEPS, Evidence, judge_step
 from sim.verify.checks.outcome import overall_status
-from sim.verify.checks.starts import judge_starts
-from sim.verify.checks.survives.availability import judge_survives
+from sim.verify.checks.starts.judge import judge_starts
+from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.applying import Manifests
 from sim.verify.deployment.operators import is_operators_host, made_by_operators

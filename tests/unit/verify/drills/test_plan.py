@@ -12,7 +12,7 @@ from sim.backends.kubernetes.resources import PODS
 from sim.backends.kubernetes.shared.cluster import Remit
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.result import Result, Step
-from sim.verify.checks.survives.availability import judge_survives
+from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.drills.drill import Drill
 from sim.verify.drills.plan import Planned, allowed_drills, plan
 from sim.verify.drills.survey import Pdb, Survey

@@ -14,7 +14,7 @@ from sim.result import Result, Step
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.fast import SLOW_SERVER
 from sim.verify.checks.isolated.connections import AS_WRITTEN
-from sim.verify.checks.starts import NOT_STARTED
+from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.reconnects import NO_RECONNECT
 from sim.verify.incremental.choice import Choice
 from sim.verify.incremental.digests import Digests, Signer, package_digest, stable_objects

@@ -12,7 +12,8 @@ from sim.result import Result, Rule, Severity, Step
 from sim.verify.causes.links import LINKS
 from sim.verify.causes.tracer import Tracer
 from sim.verify.checks.isolated.host_names import UNREACHABLE
-from sim.verify.checks.starts import DEAD_PORT, NOT_STARTED
+from sim.verify.checks.starts.service_ports import DEAD_PORT
+from sim.verify.checks.starts.workloads import NOT_STARTED
 from tests.unit.samples.repositories import deployment, made, service
 
 _WEB = "Deployment web"

@@ -1,0 +1,65 @@
+"""Step 3: objects that the API server has rejected, and images that are not available."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from sim.facts import Facts
+from sim.history import Observation
+from sim.manifests.discover.model import Workload
+from sim.result import Details, Origin, Result, Rule, Severity, Step
+from sim.servers.container import FieldPath
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.events.start import ApplyRejected, ImageUnavailable
+
+NOT_APPLIED = Rule(
+    "not-applied",
+    Step.STARTS,
+    Severity.ERROR,
+    "An object could not be applied",
+    finds="The API server rejected an object when sim applied the manifests. A kind whose CRD the cluster lacks, "
+    "such as an HTTPRoute, is not checked.",
+    reason="`kubectl apply` fails on the same object, and whatever depends on it does not work.",
+    mend="Correct the field in the quoted error; `kubectl apply --dry-run=server` reproduces it.",
+)
+NO_IMAGE = Rule(
+    "image-missing",
+    Step.STARTS,
+    Severity.ERROR,
+    "An image does not exist in its registry",
+    promise="Images are available",
+    finds="The registry answered that it does not have a container's image or tag.",
+    reason="Every new pod stays in ImagePullBackOff. Pods that still run from a node's image cache hide that until "
+    "they move.",
+    mend="Correct the image's name or tag, or push it. If the repository has its Dockerfile, use --build.",
+)
+
+
+def judge_rejections(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
+    for rejection in ApplyRejected.all_in(observations):
+        subject, error = rejection.target, rejection.message
+        details: Details = {"place": subjects.place(subject)}
+        if rejection.no_operator:
+            message = "This cluster has no operator for its kind, so nothing was created from it."
+            yield NOT_APPLIED.unknown(subject, message, error, **details | NOT_CHECKED)
+        else:
+            details["facts"] = Facts(quotes=(error,))
+            yield NOT_APPLIED.failed(subject, "The API server rejected it.", error, **details)
+
+
+def judge_images(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
+    """The images that are absent or failed to build. One that only needs consent has the stand-in's result."""
+    for unavailable in ImageUnavailable.all_in(observations):
+        subject, image = unavailable.target, unavailable.image
+        field = _image_field(subjects.workloads[subject], image)
+        details: Details = {"place": subjects.place(subject, *field), "aspect": image}
+        evidence = unavailable.evidence.splitlines()[-3:]
+        if unavailable.is_absent:
+            yield NO_IMAGE.failed(subject, f"The registry does not have {image}.", *evidence, **details)
+        elif unavailable.build_failed:
+            details |= {"origin": Origin.IMAGES, "mend": "Build it yourself, and pass it with --image."}
+            yield NO_IMAGE.unknown(subject, f"{image}: {unavailable.message}.", *evidence, **details)
+
+
+def _image_field(workload: Workload, image: str) -> FieldPath:
+    return next(((*container.path, "image") for container in workload.containers if container.image == image), ())

@@ -1,0 +1,78 @@
+"""Step 5: pods that cannot be evicted, and pods that cannot move to another node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from sim.history import Observation
+from sim.manifests.audit.rules import budgets
+from sim.result import Details, Result, Rule, Severity, Step
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.survives.drill_runs import DrillRun
+from sim.verify.events.drill_names import DRAINED
+from sim.verify.events.drills import DrillSubject, Injection, Spared
+
+DRAIN_BLOCKED = Rule(
+    "drain-blocked",
+    Step.SURVIVES,
+    Severity.ERROR,
+    budgets.DRAIN_BLOCKED.title,
+    finds=budgets.DRAIN_BLOCKED.finds,
+    reason=budgets.DRAIN_BLOCKED.reason,
+    mend="Let its PodDisruptionBudget allow one eviction: maxUnavailable: 1, or more replicas than minAvailable.",
+)
+CANNOT_MOVE = Rule(
+    "pod-cannot-move",
+    Step.SURVIVES,
+    Severity.WARNING,
+    "A pod cannot move to another node",
+    finds="A pod's PVC is bound to a `local` or `hostPath` PersistentVolume, or its replacement was unschedulable "
+    "while its node was cordoned.",
+    reason="The pod is down for as long as its node is, during every node upgrade, and permanently if the node is "
+    "lost.",
+    mend="Relax the nodeSelector or nodeAffinity that ties it to one node, or use a network-attached volume.",
+)
+_OF_THESE_NODES = ("anti-affinity", "Insufficient", "topology spread", "free ports")
+
+
+def eviction_refused(injection: Injection, details: Details) -> Result:
+    """The finding for an eviction that a PDB has refused."""
+    refusal = injection.evidence
+    if "more than one" in refusal:  # the API server's words
+        details = details | {"mend": "Let only one PodDisruptionBudget select its pods."}
+    message = "Its pod is never evicted, although all its pods are ready."
+    return DRAIN_BLOCKED.failed(injection.target, message, refusal, **details)
+
+
+def judge_skipped_evictions(history: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
+    """The same finding in the user's cluster, where no eviction is tried if the PDB's status says how it would end."""
+    blocked = [spared for spared in Spared.all_in(history) if spared.reason.blocks_drains]
+    if not blocked:
+        return
+    subject = blocked[0].target
+    yield DRAIN_BLOCKED.failed(
+        subject,
+        "Its pod would never be evicted, although all its pods are ready.",
+        blocked[0].reason.why,
+        f"so these drills were skipped: {', '.join(spared.drill for spared in blocked)}",
+        aspect=DRAINED,
+        place=subjects.place(subject),
+    )
+
+
+def judge_node_binding(
+    workload: DrillSubject, drills: Sequence[DrillRun], subjects: Subjects, *, shared: bool
+) -> Iterator[Result]:
+    """A result if its volume or its scheduling constraints tie the workload to one node."""
+    subject = workload.target
+    stranded = [drill.injection.stranded for drill in drills if drill.injection.stranded]
+    details: Details = {"place": subjects.place(subject)}
+    if volume := workload.node_bound:
+        details["mend"] = "Use a StorageClass whose volumes can be attached to other nodes, or replicate the data."
+        yield CANNOT_MOVE.failed(subject, f"Its data is on {volume}, which stays on its node.", *stranded, **details)
+    elif stranded and not shared and any(words in stranded[0] for words in _OF_THESE_NODES):
+        message = "Its new pod was unschedulable during the drain, but your nodes may differ from sim's three."
+        yield CANNOT_MOVE.unknown(subject, message, stranded[0], **details | NOT_CHECKED)
+    elif stranded:
+        message = "Its new pod was unschedulable for as long as its node was cordoned."
+        yield CANNOT_MOVE.failed(subject, message, stranded[0], **details)

@@ -1,0 +1,106 @@
+"""Step 5: whether each workload has all its pods again after a drill."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from sim.facts import Facts
+from sim.history import Observation
+from sim.result import Details, Result, Rule, Severity, Step
+from sim.verify.checks.contention import doubt_of, shortage_behind
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, not_ready_evidence, not_ready_facts
+from sim.verify.checks.survives.drain import eviction_refused
+from sim.verify.checks.survives.drill_runs import DrillRun
+from sim.verify.events import operations as ops
+from sim.verify.events.common import NotReady
+from sim.verify.events.drills import DrillSubject, DroppedOut, Healing
+from sim.verify.events.start import Start
+
+NO_RETURN = Rule(
+    "does-not-recover",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "A workload does not recover",
+    promise="Workloads recover by themselves",
+    finds="After a drill, a workload does not get all of its pods back, is not Ready again although its server is, or "
+    "does not finish its rollout. It is a warning if pod anti-affinity leaves no node for the new pod.",
+    reason="A routine restart, drain or deployment becomes an outage that needs manual repair.",
+    mend="It started once, so look in the quoted event or log for state from that run: a lock file, lost data, a "
+    "held volume.",
+)
+_WAITS_FOR_PEERS = (
+    "Its other pods are created only once this one is Ready. If it waits for them, set podManagementPolicy: Parallel."
+)
+_VOLUME_IN_USE = "Use the strategy Recreate, or a StatefulSet: the new pod needs the volume that the old one holds."
+
+
+def judge_recoveries(workload: DrillSubject, drills: Sequence[DrillRun], subjects: Subjects) -> Iterator[Result]:
+    """One PASS for all drills from which it has recovered, and a result for each of the others."""
+    subject = workload.target
+    details: Details = {"place": subjects.place(subject), "fidelity": workload.fidelity}
+    if recovered := [drill.name for drill in drills if drill.took_place and drill.has_recovered]:
+        yield NO_RETURN.passed(subject, f"It had all its pods again after: {', '.join(recovered)}.", **details)
+    for drill in drills:
+        of_drill = details | {"aspect": drill.name, "facts": Facts(drills=(drill.name,))}
+        if result := _without_recovery(drill, of_drill, subjects):
+            yield result
+
+
+def _without_recovery(drill: DrillRun, details: Details, subjects: Subjects) -> Result | None:
+    subject, injection = drill.subject, drill.injection
+    if injection.by_budget:
+        return eviction_refused(injection, details)
+    if injection.left_out:
+        return NO_RETURN.unknown(subject, f"Not drilled ({drill.name}): {injection.evidence}.", **details | NOT_CHECKED)
+    if not drill.took_place:
+        message = f"The drill did not take place ({drill.name})."
+        return NO_RETURN.unknown(subject, message, injection.evidence, **details)
+    if drill.healing.cause and drill.facts.judges_recovery:
+        what = drill.facts.not_back or f"It did not recover ({drill.name})"
+        return not_back(drill.healing, drill.healing.cause, what, details, subjects)
+    return None
+
+
+def judge_dropouts(history: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
+    for dropout in DroppedOut.all_in(history):
+        details: Details = {"aspect": "others disrupted", "place": subjects.place(dropout.target)}
+        yield not_back(dropout, dropout.cause, "It is not Ready again after others were disrupted", details, subjects)
+
+
+def not_disrupted(workload: DrillSubject, history: Sequence[Observation], subjects: Subjects) -> Result:
+    """The UNKNOWN of a workload that did not run, or had no drill."""
+    lacks_an_operator = any(start.operators_object for start in Start.all_in(history))
+    details: Details = {"place": subjects.place(workload.target), "beyond_fidelity": lacks_an_operator}
+    if not workload.is_ok:
+        why = "it was not running"
+    elif workload.no_drill:
+        why = "none of the drills that ran applies to it"
+        details |= NOT_CHECKED
+    else:
+        why = "no drill of it was finished"
+    return NO_RETURN.unknown(workload.target, f"It was not disrupted: {why}.", **details)
+
+
+def not_back(event: Healing | DroppedOut, cause: NotReady, what: str, details: Details, subjects: Subjects) -> Result:
+    """The result of a workload that is not Ready again at that event. ``what`` begins its message."""
+    subject = event.target
+    message = f"{what}: {cause.reason}."
+    evidence = not_ready_evidence(cause)
+    drills = () if event.part == ops.SURVIVES else (event.part,)
+    details = details | {"facts": not_ready_facts(cause, *drills)}
+    if doubt := doubt_of(cause):
+        return NO_RETURN.unknown(subject, message, *evidence, doubt, **details | {"shortage": shortage_behind(cause)})
+    return NO_RETURN.failed(subject, message, *evidence, **details | _advice(subject, cause, subjects))
+
+
+def _advice(subject: str, cause: NotReady, subjects: Subjects) -> Details:
+    """The fix for a cause that has one of its own."""
+    if cause.reason == "Unschedulable" and "anti-affinity" in cause.message:
+        return {"severity": Severity.WARNING, "mend": "Keep a spare node, or set maxUnavailable to 1."}
+    if cause.reason == "FailedAttachVolume":
+        return {"mend": _VOLUME_IN_USE, "place": subjects.place(subject, "spec", "strategy")}
+    if cause.uncreated and cause.reason in {"Unhealthy", "NotReady"}:
+        return {"mend": _WAITS_FOR_PEERS, "place": subjects.place(subject, "spec", "podManagementPolicy")}
+    if cause.reason == "NoController":
+        return {"mend": "Make it a Deployment or a StatefulSet."}
+    return {}

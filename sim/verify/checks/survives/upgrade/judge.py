@@ -1,0 +1,103 @@
+"""All results of the upgrade, and those of its updates and rollouts themselves."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from sim.history import Observation, Outcome
+from sim.manifests.discover.inventory import Inventory
+from sim.result import Details, Result, Rule, Severity, Step, measured
+from sim.support.wording import counted
+from sim.verify.checks.contention import doubt_of, shortage_behind
+from sim.verify.checks.predicted import upgrade as predicted
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, not_ready_evidence, not_ready_facts
+from sim.verify.checks.survives.drill_runs import by_workload
+from sim.verify.checks.survives.upgrade.data import judge_data
+from sim.verify.checks.survives.upgrade.logins import judge_logins
+from sim.verify.checks.survives.upgrade.services import judge_answers, judge_downtime
+from sim.verify.events.upgrade import (
+    Answers,
+    DataRead,
+    Login,
+    ServiceGap,
+    Update,
+    UpgradeBegan,
+    Upgraded,
+    UpgradeLeftOut,
+)
+
+REJECTED, STALLS = measured(predicted.REJECTED), measured(predicted.STALLS)
+NOT_TRIED = Rule(
+    f"{predicted.PREFIX}not-tried",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "The upgrade was not tested",
+    finds="With `--against`: the upgrade drill could not run, for example because the old version is a report, or with "
+    "`--context`. This is not checked or UNKNOWN, and never fails.",
+    reason="Both versions may work on an empty cluster while the upgrade from one to the other loses data or is "
+    "rejected.",
+    mend="Give --against a Git revision or a path, and run on sim's own cluster.",
+    can_fail=False,
+)
+_INVALID = "422"
+
+
+def judge_upgrade(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    """The results of the drill's own part of the history. Without an old side there is no such part."""
+    subjects = Subjects(inventory)
+    for omission in UpgradeLeftOut.all_in(observations):
+        yield NOT_TRIED.unknown("", f"The upgrade over data was not checked: {omission.why}.", **NOT_CHECKED)
+    began = UpgradeBegan.first_in(observations)
+    if began is None:
+        return
+    updates = Update.all_in(observations)
+    if updates and all(update.is_ok for update in updates):
+        yield REJECTED.passed("", f"The API server accepted the changes of {counted(len(updates), 'object')}.")
+    for history in by_workload(observations).values():
+        yield from _judge_object(history, began.t_s, subjects)
+
+
+def _judge_object(history: Sequence[Observation], began_s: float, subjects: Subjects) -> Iterator[Result]:
+    for update in Update.all_in(history):
+        yield from _judge_update(update, subjects)
+    for rollout in Upgraded.all_in(history):
+        yield _judge_rollout(rollout, subjects)
+    for read in DataRead.all_in(history):
+        yield judge_data(read, history, began_s, subjects)
+    yield from judge_logins(Login.all_in(history), subjects)
+    for answers in Answers.all_in(history):
+        yield judge_answers(answers, subjects)
+    for gap in ServiceGap.all_in(history):
+        yield judge_downtime(gap, history, began_s, subjects)
+
+
+def _judge_update(update: Update, subjects: Subjects) -> Iterator[Result]:
+    """The result of a rejected update, or of an accepted one that was predicted to be rejected."""
+    subject = update.target
+    field = update.immutable[0].split(".") if update.immutable else []
+    details: Details = {"place": subjects.place(subject, *field)}
+    if update.is_ok:
+        if update.immutable and update.as_written:
+            yield REJECTED.passed(subject, "Its update was accepted.", **details)
+    elif update.code == _INVALID:
+        message = "It cannot be applied over the old version, although it can on an empty cluster."
+        yield REJECTED.failed(subject, message, update.message, **details | {"severity": Severity.ERROR})
+    else:  # such as a larger PVC, which depends on the storage class
+        message = "sim's cluster did not accept its update, and yours may."
+        yield REJECTED.unknown(subject, message, update.message, **details | NOT_CHECKED)
+
+
+def _judge_rollout(rollout: Upgraded, subjects: Subjects) -> Result:
+    subject, cause = rollout.target, rollout.cause
+    details: Details = {"place": subjects.place(subject), "fidelity": rollout.fidelity}
+    if rollout.outcome is Outcome.INDETERMINATE or (rollout.is_ok and rollout.not_shown):
+        return STALLS.unknown(subject, f"Its upgrade was not checked: {rollout.not_shown}.", **details | NOT_CHECKED)
+    if cause is None:
+        message = "Its new pods became Ready." if rollout.replaced else "It is Ready, and kept its pods."
+        return STALLS.passed(subject, message, **details)
+    message = f"It starts on an empty cluster, but not over the old version: {cause.reason}."
+    evidence = not_ready_evidence(cause)
+    details["facts"] = not_ready_facts(cause)
+    if doubt := doubt_of(cause):
+        return STALLS.unknown(subject, message, *evidence, doubt, **details | {"shortage": shortage_behind(cause)})
+    return STALLS.failed(subject, message, *evidence, **details | {"severity": Severity.ERROR})

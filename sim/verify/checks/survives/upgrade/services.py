@@ -1,0 +1,130 @@
+"""Whether the Services stay up during the upgrade, and the applications answer after it."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from http import HTTPStatus
+
+from sim.checks.recovery import lasted
+from sim.history import Observation, Outcome
+from sim.result import Details, Result, Rule, Severity, Step
+from sim.support.wording import counted
+from sim.verify.checks.contention import shortage_in
+from sim.verify.checks.predicted import upgrade as predicted
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines
+from sim.verify.checks.survives.requests import after_good_baseline, failures_in_words, how_it_failed
+from sim.verify.events.clients import Request
+from sim.verify.events.upgrade import Answers, ServiceGap
+
+BREAKS_REQUESTS = Rule(
+    f"{predicted.PREFIX}breaks-requests",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "An application fails requests after the upgrade",
+    promise="Applications answer after the upgrade",
+    finds="With `--against`: a path that answered on the old version still fails 60 s after the new version was "
+    "applied over it.",
+    reason="Tests on an empty database pass, but production has the old version's schema and data, and fails as "
+    "soon as the release is deployed.",
+    mend="Add a migration for the schema, data or accounts that the old version has left behind.",
+)
+DOWNTIME = Rule(
+    f"{predicted.PREFIX}downtime",
+    Step.SURVIVES,
+    Severity.WARNING,
+    "A Service is down during the upgrade",
+    promise="Services stay up during the upgrade",
+    finds="With `--against`: while the new version is applied, a Service has no endpoints for 0.5 s, or fails every "
+    "request for 2 s. It is an error if the endpoints do not come back, and not checked where every rollout has that "
+    "downtime.",
+    reason="A Service changes at once, but its pods are replaced gradually. Users see errors during this one release.",
+    mend="Keep its selector and targetPort valid for both old and new pods, and roll out with maxUnavailable: 0.",
+)
+_NO_ENDPOINT_S = 0.5
+"""A shorter gap is the time between two updates of an EndpointSlice."""
+_NO_ANSWER_S = 2.0
+"""A shorter gap is the few requests that a rollout may drop."""
+
+
+def judge_answers(answers: Answers, subjects: Subjects) -> Result:
+    subject, failing = answers.target, answers.failing
+    details: Details = {"place": subjects.place(subject)}
+    if failing is None:
+        return BREAKS_REQUESTS.passed(subject, "Its pods answer the paths that they answered before.", **details)
+    message = f"GET {failing.path} worked before the upgrade, and still fails {failing.after_s:.0f} s after it."
+    evidence = (f"{failing.pod}: {how_it_failed(failing)}", *log_lines(failing.log))
+    if failing.failure == "timeout" and (shortage := shortage_in(failing)):
+        return BREAKS_REQUESTS.unknown(subject, message, *evidence, shortage, **details | {"shortage": shortage})
+    return BREAKS_REQUESTS.failed(subject, message, *evidence, **details)
+
+
+def judge_downtime(gap: ServiceGap, history: Sequence[Observation], began_s: float, subjects: Subjects) -> Result:
+    """The downtime of one Service: the time without an endpoint, or in which all requests on a path failed."""
+    sent = [request for request in Request.all_in(history) if request.port in gap.ports]
+    failures = _longest_failure(after_good_baseline(sent, began_s))
+    failing_s = _duration_s(failures)
+    outage_s = max(failing_s, gap.without_endpoint_s)
+    details: Details = {"place": subjects.place(gap.target), "numbers": {"outage_s": round(outage_s, 2)}}
+    evidence = [failures_in_words(failures)] if failures else []
+    if gap.outcome is Outcome.FAILED:
+        return _down(gap, "It has no endpoint since the upgrade.", evidence, details | {"severity": Severity.ERROR})
+    if gap.without_endpoint_s >= _NO_ENDPOINT_S:
+        message = f"It had no endpoint for {lasted(gap.without_endpoint_s * 1000)} while the new version was applied."
+        return _down(gap, message, evidence, details)
+    if failing_s < _NO_ANSWER_S:
+        return _not_seen_down(gap, sent, began_s, evidence, details)
+    message = f"Its requests failed for {lasted(failing_s * 1000)} while the new version was applied."
+    details["mend"] = "Let old and new pods both work during the rollout, and be Ready only when they do."
+    if (shortage := shortage_in(gap)) and any(request.failure == "timeout" for request in failures):
+        details["shortage"] = shortage
+        return DOWNTIME.unknown(gap.target, message, *evidence, shortage, **details | NOT_CHECKED)
+    return _down(gap, message, evidence, details)
+
+
+def _down(gap: ServiceGap, message: str, evidence: Sequence[str], details: Details) -> Result:
+    """FAIL, unless every rollout has that downtime."""
+    if gap.expected:
+        details = details | {"severity": Severity.WARNING, "mend": ""}
+        return DOWNTIME.unknown(gap.target, message, gap.expected, *evidence, **details | NOT_CHECKED)
+    return DOWNTIME.failed(gap.target, message, *evidence, **details)
+
+
+def _not_seen_down(
+    gap: ServiceGap, sent: Sequence[Request], began_s: float, evidence: Sequence[str], details: Details
+) -> Result:
+    """PASS, unless a path without a good baseline has failed for long."""
+    on_any_path = _longest_failure([request for request in sent if request.t_s >= began_s])
+    if _duration_s(on_any_path) >= _NO_ANSWER_S:
+        message = "Its requests failed during the upgrade, but some had done so before it, too."
+        return DOWNTIME.unknown(gap.target, message, failures_in_words(on_any_path), **details | NOT_CHECKED)
+    message = "It had an endpoint throughout"
+    if requests := after_good_baseline(sent, began_s):
+        message += f", and {counted(len(requests), 'request')} saw no downtime"
+    return DOWNTIME.passed(gap.target, f"{message}.", *evidence, **details)
+
+
+def _longest_failure(requests: Sequence[Request]) -> list[Request]:
+    """The longest streak of failures on one path. A probe's path may answer all the while."""
+    longest: list[Request] = []
+    longest_s = -math.inf
+    streaks: dict[tuple[str, int, str], list[Request]] = {}
+    for request in requests:
+        if not _shows_downtime(request):
+            streaks.pop(request.route, None)
+            continue
+        streak = streaks.setdefault(request.route, [])
+        streak.append(request)
+        if _duration_s(streak) > longest_s:
+            longest, longest_s = streak, _duration_s(streak)
+    return longest
+
+
+def _shows_downtime(request: Request) -> bool:
+    """Whether it got no answer or a server error. A path that the new program does not have is no downtime."""
+    is_server_error = request.status >= HTTPStatus.INTERNAL_SERVER_ERROR
+    return request.outcome is Outcome.FAILED and (bool(request.failure) or is_server_error)
+
+
+def _duration_s(requests: Sequence[Request]) -> float:
+    return requests[-1].t_s - requests[0].t_s if requests else 0.0

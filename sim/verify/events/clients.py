@@ -1,0 +1,96 @@
+"""The events of step 5 that tell how the applications have answered."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from sim.history import Observation
+from sim.verify.events import operations as ops
+from sim.verify.events.common import HttpAnswer
+from sim.verify.events.event import Event
+
+
+@dataclass(frozen=True, kw_only=True)
+class Sample(Event):
+    """Whether a workload answered at one moment of a drill."""
+
+    op = ops.SAMPLE
+
+    latency_s: float
+    left: int
+    """Its pods that had been Ready and were not ending."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Depends(Event):
+    """A workload that runs a program of the user's and is no server."""
+
+    op = ops.DEPENDS
+
+    on: tuple[str, ...]
+    """The workloads that it needs."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class RouteTried(Event, HttpAnswer):
+    """A path of a Service before the drills; OK if it is requested during them."""
+
+    op = ops.ROUTE
+
+
+@dataclass(frozen=True, kw_only=True)
+class Request(Event, HttpAnswer):
+    """A GET request to a Service, at the time when it was sent."""
+
+    op = ops.REQUEST
+
+    kept_alive: bool
+    retried: bool
+
+    @property
+    def ended_s(self) -> float:
+        return self.t_s + self.latency_s
+
+    @property
+    def route(self) -> tuple[str, int, str]:
+        return self.target, self.port, self.path
+
+
+@dataclass(frozen=True, kw_only=True)
+class FirstAnswer(Event, HttpAnswer):
+    """What a new pod answered as soon as it was Ready."""
+
+    op = ops.FIRST_ANSWER
+
+    pod: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class WorksAgain(Event):
+    """A program whose every pod answered well again after a drill."""
+
+    op = ops.WORKS
+
+
+@dataclass(frozen=True, kw_only=True)
+class Stuck(Event):
+    """A program that still failed long after a drill. OK if a restart of its pods helped; UNSURE without one."""
+
+    op = ops.STUCK
+
+    after_s: float
+    pods: int
+    """Those of its ``wanted`` pods that failed. ``pod``, ``answer`` and ``log`` are of the first."""
+    wanted: int
+    ready: bool
+    """They all stayed Ready."""
+    pod: str
+    answer: HttpAnswer | None
+    """None if it failed by not being Ready."""
+    log: str
+
+    @classmethod
+    def _values(cls, observation: Observation) -> dict[str, Any]:
+        """Reads the empty object that stands for no answer as None."""
+        return super()._values(observation) | {"answer": observation.detail["answer"] or None}

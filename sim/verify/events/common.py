@@ -1,0 +1,61 @@
+"""What the events of several steps have in common."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from sim.history import Outcome
+from sim.verify.events.event import Event, Record, inline_for
+
+DEADLOCK = "Deadlock"
+"""The ``reason`` of a server that has said that it waited in vain for its peers."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Timed(Record):
+    """A measurement that other work on the machine may have delayed."""
+
+    contention: tuple[tuple[float, ...], ...] | None = None
+    """The rows of a ``Contention``."""
+    outside_share: float | None = None
+    """What release 0.4 recorded instead: the share of the cores that others used."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class NotReady(Timed):
+    """Why a workload is not Ready."""
+
+    reason: str
+    """Kubernetes' word for it, such as CrashLoopBackOff."""
+    message: str
+    container: str
+    definite: bool
+    """It was seen to fail, and is not merely late."""
+    doubt: str
+    """Why a longer wait might have helped."""
+    uncreated: int
+    """The pods that its StatefulSet has not created yet."""
+    log: str
+    evidence: str
+    """The last network error in its log."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Awaited(Event):
+    """The end of a wait for a workload: OK if it is Ready, and otherwise with the ``cause``."""
+
+    cause: NotReady | None = field(default=None, metadata=inline_for(Outcome.FAILED, Outcome.INDETERMINATE))
+
+
+@dataclass(frozen=True, kw_only=True)
+class HttpAnswer(Record):
+    """How a GET request has ended."""
+
+    port: int
+    path: str
+    probe: bool
+    """The path is that of a probe."""
+    status: int
+    failure: str
+    """Why there is no complete answer: ``cut``, ``refused`` or ``timeout``. Empty if there is one."""
+    latency_s: float

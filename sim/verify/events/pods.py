@@ -1,0 +1,89 @@
+"""The changes of a workload's pods during a drill."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Any
+
+from sim.verify.events import operations as ops
+from sim.verify.events.event import Event
+
+
+class Change(StrEnum):
+    CREATED = "created"
+    READY = "ready"
+    UNREADY = "unready"
+    ENDING = "ending"
+    STOPPED = "stopped"
+    """A container of an ending pod has exited within the grace period."""
+    KILLED = "killed"
+    """It had not, and got SIGKILL."""
+    GONE = "gone"
+    RESTARTED = "restarted"
+    LIVENESS_FAILED = "liveness-failed"
+    LIVENESS_KILL = "liveness-kill"
+
+
+@dataclass(frozen=True, kw_only=True)
+class PodChange(Event):
+    """Any change. Those that have further fields also have a type of their own."""
+
+    op = ops.POD
+
+    pod: str
+    change: Change
+
+
+@dataclass(frozen=True, kw_only=True)
+class PodEnding(PodChange):
+    pre_stop: bool
+    """One of its containers has a preStop hook."""
+
+    @classmethod
+    def describes(cls, detail: Mapping[str, Any]) -> bool:
+        return bool(detail["change"] == Change.ENDING)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ContainerStop(PodChange):
+    """A container of an ending pod has exited, or was killed."""
+
+    container: str
+    exit_code: int
+    grace_s: int
+
+    @classmethod
+    def describes(cls, detail: Mapping[str, Any]) -> bool:
+        return detail["change"] in {Change.STOPPED, Change.KILLED}
+
+
+@dataclass(frozen=True, kw_only=True)
+class ContainerRestart(PodChange):
+    container: str
+    exit_code: int
+
+    @classmethod
+    def describes(cls, detail: Mapping[str, Any]) -> bool:
+        return bool(detail["change"] == Change.RESTARTED)
+
+
+@dataclass(frozen=True, kw_only=True)
+class LivenessFailure(PodChange):
+    container: str
+    timed_out: bool
+    message: str
+
+    @classmethod
+    def describes(cls, detail: Mapping[str, Any]) -> bool:
+        return bool(detail["change"] == Change.LIVENESS_FAILED)
+
+
+@dataclass(frozen=True, kw_only=True)
+class LivenessKill(PodChange):
+    container: str
+
+    @classmethod
+    def describes(cls, detail: Mapping[str, Any]) -> bool:
+        return bool(detail["change"] == Change.LIVENESS_KILL)

@@ -1,0 +1,106 @@
+"""The events of step 3, and those of the whole run."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from sim.verdict import Fidelity
+from sim.verify.events import operations as ops
+from sim.verify.events.common import Awaited
+from sim.verify.events.event import Event, Record, inline_if
+
+
+@dataclass(frozen=True, kw_only=True)
+class ClusterUsed(Event):
+    """Recorded once for a run."""
+
+    op = ops.CLUSTER
+
+    shared: bool
+    """It is the user's cluster, and not sim's own."""
+    command: str
+    """The one that verifies the same manifests locally."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class LeftOut(Event):
+    """What a step did not try; OK if on purpose."""
+
+    op = ops.LEFT_OUT
+
+    what: str
+    why: str
+    owed: bool
+    """Unless the step has other evidence, it is UNKNOWN."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ApplyRejected(Event):
+    op = ops.APPLY
+
+    message: str
+    no_operator: bool
+    """The cluster lacks the CRD of its kind."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ImageUnavailable(Event):
+    """A workload's image that could not be pulled or built."""
+
+    op = ops.IMAGE
+
+    image: str
+    message: str
+    evidence: str
+    option: str
+    """The option of the command that would supply it."""
+    is_absent: bool
+    """Its registry has answered that it does not have it."""
+    build_failed: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class Crash(Record):
+    """The earlier run of a server's container."""
+
+    exit_code: int
+    ended_at: str | None
+    log: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class Start(Awaited):
+    """Whether a workload became Ready, or a Job completed."""
+
+    op = ops.START
+
+    wanted: int
+    """The number of its pods."""
+    after_s: float | None
+    """None if somebody else had applied it."""
+    restarts: int
+    fidelity: Fidelity
+    own_program: bool
+    stand_ins: tuple[str, ...]
+    """The containers in which a stand-in runs."""
+    versions: Mapping[str, str]
+    """By container, the version that sim has supplied for its image."""
+    crash: Crash | None = field(default=None, metadata=inline_if("exit_code"))
+    log: str = ""
+    operators_object: str = ""
+    """The missing object that an operator would create."""
+    operators_hosts: tuple[str, ...] = ()
+    """Its variables that name a host which an operator would create."""
+    has_made_up_values: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class ServicePort(Event):
+    """Whether a port of a Service accepts a connection."""
+
+    op = ops.SERVICE_PORT
+
+    port: int
+    message: str
+    stand_in: bool

@@ -1,0 +1,122 @@
+"""The events of the drill ``upgrade``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from sim.history import Outcome
+from sim.verdict import Fidelity
+from sim.verify.events import operations as ops
+from sim.verify.events.common import HttpAnswer, NotReady, Timed
+from sim.verify.events.event import Event, Record, inline_for
+
+
+@dataclass(frozen=True, kw_only=True)
+class UpgradeLeftOut(Event):
+    op = ops.UPGRADE_LEFT_OUT
+
+    why: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class UpgradeBegan(Event):
+    op = ops.UPGRADE_BEGAN
+
+
+@dataclass(frozen=True, kw_only=True)
+class Update(Event):
+    """The API server's answer to an object that is new or has changed."""
+
+    op = ops.UPDATE
+
+    immutable: tuple[str, ...]
+    """The changed fields that are predicted to be rejected."""
+    as_written: bool = False
+    """They have changed in what sim applied, as they have in the manifests."""
+    code: str = ""
+    """The HTTP status of a rejection."""
+    message: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Upgraded(Event):
+    """Whether a workload is Ready after the upgrade; UNSURE if it was not before."""
+
+    op = ops.UPGRADED
+
+    fidelity: Fidelity
+    not_shown: str
+    """Why its being Ready proves nothing."""
+    replaced: bool = False
+    """All its pods are new."""
+    cause: NotReady | None = field(default=None, metadata=inline_for(Outcome.FAILED))
+
+
+@dataclass(frozen=True, kw_only=True)
+class ServiceGap(Event, Timed):
+    """For how long a Service had no endpoint during the upgrade; FAILED if it still has none."""
+
+    op = ops.SERVICE_GAP
+
+    without_endpoint_s: float
+    ports: tuple[int, ...]
+    """Those of the old version that the new one still has."""
+    expected: str
+    """Why every rollout has that downtime."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Login(Event):
+    """A login with one account. FAILED if it was rejected; UNSURE without an answer."""
+
+    op = ops.LOGIN
+
+    phase: str
+    """``ON_EMPTY_VOLUMES``, ``BEFORE`` or ``AFTER``. Only the last has the fields with a default."""
+    account: str
+    message: str
+    replaced: bool = False
+    """The server's pods are new."""
+    in_use: bool = False
+    """A new pod of a client has the account."""
+    is_stale: bool = False
+    """Only pods of the old version have it."""
+    is_new: bool = False
+    """It is the server's own, and the new version has added or changed it."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class KeptData(Record):
+    whole: tuple[str, ...]
+    """The test writes that are intact."""
+    moved: str
+    """How the place of its data has changed."""
+    fidelity: Fidelity
+    recreated: bool
+    """Its update was rejected, so sim deleted it and created it again."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class DataRead(Event):
+    """What a server has after the upgrade. FAILED if it could not be read; UNSURE if sim did not try."""
+
+    op = ops.DATA_READ
+
+    data: KeptData | None = field(default=None, metadata=inline_for(Outcome.OK))
+    message: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class FailingAnswer(HttpAnswer, Timed):
+    pod: str
+    log: str
+    after_s: float
+
+
+@dataclass(frozen=True, kw_only=True)
+class Answers(Event):
+    """Whether a program answers after the upgrade what it answered before."""
+
+    op = ops.ANSWERS
+
+    failing: FailingAnswer | None = field(default=None, metadata=inline_for(Outcome.FAILED, Outcome.INDETERMINATE))
