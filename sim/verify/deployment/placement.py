@@ -21,7 +21,9 @@ def crowd_one_node(cluster: DrilledCluster) -> None:
 def keep_new_pods_from(cluster: DrilledCluster, nodes: Collection[str]) -> None:
     """Unless they fit nowhere else. Without ``nodes`` it is taken back."""
     for node in cluster.api.items(NODES):
-        wanted = [each for each in _taints(node) if each not in _LEFT] + _LEFT * (name_of(node) in nodes)
+        wanted = [taint for taint in _taints(node) if taint not in _LEFT]
+        if name_of(node) in nodes:
+            wanted += _LEFT
         if wanted != _taints(node):
             cluster.api.patch(NODES, "", name_of(node), {"spec": {"taints": wanted}})
 

@@ -122,7 +122,7 @@ def keeping_ledgers(
         platform,
         consent,
         ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="ledger"),
-        as_letters(secrets.token_bytes()) * reused,
+        of_this_run=as_letters(secrets.token_bytes()) if reused else "",
     )
     try:
         yield ledgers

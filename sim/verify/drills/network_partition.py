@@ -44,7 +44,8 @@ def cut_off(
 def _script(peers: Sequence[Object], *, resets: bool) -> str:
     addresses = tuple(each["status"]["podIP"] for each in peers)
     rules = [Rule("input", addresses, 'iifname != "lo" counter drop')]  # a reset arrives there, in the peer's name
-    rules += [Rule("output", addresses, _RESET)] * resets
+    if resets:
+        rules.append(Rule("output", addresses, _RESET))
     return creation_script(_TABLE, [*rules, Rule("output", addresses)])
 
 
