@@ -47,13 +47,20 @@ def _own_clusters() -> set[str]:
     return {name for name in state.folders() if name.startswith("verify-")}
 
 
-@pytest.mark.gate
-def test_each_defect_is_found_and_no_other(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "drills",
+    [
+        # The gate has the other drills in runs of their own.
+        pytest.param(("--drills", "kill,drain,delete,rollout"), marks=pytest.mark.gate, id="routine"),
+        pytest.param((), id="all"),
+    ],
+)
+def test_each_defect_is_found_and_no_other(tmp_path: Path, drills: tuple[str, ...]) -> None:
     (tmp_path / "visitors.py").write_text(_LOCUSTFILE)
     load = ("--url", "http://orders", "--locustfile", str(tmp_path / "visitors.py"))
 
     done = subprocess.run(
-        _verify(_SHOP, tmp_path, "--skip", "1", "--json", *load), capture_output=True, text=True, check=False
+        _verify(_SHOP, tmp_path, "--skip", "1", "--json", *load, *drills), capture_output=True, text=True, check=False
     )
 
     assert done.returncode == 1, done.stderr
