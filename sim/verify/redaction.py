@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from sim.facts import Facts
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
 from sim.servers.kinds import STORES
@@ -58,7 +59,7 @@ class Redactor:
                 mend=clean[result.mend],
                 found=clean[result.found],
                 evidence=tuple(clean[line] for line in result.evidence),
-                facts=result.facts.with_texts(clean),
+                facts=_redacted_facts(result, clean),
             )
             for result in results
         ]
@@ -70,6 +71,15 @@ class Redactor:
 
     def _in_context(self, text: str) -> str:
         return self.everyday.sub(rf"\1{MARK}", text) if self.everyday else text
+
+
+def _redacted_facts(result: Result, clean: Mapping[str, str]) -> Facts:
+    """Its facts without secrets. A text that redaction has removed from the message is dropped here too.
+
+    It may be only a part of a secret, such as the host in ``host:port``, which no search for the whole value finds.
+    """
+    hidden = {text for text in result.facts.texts if text in result.message and text not in clean[result.message]}
+    return result.facts.with_texts({text: "" if text in hidden else clean[text] for text in result.facts.texts})
 
 
 def _texts_of(result: Result) -> tuple[str, ...]:

@@ -64,7 +64,8 @@ def test_each_defect_is_found_and_no_other(tmp_path: Path, drills: tuple[str, ..
     )
 
     assert done.returncode == 1, done.stderr
-    keep_run("shop", tmp_path / "latest")
+    if drills:  # only the gate's runs are recorded
+        keep_run("shop", tmp_path / "latest")
     results = json.loads(done.stdout)["results"]
 
     def named(status: str) -> set[tuple[str, str, str]]:

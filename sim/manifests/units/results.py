@@ -54,7 +54,8 @@ def _key(result: Result) -> Hashable:
     if result.place.file:
         kind = result.subject.partition(" ")[0]
         namespace, _, name = result.subject.rpartition(" ")[2].rpartition("/")
-        return outcome, kind, _details(result, lambda text: text.replace(name, "").replace(namespace, ""))
+        shorter, longer = sorted((name, namespace), key=len)  # one may contain the other: shop in shop-dev
+        return outcome, kind, _details(result, lambda text: text.replace(longer, "").replace(shorter, ""))
     if result.status is Status.UNKNOWN:  # no reason for it may be lost
         return outcome, result.subject, result.message
     return outcome, result.subject, _details(result, str)

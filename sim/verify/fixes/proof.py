@@ -109,7 +109,7 @@ class Prover:
         """The candidates for findings that appear once the ``earlier`` ones are in the copy."""
         applied = _kept(earlier)
         self._tree.write(self._texts(applied))
-        candidates = list(candidates_for(findings, trial.units, self._tree))
+        candidates = candidates_for(findings, trial.units, self._tree)
         for candidate in _kept(candidates):
             candidate.follows = [previous for previous in applied if previous.subjects & candidate.subjects]
         return candidates

@@ -15,6 +15,7 @@ from sim.report.groups import short_name
 from sim.result import Result, Severity, Step
 from sim.support.wording import counted, some
 from sim.verdict import Fidelity, Status
+from sim.verify.causes.edits import name_of
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.report.charts.connection_matrix import Matrix, connection_matrix
@@ -175,9 +176,7 @@ class Figures:
         """The client's name, with those of its Services that are named differently, and what happened to it."""
         name = self.name(client.program)
         services = [
-            service.rpartition("/")[2]
-            for service in client.services
-            if _without_kind(service) != _without_kind(client.program)
+            service.rpartition("/")[2] for service in client.services if name_of(service) != name_of(client.program)
         ]
         if services:
             name += f" (Service {some(services, 2)})"
@@ -191,11 +190,6 @@ def _failed(report: Report, matches: Callable[[Result], bool]) -> set[str]:
 
 def _is_error_in_a_drill(failure: Result) -> bool:
     return failure.rule.step is Step.SURVIVES and failure.severity is not Severity.WARNING
-
-
-def _without_kind(subject: str) -> str:
-    """``shop/web`` for ``Deployment shop/web``."""
-    return subject.rpartition(" ")[2]
 
 
 def _effects_on(client: Client) -> str:

@@ -1,0 +1,19 @@
+"""Facts are stored like messages, so they hide what a message hides."""
+
+from __future__ import annotations
+
+import pytest
+
+from sim.facts import Facts
+from sim.result import Rule, Severity, Step
+from sim.verify.redaction import Redactor
+
+_ADDRESS = "db.corp.example.com:5433"
+
+
+@pytest.mark.parametrize(("secret", "is_kept"), [(_ADDRESS, False), ("another-secret-51c7", True)])
+def test_the_parts_of_a_secret_value_do_not_stay_in_the_facts(secret: str, is_kept: bool) -> None:
+    facts = Facts(variable="DB_HOST", host="db.corp.example.com", values=("5433",))
+    finding = Rule("any", Step.ACCEPTED, Severity.ERROR, "").failed("Pod web", f"DB_HOST names {_ADDRESS}", facts=facts)
+    (redacted,) = Redactor.of([], {secret}).results([finding])
+    assert redacted.facts == (facts if is_kept else Facts(variable="DB_HOST", values=("",)))
