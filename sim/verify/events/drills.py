@@ -10,6 +10,7 @@ from typing import Any
 from sim.checks import operations as ledger_ops
 from sim.checks.outages import HEAL, INJECT
 from sim.history import ATTEMPT_MARK
+from sim.support.redaction import MARK
 from sim.verdict import Fidelity
 from sim.verify.events import operations as ops
 from sim.verify.events.common import Awaited, NotReady, Timed
@@ -192,3 +193,8 @@ class JobState(Event):
     """For the early run: how long it has run without its servers."""
     on: tuple[str, ...] = ()
     """For the early run: those servers."""
+
+    @classmethod
+    def describes(cls, detail: Mapping[str, Any]) -> bool:
+        """Leaves out one in which release 0.4 has redacted a Secret that is part of this word of sim's."""
+        return MARK not in detail["run"]

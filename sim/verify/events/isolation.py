@@ -19,7 +19,7 @@ class Canary(Event):
 
     before: Reach
     after: Reach
-    closed_as: Reach
+    closed_as: str
     """How the network has really answered. ``after`` counts a rejection as dropped."""
 
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
+from sim.support.redaction import MARK
 from sim.verify.events import operations as ops
 from sim.verify.events.event import Event
 
@@ -34,6 +35,11 @@ class PodChange(Event):
 
     pod: str
     change: Change
+
+    @classmethod
+    def describes(cls, detail: Mapping[str, Any]) -> bool:
+        """Leaves out one in which release 0.4 has redacted a Secret that is part of this word of sim's."""
+        return MARK not in detail["change"]
 
 
 @dataclass(frozen=True, kw_only=True)

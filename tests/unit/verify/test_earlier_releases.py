@@ -7,10 +7,13 @@ from dataclasses import replace
 import pytest
 
 from sim.facts import Facts
+from sim.history import Observation, Outcome
 from sim.result import Result
+from sim.support.redaction import MARK
 from sim.verify.causes.tracer import Tracer
 from sim.verify.checks.rules import rules_by_name
 from sim.verify.earlier_releases import with_facts
+from sim.verify.events.pods import PodChange
 
 _WEB, _DB = "Deployment shop/web", "Deployment shop/db"
 
@@ -75,3 +78,9 @@ def test_a_stored_prediction_is_not_taken_for_a_measurement() -> None:
     predicted = _stored("writes-lost", "Predicted: it loses data with its pod, because it has no volume.")
     assert (predicted.was_measured, _stored("writes-lost", "3 of 9 rows were lost.").was_measured) == (False, True)
     assert replace(predicted, facts=Facts()).was_measured
+
+
+@pytest.mark.parametrize(("change", "events"), [("ready", 1), (f"{MARK}y", 0)])
+def test_a_history_in_which_a_secret_has_garbled_a_word_still_opens(change: str, events: int) -> None:
+    observation = Observation(1.0, "rollout", "rig", PodChange.op, _WEB, Outcome.OK, {"pod": "web-1", "change": change})
+    assert len(PodChange.all_in([observation])) == events
