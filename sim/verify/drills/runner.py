@@ -196,7 +196,8 @@ class DrillRunner:
             return
         self.platform.say(f"{attempt.recorder.part}: {counted(len(workloads), 'workload')}")
         with self.clients.watching(attempt.recorder, drill.option, drill.facts, workloads) as watch:
-            recovered = self._disturb_and_restore(drill, attempt, watch)
+            with watch.disturbing():
+                recovered = self._disturb_and_restore(drill, attempt, watch)
             watch.await_programs(self.running, {workload.id for workload in workloads} - recovered)
         if not self._needs_safeguards:
             rolled_back = attempt.undos.keys() - recovered

@@ -25,6 +25,7 @@ from sim.verify.observers.http_requests import (
 from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
 from sim.verify.observers.request_paths import Route
+from sim.verify.observers.turn_observer import Disturbance, TurnObserver
 from sim.verify.options import LiveOptions
 
 Needs = Mapping[ObjectId, Collection[ObjectId]]
@@ -56,21 +57,35 @@ def needs_of(platform: Deployed) -> Needs:
 class Watch:
     """One turn of a drill. ``working``: the routes that answered well before the fault."""
 
-    recorder: Recorder
+    turn: Disturbance
     requests: Requests
     reconnecting: Reconnecting
+    observers: Sequence[TurnObserver]
     fault_s: float | None = None
     working: Sequence[Route] = ()
     hit: Collection[ObjectId] = ()
 
+    @contextmanager
+    def disturbing(self) -> Iterator[None]:
+        """Lasts from before the baseline until the fault is undone."""
+        with ExitStack() as stack:
+            for observer in self.observers:
+                stack.enter_context(observer.during(self.turn))
+            yield
+
     def fault_begins(self) -> None:
-        self.fault_s = self.recorder.clock.now_s()
+        for observer in self.observers:
+            observer.before_fault(self.turn)
+        self.fault_s = self.turn.recorder.clock.now_s()
         self.working = self.requests.working()
         self.reconnecting.note_ready_pods()
 
     def await_programs(self, running: Sequence[Workload], down: Collection[ObjectId]) -> None:
-        if self.hit:
-            self.reconnecting.await_programs(self.recorder, running, self.working, down)
+        if not self.hit:
+            return
+        self.reconnecting.await_programs(self.turn.recorder, running, self.working, down)
+        for observer in self.observers:
+            observer.after_fault(self.turn, down)
 
 
 @dataclass(slots=True)
@@ -81,6 +96,7 @@ class Clients:
     needs: Needs
     routes: Routes
     changes: PodChanges
+    observers: Sequence[TurnObserver] = ()
     reconnecting: Reconnecting = field(init=False)
 
     def __post_init__(self) -> None:
@@ -100,7 +116,7 @@ class Clients:
             self.changes.recorder = recorder
             stack.callback(setattr, self.changes, "recorder", between_drills)
             requests = stack.enter_context(requesting(platform, recorder, self.routes, replaced))
-            watch = Watch(recorder, requests, self.reconnecting)
+            watch = Watch(Disturbance(recorder, facts, workloads), requests, self.reconnecting, self.observers)
             stack.enter_context(greeting_new_pods(platform, recorder, self.routes.all, replaced))
             yield watch
         if watch.fault_s is not None:
@@ -125,6 +141,8 @@ def observing(platform: Deployed, recorder: Recorder, options: LiveOptions, need
     changes = PodChanges(platform, recorder)
     changes.start()
     try:
-        yield Clients(platform, needs, find_routes(platform, recorder, options), changes)
+        routes = find_routes(platform, recorder, options)
+        observers: list[TurnObserver] = []
+        yield Clients(platform, needs, routes, changes, observers)
     finally:
         changes.recorder = None

@@ -5,10 +5,14 @@ lines ``try ADDRESS PORT``, each answered by a line with the reason why no conne
 
 Or it is the line ``get`` and a line of JSON with HTTP clients. They send their GET requests from here, until each has
 sent its count or the connection ends. Their answers come back several times a second, as lines of JSON.
+
+Or it is the line ``send`` and any number of lines of JSON, each a whole HTTP request. Each is sent once, on a new
+connection, and its answer comes back as a line of JSON.
 """
 
 from __future__ import annotations
 
+import base64
 import http.client
 import json
 import queue
@@ -136,11 +140,58 @@ def _request(client: socket.socket, plans: list[dict[str, Any]]) -> None:
         stop.set()
 
 
+def _send_once(request: dict[str, Any]) -> dict[str, Any]:
+    answer: dict[str, Any] = {"status": 0, "headers": [], "body": "", "failure": "", "was_sent": False}
+    with closing(http.client.HTTPConnection(request["address"], request["port"], timeout=_CONNECT_S)) as connection:
+        try:
+            connection.connect()
+            connection.sock.settimeout(request["timeout_s"])
+            ends_s = time.monotonic() + request["timeout_s"]
+            answer["was_sent"] = True
+            body = base64.b64decode(request["body"]) or None
+            connection.request(request["method"], request["target"], body, request["headers"])
+            with connection.getresponse() as response:
+                answer.update(status=response.status, headers=response.getheaders())
+                answer["body"] = base64.b64encode(_body_of(response, ends_s, request["max_bytes"])).decode()
+        except _TooLongError:
+            answer["failure"] = "too long"
+        except (OSError, ValueError, http.client.HTTPException) as error:
+            answer["failure"] = _failure(error)
+    return answer
+
+
+class _TooLongError(Exception):
+    pass
+
+
+def _body_of(response: http.client.HTTPResponse, ends_s: float, max_bytes: int) -> bytes:
+    body = bytearray()
+    while chunk := response.read1(_CHUNK_BYTES):
+        body += chunk
+        if len(body) > max_bytes:
+            raise _TooLongError
+        if time.monotonic() > ends_s:
+            raise TimeoutError
+    if response.length:
+        raise http.client.IncompleteRead(b"")
+    return bytes(body)
+
+
+def _send_each(client: socket.socket) -> None:
+    client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    with client.makefile("rb") as requests:
+        for request in map(json.loads, requests):
+            client.sendall(json.dumps(_send_once(request)).encode() + b"\n")
+
+
 def _serve(client: socket.socket) -> None:
     with client, client.makefile("rb", buffering=0) as lines, suppress(OSError, ValueError):
         for line in lines:
             if line == b"get\n":
                 _request(client, json.loads(lines.readline()))
+                return
+            if line == b"send\n":
+                _send_each(client)
                 return
             verb, address, port = line.decode().split()
             if verb == "join":

@@ -1,0 +1,77 @@
+"""What an application keeps in a server or in its files, and the search for a journey's ids there."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+from enum import StrEnum
+
+ID_DIGITS = 5
+
+
+class Role(StrEnum):
+    """What it means that an entry is in a location."""
+
+    STORED = "stored"
+    """It has come to rest."""
+    QUEUED = "queued"
+    """It waits for a worker, or is parked as failed."""
+    IN_FLIGHT = "in-flight"
+    """A worker has taken it and not acknowledged it, so the broker would redeliver it."""
+    TRANSIENT = "transient"
+    """It is in a cache or a log, or expires."""
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Location:
+    """A part of a server or of a pod's files. Its ``name`` is the same for all entries, and tells no content.
+
+    ``kind`` is a noun such as table, list, keys, bucket, file or directory. ``name`` may be ``shop.orders``,
+    ``order:*`` or ``/data/shop.db``. ``table``: that in a database file.
+    """
+
+    kind: str
+    name: str
+    role: Role
+    table: str = ""
+
+    def __str__(self) -> str:
+        return f"table {self.table} in {self.name}" if self.table else f"{self.kind} {self.name}"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IdSearch:
+    """A search for the ids that consist of ``prefix``, in lower-case letters, and a number. It changes nothing."""
+
+    prefix: str
+    only: Collection[Location] = ()
+    """Where to look; everywhere if empty."""
+    max_bytes: int = 64 * 2**20
+    timeout_s: float = 15.0
+
+    def ids_in(self, data: bytes) -> set[str]:
+        pattern = rf"{self.prefix}[0-9]{{{ID_DIGITS}}}".encode()
+        return {found.decode() for found in re.findall(pattern, data)}
+
+
+@dataclass(frozen=True, slots=True)
+class SearchResult:
+    """``counts``: by location, how many of its rows, elements, objects, files or lines have each id.
+
+    Unless it ``is_complete``, a limit has ended the search, and an id that is missing may still be there.
+    """
+
+    counts: Mapping[Location, Counter[str]] = field(default_factory=dict)
+    is_complete: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class Backlog:
+    """The messages in a queue of a broker that cannot be searched without consuming them."""
+
+    queue: str
+    waiting: int
+    in_flight: int
+    consumers: int

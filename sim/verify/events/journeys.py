@@ -1,0 +1,94 @@
+"""The events of the journeys. Their target is no object of the manifests, but ``Journey NAME``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from sim.servers.usage import Location
+from sim.verify.events import operations as ops
+from sim.verify.events.event import Event, Record
+from sim.verify.events.servers import Write
+
+_KIND = "Journey "
+
+
+def journey_target(name: str) -> str:
+    return _KIND + name
+
+
+def journey_name(target: str) -> str:
+    return target.removeprefix(_KIND)
+
+
+@dataclass(frozen=True, order=True)
+class DataPlace(Record):
+    """A location in a workload's server or files."""
+
+    workload: str
+    location: Location
+
+
+@dataclass(frozen=True, kw_only=True)
+class JourneyTried(Event):
+    """A journey before any fault. OK if its writes arrive and a loss would be seen; UNSURE if it was left out."""
+
+    op = ops.JOURNEY
+
+    entries: tuple[str, ...] = ()
+    """The workloads behind the Service that takes its writes."""
+    request: str = ""
+    """The method and the path of its write."""
+    path: tuple[str, ...] = ()
+    """All workloads that its writes may pass, servers too."""
+    workers: tuple[str, ...] = ()
+    """Those of them that take work from a server, and are not called."""
+    queues: tuple[DataPlace, ...] = ()
+    stores: tuple[DataPlace, ...] = ()
+    """Where its first writes came to rest, as far as sim could see."""
+    allows_repeats: bool = False
+    message: str = ""
+    """Why it is not used."""
+    evidence: str = ""
+    fix: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class JourneyWrite(Write):
+    op = ops.JOURNEY_WRITE
+
+
+@dataclass(frozen=True, kw_only=True)
+class Tally(Record):
+    """How often each id that sim has looked for is in one store. Without a ``store``: in the answers to ``read``."""
+
+    store: DataPlace | None
+    usual: int
+    """How often a write was there before any fault."""
+    found: Mapping[str, int]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Unfinished(Record):
+    """The missing writes that one queue still has. A broker tells only their ``count``, and not their ``ids``."""
+
+    queue: DataPlace
+    count: int
+    ids: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, kw_only=True)
+class JourneyCounted(Event):
+    """A journey's writes after a turn of a drill. FAILED if they could not be counted; UNSURE if sim did not try."""
+
+    op = ops.JOURNEY_COUNT
+
+    hit: tuple[str, ...]
+    when: str
+    """As in ``DrillFacts``."""
+    tallies: tuple[Tally, ...] = ()
+    unfinished: tuple[Unfinished, ...] = ()
+    is_flowing: bool = True
+    """False if the writes that were sent after the drill have not arrived, either."""
+    waited_s: float = 0.0
+    message: str = ""
