@@ -16,6 +16,7 @@ from sim.servers.login import Login
 from sim.servers.messaging_protocol import OperationResult
 from sim.servers.persistence import UNEXPECTED, Persistence, RunningPod
 from sim.servers.tuning import SettingValues
+from sim.servers.usage_access import UsageAccess
 
 SCRATCH = "sim_verify"
 """How the names of sim's schemas, tables, queues and keys on a user's server begin."""
@@ -86,3 +87,5 @@ class LedgerAccess:
     """For a server that keeps all its data in memory."""
     persistence: Callable[[Login, RunningPod], Persistence] = _tells_nothing
     """Asks one pod where its data is, and what would lose it. It only reads. Raises Unreachable or Refused."""
+    usage: UsageAccess | None = None
+    """Asks what the applications do with it."""

@@ -15,6 +15,7 @@ from sim.servers.mysql import driver
 from sim.servers.mysql.ledger_store import MySqlLedgerStore
 from sim.servers.mysql.persistence import read_persistence
 from sim.servers.mysql.tuning import REPORTED
+from sim.servers.mysql.usage import usage_over
 from sim.servers.persistence import Persistence, RunningPod
 from sim.servers.tuning import SettingValues
 
@@ -134,4 +135,5 @@ LEDGER = LedgerAccess(
     is_replica=_is_replica,
     settings=_settings,
     persistence=_persistence,
+    usage=usage_over(_connect_as_root_if_possible),
 )

@@ -16,6 +16,7 @@ from sim.servers.object_store.ledger_store import ObjectLedgerStore
 from sim.servers.object_store.persistence import persistence_of
 from sim.servers.object_store.s3_connection import mapped_errors
 from sim.servers.object_store.store import SCRATCH_BUCKET
+from sim.servers.object_store.usage import USAGE
 from sim.servers.persistence import Persistence, RunningPod
 
 _OBJECT_BYTES = 1024
@@ -74,4 +75,6 @@ def _persistence(login: Login, pod: RunningPod) -> Persistence:
     return persistence_of(json.loads(info), pod)
 
 
-LEDGER = LedgerAccess(_Ledger, lambda refusal: refusal.code not in _ABOUT_THE_SESSION, persistence=_persistence)
+LEDGER = LedgerAccess(
+    _Ledger, lambda refusal: refusal.code not in _ABOUT_THE_SESSION, persistence=_persistence, usage=USAGE
+)

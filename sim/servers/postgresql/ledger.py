@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -20,6 +20,8 @@ from sim.servers.messaging_protocol import OperationResult
 from sim.servers.persistence import Persistence, RunningPod
 from sim.servers.postgresql.persistence import read_persistence
 from sim.servers.postgresql.tuning import REPORTED
+from sim.servers.postgresql.usage import usage_over
+from sim.servers.tables import Fetch
 from sim.servers.tuning import SettingValues
 
 _TIMEOUT_S = 5.0
@@ -128,16 +130,22 @@ def _settings(login: Login) -> SettingValues:
         return {name: str(ledger.run("SELECT current_setting(:name)", name=name)[0][0]) for name in REPORTED}
 
 
-def _persistence(login: Login, pod: RunningPod) -> Persistence:
-    """Asks as the superuser, if sim has its password: other accounts may not read ``data_directory``."""
+@contextmanager
+def _session(login: Login, database: str) -> Iterator[Fetch]:
+    """As the superuser, if sim has its password: other accounts see neither ``data_directory`` nor all tables."""
     account = login.account
     if text_of(account.root_password):
         account = replace(account, user=account.root_user, password=account.root_password)
+    if database:
+        account = replace(account, database=Value(database))
+    with closing(_Ledger(replace(login, account=account), "")) as session:
+        yield session.run
 
-    def query(statement: str, database: str) -> list[list[Any]]:
-        in_database = replace(account, database=Value(database)) if database else account
-        with closing(_Ledger(replace(login, account=in_database), "")) as session:
-            return session.run(statement)
+
+def _persistence(login: Login, pod: RunningPod) -> Persistence:
+    def query(statement: str, database: str) -> Sequence[Sequence[Any]]:
+        with _session(login, database) as fetch:
+            return fetch(statement)
 
     return read_persistence(query, pod)
 
@@ -148,4 +156,5 @@ LEDGER = LedgerAccess(
     is_replica=_is_replica,
     settings=_settings,
     persistence=_persistence,
+    usage=usage_over(_session),
 )

@@ -53,7 +53,7 @@ end
 _ANSWER = re.compile(r'<<"([A-Za-z0-9+/=]+)">>')
 
 
-def _value(command: Command, expression: str) -> Any:
+def value_of(command: Command, expression: str) -> Any:
     """As JSON in base64, which Erlang prints without escapes."""
     encoded = f"base64:encode(iolist_to_binary(rabbit_json:encode({' '.join(expression.split())})))."
     said = ""
@@ -67,12 +67,12 @@ def _value(command: Command, expression: str) -> Any:
 
 
 def membership(command: Command) -> Membership:
-    found = _value(command, _MEMBERSHIP)
+    found = value_of(command, _MEMBERSHIP)
     return Membership(found["sees"], IGNORES if found.get("ignores") else "")
 
 
 def queues_by_command(command: Command) -> list[Queue]:
-    return [queue for row in _value(command, _QUEUES) for queue in lasting(row)]
+    return [queue for row in value_of(command, _QUEUES) for queue in lasting(row)]
 
 
 def queues_by_api(get: Callable[[str], Any]) -> list[Queue]:

@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-from typing import Any
+from functools import partial
 
-from sim.errors import Refused, Unreachable
 from sim.servers.container import text_of
 from sim.servers.ledger_store import SCRATCH, LedgerAccess, LedgerStore
 from sim.servers.login import Login
 from sim.servers.persistence import Persistence, RunningPod
 from sim.servers.rabbitmq.amqp import AmqpLogin, dial
-from sim.servers.rabbitmq.clustering import MANAGEMENT_PORT
 from sim.servers.rabbitmq.ledger_store import QueueLedgerStore
 from sim.servers.rabbitmq.persistence import read_persistence
-from sim.servers.web import http_get
+from sim.servers.rabbitmq.usage import USAGE, get_from_api
 
 _ABOUT_THE_SESSION = frozenset({"403", "530"})
 """The login, a permission, or a limit on connections."""
-_API_TIMEOUT_S = 30.0
 _DIAL_S = 5.0
 """A handshake takes several round trips, each through the API server's port-forward."""
 
@@ -35,17 +32,9 @@ def _open(login: Login, name: str) -> LedgerStore:
 
 def _persistence(login: Login, pod: RunningPod) -> Persistence:
     """Asks the management API. AMQP tells neither the node's name nor its directory."""
-    account = text_of(login.account.user), text_of(login.account.password)
-
-    def get(path: str) -> Any:
-        try:
-            return http_get(pod.endpoint_at(MANAGEMENT_PORT), path, auth=account, timeout_s=_API_TIMEOUT_S).json()
-        except Unreachable as error:
-            raise Unreachable(f"{login.server} has no management API that answers.") from error
-        except Refused as error:
-            raise Refused(f"The management API of {login.server} refused ({error.code}).", error.code) from error
-
-    return read_persistence(get, pod)
+    return read_persistence(partial(get_from_api, login, pod.endpoint_at), pod)
 
 
-LEDGER = LedgerAccess(_open, lambda refusal: refusal.code not in _ABOUT_THE_SESSION, persistence=_persistence)
+LEDGER = LedgerAccess(
+    _open, lambda refusal: refusal.code not in _ABOUT_THE_SESSION, persistence=_persistence, usage=USAGE
+)

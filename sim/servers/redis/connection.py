@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from sim.errors import SimError
@@ -28,6 +28,19 @@ class Connection:
         except SimError:
             self.close()
             raise
+
+    def ask_all(self, commands: Sequence[Sequence[object]]) -> list[Any]:
+        """The replies as they were sent, in bytes and in one round trip. None for a command that Redis rejects."""
+
+        def run(client: Any) -> list[Any]:
+            pipeline = client.pipeline(transaction=False)
+            pipeline.response_callbacks = {}
+            for command in commands:
+                pipeline.execute_command(*command, NEVER_DECODE=True)
+            return [None if isinstance(reply, Exception) else reply for reply in pipeline.execute(raise_on_error=False)]
+
+        replies: list[Any] = self.ask(run)
+        return replies
 
     def close(self) -> None:
         if self._client is not None:

@@ -17,6 +17,7 @@ from sim.servers.redis.connection import Connection
 from sim.servers.redis.ledger_store import RedisLedgerStore
 from sim.servers.redis.sentinel import ask_sentinel
 from sim.servers.redis.sharded_ledger import ShardedLedger
+from sim.servers.redis.usage import USAGE
 from sim.servers.tuning import SettingValues
 
 _DENIED = frozenset({"DISABLED", "NOPERM"})
@@ -161,4 +162,5 @@ LEDGER = LedgerAccess(
     settings=_settings,
     filler=_Filler,
     persistence=_persistence,
+    usage=USAGE,
 )

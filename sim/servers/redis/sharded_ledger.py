@@ -90,15 +90,19 @@ class ShardedLedger:
 
         Raises Unreachable, after it has done the others, if a primary does not answer.
         """
-        primaries = {node.itself.id: node for node in self._nodes() if node.itself.slots}
         replies = []
-        for node in primaries.values():
-            with closing(Connection(node.login)) as connection:
+        for login in self.primaries():
+            with closing(Connection(login)) as connection:
                 replies.append(connection.ask(partial(_run_on_keys, command=command, prefix=self._prefix)))
+        return replies
+
+    def primaries(self) -> Iterator[Login]:
+        """The way to each primary. Raises Unreachable, after the others, if one does not answer."""
+        primaries = {node.itself.id: node for node in self._nodes() if node.itself.slots}
+        yield from (node.login for node in primaries.values())
         expected = {member.id for node in primaries.values() for member in node.members if member.slots}
         if not primaries or expected - primaries.keys():
             raise Unreachable(f"Not every primary of the Redis Cluster {self._login.server} answers.")
-        return replies
 
     def _nodes(self) -> Iterator[_Node]:
         """The nodes that answer, the login's own first. One of them may come twice."""

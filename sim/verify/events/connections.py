@@ -1,0 +1,54 @@
+"""The events of step 5 that tell what the servers know of their clients, and what these keep in them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from sim.servers.usage_access import Contents
+from sim.verify.events import operations as ops
+from sim.verify.events.event import Event
+
+
+@dataclass(frozen=True, kw_only=True)
+class Connected(Event):
+    """A workload of which ``server`` has shown an authenticated session, or a consumer."""
+
+    op = ops.CONNECTED
+
+    server: str
+    is_consumer: bool = False
+    queues: tuple[str, ...] = ()
+    """Those that it consumes, if the server tells."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class LoginRejected(Event):
+    """A workload whose logins ``server`` keeps rejecting, before any fault. The figures are those of one ``pod``."""
+
+    op = ops.LOGIN_REJECTED
+
+    server: str
+    count: int
+    during_s: float = 0.0
+    pod: str = ""
+    has_session: bool = False
+    """The server has accepted another of that pod's logins."""
+    log: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Reconnected(Event):
+    """A worker that is at work on a new connection to ``server`` after a drill."""
+
+    op = ops.RECONNECTED
+
+    server: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class ContentsRead(Event):
+    """What the applications keep in a server, before the drills or before one of them."""
+
+    op = ops.CONTENTS
+
+    contents: Contents
