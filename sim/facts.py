@@ -40,6 +40,13 @@ class Problem(StrEnum):
     SERVICE_WITHOUT_PODS = "service-without-pods"
 
 
+class Use(StrEnum):
+    """What the applications were seen to use a server for, where it could be either."""
+
+    JOB_QUEUE = "job-queue"
+    CACHE = "cache"
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Facts:
     """A rule fills in those that it knows. The workload or object itself is the result's ``subject``."""
@@ -64,6 +71,7 @@ class Facts:
     """The server's software, such as MySQL."""
     entries: str = ""
     """What that server calls the test writes: rows, keys, messages or objects."""
+    use: Use | None = None
     data_directory: str = ""
     volume_type: str = ""
     """That of the volume under the data directory, such as emptyDir."""
@@ -148,7 +156,7 @@ class Facts:
 
 _SIMS_OWN_WORDS = frozenset(
     {"predicted", "problem", "drills", "faulted", "entries", "denied", "ports", "probe", "from_sentences"}
-    | {"replicas_of"}
+    | {"replicas_of", "use"}
 )
 """Never redacted, like a result's subject: a password that is the same word would garble them."""
 _NO_PART_OF_IDENTITY = frozenset({"replicas_of", "from_sentences"})

@@ -34,6 +34,10 @@ from sim.verify.observers.request_paths import routes_of
 from sim.verify.options import LiveOptions
 from sim.verify.steps.isolated import probed_pod, why_not_probed_from
 
+_WATCHES = (
+    "Lists each server's sessions around a drill, and reads its log and its clients' for failed logins; with"
+    " --disposable, counts what it holds"
+)
 _ASKS = (
     "Asks each server first, and skips a drill unless its data would survive it; reads its mounts from ephemeral"
     " containers, whose entries stay until the pod is replaced"
@@ -131,6 +135,7 @@ def plan_lines(planned: Sequence[Planned], survey: Survey, remit: Remit) -> Iter
     yield from _section(_ASKS, _asked_lines(planned, survey))
     if remit.does(Activity.LEDGERS):
         yield from _section("Writes test data; undo: deleted", _ledger_lines(servers_hit(planned, survey), remit))
+        yield from _section(_WATCHES, [server.workload.name for server in servers_hit(planned, survey)])
     for entry in planned:
         drill = entry.drill
         lines = [_hit_line(target, effect_on(drill, survey, target.workload)) for target in entry.targets]

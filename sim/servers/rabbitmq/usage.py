@@ -133,12 +133,13 @@ def _session(connection: _Row, consumed: Sequence[str]) -> Session:
 
 def _rejections(pod: PodAccess) -> Rejections:
     """It logs the address in one line, and the reason in the next. A node may log to a file instead."""
+    log = pod.log()
     known = [
         Rejection(line.stamp, failed[1].lower().removeprefix("::ffff:"), line.age_s)
-        for line, following in pairwise(pod.log())
+        for line, following in pairwise(log)
         if (failed := _FAILED_CONNECTION.search(line.text)) and _WHY_REJECTED.search(following.text)
     ]
-    return Rejections(known, may_be_more=True)
+    return Rejections(known, may_be_more=not any("AMQP connection" in line.text for line in log))
 
 
 USAGE = UsageAccess(

@@ -148,6 +148,7 @@ LINKS = (
     Link(_DOWN, "broker-too-old-for-operator", _quotes("startup probe")),
     Link(_DOWN, "liveness-before-start", _quotes("(liveness|startup) probe")),
     Link(_DOWN, "client-password-differs client-account-unknown client-without-password", _LOGIN_ERROR),
+    Link("login-rejected", "client-password-differs client-account-unknown client-without-password"),
     Link(_DOWN, "dns-blocked", _quotes(r"resol(ve|ution)|getaddrinfo|EAI_AGAIN|lookup|unknown ?host")),
     Link(
         f"{_DOWN} bucket-missing",

@@ -22,9 +22,11 @@ from sim.verify.checks.subjects import is_shared
 from sim.verify.checks.survives.attempts import all_attempt_observations, judge_all_attempts
 from sim.verify.checks.survives.cascades import judge_cascades
 from sim.verify.checks.survives.cold_start import judge_cold_start
+from sim.verify.checks.survives.contents import ranked_by_contents
 from sim.verify.checks.survives.dropped_requests import judge_dropped
 from sim.verify.checks.survives.failover import judge_failover
 from sim.verify.checks.survives.full_stop import judge_full_stop
+from sim.verify.checks.survives.logins import judge_logins
 from sim.verify.checks.survives.memory import judge_memory
 from sim.verify.checks.survives.partition import judge_partition
 from sim.verify.checks.survives.power_loss import judge_power_loss
@@ -46,6 +48,7 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_dropped,
     judge_stopping,
     judge_reconnects,
+    judge_logins,
     judge_cascades,
     judge_cold_start,
     judge_failover,
@@ -123,7 +126,8 @@ def _judge_drills(evidence: Evidence) -> Iterator[Result]:
 
 
 def _judge_drills_and_same_shapes(inventory: Inventory, drilled: Sequence[Observation]) -> list[Result]:
-    return judge_with_same_shapes(partial(_run_drill_checks, drilled), drilled, inventory)
+    results = judge_with_same_shapes(partial(_run_drill_checks, drilled), drilled, inventory)
+    return ranked_by_contents(results, drilled, inventory)
 
 
 def _run_drill_checks(drilled: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:

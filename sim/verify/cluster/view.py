@@ -59,6 +59,20 @@ def has_ended(pod: Object) -> bool:
     return pod["status"].get("phase") in {"Succeeded", "Failed"}
 
 
+def is_running(pod: Object) -> bool:
+    """Whether all its containers have started, and it is not ending.
+
+    One that crashes or still starts is the kubelet's business.
+    """
+    statuses = pod["status"].get("containerStatuses", ())
+    return not is_ending(pod) and bool(statuses) and all(status.get("started") for status in statuses)
+
+
+def run_of(pod: Object) -> tuple[str, int]:
+    """The pod's UID and its count of restarts, which together change with each restart of a container."""
+    return uid_of(pod), sum(status["restartCount"] for status in pod["status"].get("containerStatuses", ()))
+
+
 class View:
     """The workloads' controllers, pods, endpoints and events, read from a cache."""
 

@@ -23,11 +23,11 @@ def made_by_operators(inventory: Inventory, workload: Workload, message: str) ->
     return {
         "operators_object": next(missing, ""),
         "operators_hosts": [host.variable for host in hosts],
-        "has_made_up_values": _has_made_up_values(inventory, workload),
+        "has_made_up_values": has_made_up_values(inventory, workload),
     }
 
 
-def _has_made_up_values(inventory: Inventory, workload: Workload) -> bool:
+def has_made_up_values(inventory: Inventory, workload: Workload) -> bool:
     """Whether sim has guessed the workload, an object that it reads, or one of its values."""
     if workload.id in inventory.beyond.guessed:
         return True

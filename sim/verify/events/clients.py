@@ -6,9 +6,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from sim.history import Observation
+from sim.servers.usage_access import Waits
 from sim.verify.events import operations as ops
 from sim.verify.events.common import HttpAnswer
-from sim.verify.events.event import Event
+from sim.verify.events.event import Event, Record
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -74,6 +75,17 @@ class WorksAgain(Event):
 
 
 @dataclass(frozen=True, kw_only=True)
+class Absence(Record):
+    """What a worker did at its ``servers`` before a drill, and no longer does. Unless it ``waits``, it polled them."""
+
+    servers: tuple[str, ...]
+    waits: Waits
+    queues: tuple[str, ...] = ()
+    may_be_busy: bool = False
+    """It may only be working on a long job."""
+
+
+@dataclass(frozen=True, kw_only=True)
 class Stuck(Event):
     """A program that still failed long after a drill. OK if a restart of its pods helped; UNSURE without one."""
 
@@ -87,8 +99,9 @@ class Stuck(Event):
     """They all stayed Ready."""
     pod: str
     answer: HttpAnswer | None
-    """None if it failed by not being Ready."""
+    """None if it failed by not being Ready, or by its ``absence``."""
     log: str
+    absence: Absence | None = None
 
     @classmethod
     def _values(cls, observation: Observation) -> dict[str, Any]:

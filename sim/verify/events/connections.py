@@ -34,6 +34,8 @@ class LoginRejected(Event):
     has_session: bool = False
     """The server has accepted another of that pod's logins."""
     log: str = ""
+    doubt: str = ""
+    """Why its login may work on the user's cluster."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -25,7 +25,9 @@ from sim.verify.observers.http_requests import (
 from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
 from sim.verify.observers.request_paths import Route
+from sim.verify.observers.server_contents import watch_contents
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
+from sim.verify.observers.workers import Workers, watch_workers
 from sim.verify.options import LiveOptions
 
 Needs = Mapping[ObjectId, Collection[ObjectId]]
@@ -96,11 +98,12 @@ class Clients:
     needs: Needs
     routes: Routes
     changes: PodChanges
+    workers: Workers
     observers: Sequence[TurnObserver] = ()
     reconnecting: Reconnecting = field(init=False)
 
     def __post_init__(self) -> None:
-        self.reconnecting = Reconnecting(self.platform, self.needs)
+        self.reconnecting = Reconnecting(self.platform, self.needs, self.workers)
 
     @contextmanager
     def watching(
@@ -142,7 +145,8 @@ def observing(platform: Deployed, recorder: Recorder, options: LiveOptions, need
     changes.start()
     try:
         routes = find_routes(platform, recorder, options)
-        observers: list[TurnObserver] = []
-        yield Clients(platform, needs, routes, changes, observers)
+        workers = watch_workers(platform, recorder, needs)
+        observers: list[TurnObserver] = [watch_contents(platform, recorder), workers]
+        yield Clients(platform, needs, routes, changes, workers, observers)
     finally:
         changes.recorder = None

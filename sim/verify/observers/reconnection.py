@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 
 from sim.backends.kubernetes.resources import PODS, Object, name_of, uid_of
 from sim.errors import Refused
@@ -15,10 +15,12 @@ from sim.manifests.discover.probes import tolerated_s
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
-from sim.verify.cluster.view import is_ending, is_ready
+from sim.verify.cluster.view import is_ready, is_running, run_of
 from sim.verify.events import operations as ops
+from sim.verify.observers.duties import Absent
 from sim.verify.observers.http_requests import ask_pods, described, outcome_of_answer
 from sim.verify.observers.request_paths import Route
+from sim.verify.observers.workers import Workers
 
 _RECONNECT_TIMEOUT_S = 60.0
 """Longer than the usual back-off of a client library, and than a circuit breaker stays open."""
@@ -26,16 +28,19 @@ _LIVENESS_RESTART_MARGIN_S = 15.0
 _MAX_RECONNECT_TIMEOUT_S = 180.0
 _STUCK_PROGRAM_TIMEOUT_S = 4.0
 """For a program that is known not to reconnect."""
+_STUCK_WORKER_TIMEOUT_S = 10.0
+"""A worker shows itself only when it next asks for work."""
 _POLL_S = 1.0
 
 
 @dataclass(frozen=True, slots=True)
 class _FailingPod:
-    """A pod that does not work. ``answer`` is empty for one that is only not Ready."""
+    """A pod that does not work. ``answer`` is empty for one that is only not Ready, or ``absent`` from a server."""
 
     workload: Workload
     pod: Object
     answer: Object
+    absent: Absent | None = None
 
 
 _FailingByProgram = dict[ObjectId, list[_FailingPod]]
@@ -47,13 +52,14 @@ class Reconnecting:
 
     platform: Deployed
     needs: Mapping[ObjectId, Collection[ObjectId]]
+    workers: Workers | None = None
     stuck: set[ObjectId] = field(default_factory=set)
     _were_ready: Collection[tuple[str, int]] = ()
 
     def note_ready_pods(self) -> None:
         """Notes the Ready pods. Only these count as failing for not being Ready: one that starts later may be slow."""
         self._were_ready = {
-            _run_of(pod) for program in self.platform.programs() for pod in self.platform.view.ready_pods(program)
+            run_of(pod) for program in self.platform.programs() for pod in self.platform.view.ready_pods(program)
         }
 
     def await_programs(
@@ -83,12 +89,17 @@ class Reconnecting:
                 recorder.record(ops.WORKS, str(program.id), Outcome.OK)
 
     def _failing_pods(self, programs: Sequence[Workload], routes: Sequence[Route]) -> _FailingByProgram:
-        """The running pods that have stopped being Ready, or that fail a request."""
+        """The running pods that have stopped being Ready, that fail a request, or that a server misses."""
         running = [
-            (program, pod) for program in programs for pod in self.platform.view.pods(program) if _is_running(pod)
+            (program, pod) for program in programs for pod in self.platform.view.pods(program) if is_running(pod)
         ]
-        pods = [(program, pod) for program, pod in running if is_ready(pod) or _run_of(pod) in self._were_ready]
-        by_uid = {uid_of(pod): _FailingPod(program, pod, {}) for program, pod in pods if not is_ready(pod)}
+        pods = [(program, pod) for program, pod in running if is_ready(pod) or run_of(pod) in self._were_ready]
+        absent = self.workers.find_absent(programs) if self.workers else {}
+        by_uid = {
+            uid_of(pod): _FailingPod(program, pod, {}, absent.get(uid_of(pod)))
+            for program, pod in pods
+            if not is_ready(pod) or uid_of(pod) in absent
+        }
         # In reverse, so that a pod's first failed request is the one that stays.
         for workload, pod, route, answer in reversed(ask_pods(self.platform, pods, routes)):
             if outcome_of_answer(answer) is Outcome.FAILED:
@@ -109,15 +120,15 @@ class Reconnecting:
         while failing:
             programs = [failures[0].workload for failures in failing.values()]
             clock.sleep_s(_POLL_S)
-            runs = {_run_of(failure.pod) for failure in _flattened(failing)}
+            runs = {run_of(failure.pod) for failure in _flattened(failing)}
             failures_now = _flattened(self._failing_pods(programs, routes))
             patience = self._patience(failures_now)
             waited_s += (clock.now_s() - before_s) / patience
             before_s = clock.now_s()
-            still_failing = _by_program(failure for failure in failures_now if _run_of(failure.pod) in runs)
+            still_failing = _by_program(failure for failure in failures_now if run_of(failure.pod) in runs)
             failing = {}
             for program_id, failures in still_failing.items():
-                if waited_s < self._allowed_s(failures[0].workload):
+                if waited_s < self._allowed_s(failures[0]):
                     failing[program_id] = failures
                 else:
                     stuck.append(failures)
@@ -129,14 +140,16 @@ class Reconnecting:
             return 1.0
         return self.platform.patience()
 
-    def _allowed_s(self, workload: Workload) -> float:
-        """How long a program gets to reconnect. Its own liveness probe may be what heals it."""
+    def _allowed_s(self, failure: _FailingPod) -> float:
+        """How long a program gets to reconnect. Its own liveness probe may be what heals it, or missed heartbeats."""
+        workload, absent = failure.workload, failure.absent
         if workload.id in self.stuck:
-            return _STUCK_PROGRAM_TIMEOUT_S
+            return _STUCK_WORKER_TIMEOUT_S if absent else _STUCK_PROGRAM_TIMEOUT_S
+        heartbeats_s = absent.notices_s if absent else 0.0
         probes = (
             tolerated_s(container, "livenessProbe") + _LIVENESS_RESTART_MARGIN_S for container in workload.containers
         )
-        return min(max(_RECONNECT_TIMEOUT_S, *probes), _MAX_RECONNECT_TIMEOUT_S)
+        return min(max(_RECONNECT_TIMEOUT_S, heartbeats_s, *probes), _MAX_RECONNECT_TIMEOUT_S)
 
     def _restart_and_record(
         self, recorder: Recorder, stuck: Sequence[Sequence[_FailingPod]], routes: Sequence[Route], after_s: float
@@ -176,8 +189,9 @@ class Reconnecting:
         return {program.id for program in ready} - {failures[0].workload.id for failures in still_stuck}
 
     def _described(self, failing: Sequence[_FailingPod]) -> Object:
-        workload, pod = failing[0].workload, failing[0].pod
+        workload, pod, absent = failing[0].workload, failing[0].pod, failing[0].absent
         return {
+            "absence": asdict(absent.absence) if absent else None,
             "pods": len(failing),
             "wanted": self.platform.view.wanted(workload),
             "ready": all(is_ready(failure.pod) for failure in failing),
@@ -215,17 +229,3 @@ def _next_to_await(
     if not first:
         first = [program_id for program_id in waiting if str(program_id) in reachable(str(program_id), graph)]
     return {program_id: failing[program_id] for program_id in first}
-
-
-def _run_of(pod: Object) -> tuple[str, int]:
-    """The pod's UID and its count of restarts, which together change with each restart of a container."""
-    return uid_of(pod), sum(status["restartCount"] for status in pod["status"].get("containerStatuses", ()))
-
-
-def _is_running(pod: Object) -> bool:
-    """Whether all its containers have started, and it is not ending.
-
-    One that crashes or still starts is the kubelet's business.
-    """
-    statuses = pod["status"].get("containerStatuses", ())
-    return not is_ending(pod) and bool(statuses) and all(status.get("started") for status in statuses)

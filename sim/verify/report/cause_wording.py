@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from sim.facts import Problem
+from sim.facts import Problem, Use
 from sim.manifests.audit.storage_advice import DUMP_FIRST
 from sim.report.groups import Alike
 from sim.result import Result
@@ -96,11 +96,21 @@ def _fix_of_edit(edit: Edit, roots: Sequence[Result]) -> str:
     has_general_advice = roots[0].facts.from_sentences  # as all findings of earlier releases have
     if edit.kind == edits.NO_PVC and has_general_advice and (directory := _directory_beside_its_pvc(roots)):
         return f"Set that mountPath to {directory}. {DUMP_FIRST}"
+    if fix := _fix_for_its_use(roots):
+        return fix
     if edit.kind == edits.EGRESS_BLOCKED:
         return _egress_fix(edit, roots)
     if edit.kind == edits.INGRESS_BLOCKED:
         return _ingress_fix(edit, roots)
     return ""
+
+
+def _fix_for_its_use(roots: Sequence[Result]) -> str:
+    """The advice that rests on what the servers were seen to hold, which the manifests cannot tell; else empty."""
+    if queues := [root for root in roots if root.facts.use is Use.JOB_QUEUE]:
+        return queues[0].mend
+    caches = {root.subject: root.mend for root in roots if root.facts.use is Use.CACHE}
+    return caches[roots[0].subject] if all(root.subject in caches for root in roots) else ""
 
 
 def _egress_fix(edit: Edit, roots: Sequence[Result]) -> str:

@@ -30,8 +30,8 @@ WRITES_LOST = Rule(
     "Acknowledged writes are lost",
     promise="Acknowledged writes survive the drills that ran",
     finds="A write that a server acknowledged is missing or unreadable after a drill. For Redis, which is often "
-    "only a cache, it is a warning. Where a drill would destroy data in your cluster, the loss is predicted from "
-    "the server's settings and volumes instead.",
+    "only a cache, it is a warning unless it holds a job queue. Where a drill would destroy data in your cluster, "
+    "the loss is predicted from the server's settings and volumes instead.",
     reason="The application has already told its user that the order or message is saved. Ordinary events such as a "
     "node drain or a rollout then lose it.",
     mend="Put the data directory on a PVC, sync each write before it is acknowledged, and replicate it before a "

@@ -8,12 +8,16 @@ from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step
+from sim.servers.usage_access import Waits
+from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines
 from sim.verify.checks.survives.requests import failed, how_it_failed
 from sim.verify.checks.survives.turns import Turn, all_needs, turns_in
-from sim.verify.events.clients import Stuck, WorksAgain
+from sim.verify.events.clients import Absence, Stuck, WorksAgain
+from sim.verify.events.connections import LoginRejected, Reconnected
 from sim.verify.events.drills import DroppedOut
+from sim.verify.events.pods import Change
 
 NO_RECONNECT = Rule(
     "does-not-reconnect",
@@ -21,8 +25,9 @@ NO_RECONNECT = Rule(
     Severity.ERROR,
     "An application keeps failing after its server is back",
     promise="Applications recover when their servers are back",
-    finds="A pod still fails 60 s after a drill on its server has ended. sim then restarts the pod, except with "
-    "`--context`; if that does not help, it is a warning.",
+    finds="A pod still fails 60 s after a drill on its server has ended, or a worker has not gone back to consuming "
+    "or polling that server. sim then restarts the pod, except with `--context`; if that does not help, it is a "
+    "warning.",
     reason="A database restart of a few seconds becomes an outage that lasts until somebody restarts the "
     "application by hand.",
     mend="After a connection error, resolve the host again and reconnect. Or exit, so that the kubelet restarts the "
@@ -30,6 +35,11 @@ NO_RECONNECT = Rule(
 )
 _NO_HELP = "A restart does not help, so check whether the server has lost data or accounts that it needs."
 _RETRY_AT_STARTUP = "Have it retry its startup until its servers answer, or exit if that fails."
+_RESUME_WORK = (
+    "After a connection error, reconnect and consume again, or exit so that the kubelet restarts the container. Give "
+    "each blocking read a timeout, or it waits for ever on a dead connection."
+)
+_WORK = {Waits.JOBS: "consuming from", Waits.NOTIFICATIONS: "subscribed to", Waits.NOTHING: "polling"}
 _EFFECT_OF_A_RESTART = {
     Outcome.OK: "it worked again once sim had restarted those pods",
     Outcome.FAILED: "a restart of those pods did not help",
@@ -42,12 +52,14 @@ def judge_reconnects(observations: Sequence[Observation], inventory: Inventory) 
     subjects = Subjects(inventory)
     turns = turns_in(observations, inventory)
     dropped_out = {dropout.target for dropout in DroppedOut.all_in(observations)}
+    rejected = {rejection.target for rejection in LoginRejected.all_in(observations) if not rejection.has_session}
     for program, needs in all_needs(observations).items():
         if program in subjects.workloads and subjects.workloads[program].runs_to_completion:
             continue
         occasions = [(turn, stuck) for turn in turns for stuck in turn.of(Stuck, program)]
         if not occasions:
-            yield from _never_stuck(program, needs, turns, subjects)
+            if program not in rejected:  # otherwise it has had no connection to lose
+                yield from _never_stuck(program, needs, turns, subjects)
             continue
         (turn, stuck), *later = occasions
         if stuck.is_ok or program not in dropped_out:  # otherwise ``does-not-recover`` reports it
@@ -59,7 +71,7 @@ def _got_stuck(
 ) -> Result:
     program = stuck.target
     others = [workload for workload in turn.hit if workload != program]
-    faulted = _needed(turn, needs) or others or turn.hit
+    faulted = _needed(turn, stuck.absence.servers if stuck.absence else needs) or others or turn.hit
     names = subjects.names(faulted)
     place = subjects.place(program)
     details: Details = {
@@ -71,6 +83,12 @@ def _got_stuck(
     if others and _was_started_anew(program, turn):
         message = f"It started before {names} ({turn.drill}), and {still_failed} that was up."
         details["mend"] = _RETRY_AT_STARTUP
+    elif stuck.absence:
+        message = (
+            f"It was {_WORK[stuck.absence.waits]} {names} before that was disrupted ({turn.drill}), and had not "
+            f"resumed {stuck.after_s:.0f} s after {names} was back."
+        )
+        details["mend"] = _RESUME_WORK
     else:
         message = f"It worked before {names} was disrupted ({turn.drill}), and {still_failed} {names} was back."
     evidence = _evidence(stuck, later_drills)
@@ -90,7 +108,9 @@ def _was_started_anew(program: str, turn: Turn) -> bool:
 
 
 def _evidence(stuck: Stuck, later_drills: Sequence[str]) -> list[str]:
-    how = f"GET {stuck.answer.path}: {how_it_failed(stuck.answer)}" if stuck.answer else "not Ready"
+    how = _how_it_is_missed(stuck.absence) if stuck.absence else "not Ready"
+    if stuck.answer:
+        how = f"GET {stuck.answer.path}: {how_it_failed(stuck.answer)}"
     where = f"on {stuck.pods} of {stuck.wanted} pods"
     if stuck.ready:
         where += ", which stayed Ready"
@@ -100,25 +120,39 @@ def _evidence(stuck: Stuck, later_drills: Sequence[str]) -> list[str]:
     return [*evidence, *log_lines(stuck.log)]
 
 
+def _how_it_is_missed(absence: Absence) -> str:
+    if absence.waits is Waits.NOTHING:
+        return "no command reached the server"
+    missing = f"no consumer of {listed(absence.queues)}" if absence.queues else "no connection waited for messages"
+    return f"{missing} (it may be busy with a long job)" if absence.may_be_busy else missing
+
+
 def _details_after_restart(stuck: Stuck) -> Details:
     """The severity and the fix, by whether a restart has helped. Without one, only an error status is certain."""
     if stuck.outcome is Outcome.OK:
-        return {}
+        return {"severity": Severity.WARNING} if stuck.absence and stuck.absence.may_be_busy else {}
     if stuck.outcome is Outcome.FAILED:
         return {"severity": Severity.WARNING, "mend": _NO_HELP}
     return {"severity": Severity.ERROR if stuck.answer and stuck.answer.status else Severity.WARNING}
 
 
 def _never_stuck(program: str, needs: Collection[str], turns: Sequence[Turn], subjects: Subjects) -> Iterator[Result]:
-    """PASS if its requests failed and then succeeded again. Only such failures show that a path uses the server."""
+    """PASS if its requests failed and then succeeded again, or if a server saw it at work on a new connection.
+
+    Only such failures show that a path uses the server.
+    """
     on_its_needs = [turn for turn in turns if program not in turn.hit and _needed(turn, needs)]
-    recoveries = [turn for turn in on_its_needs if turn.of(WorksAgain, program) and failed(turn.requests_to(program))]
+    answered = [turn for turn in on_its_needs if turn.of(WorksAgain, program) and failed(turn.requests_to(program))]
+    recoveries = answered or [turn for turn in on_its_needs if turn.of(Reconnected, program)]
     details: Details = {"place": subjects.place(program)}
     if recoveries:
         names = _names_of_needed(recoveries, needs, subjects)
         drills = ", ".join(dict.fromkeys(turn.drill for turn in recoveries))
-        message = f"Each of its pods answered again when {names} was back ({drills})."
-        yield NO_RECONNECT.passed(program, message, **details)
+        how = "Each of its pods answered again" if answered else "It went back to work on a new connection"
+        if restarts := sum(len(turn.changes(program, Change.RESTARTED)) for turn in recoveries):
+            how = f"It recovered by restarting ({counted(restarts, 'restart')})"
+            details["numbers"] = {"restarts": restarts}
+        yield NO_RECONNECT.passed(program, f"{how} when {names} was back ({drills}).", **details)
     elif outages := [turn for turn in on_its_needs if turn.facts.stops_all_pods]:
         names = _names_of_needed(outages, needs, subjects)
         details["mend"] = "Give a path that uses its servers with --url, or under urls in sim.toml."

@@ -18,7 +18,9 @@ from sim.verify.events.drills import Held, TurnEnd
 from sim.verify.events.event import Event
 from sim.verify.events.pods import Change, PodChange
 
-_OF_CLIENTS = frozenset({ops.REQUEST, ops.FIRST_ANSWER, ops.POD, ops.HELD, ops.WORKS, ops.STUCK, ops.SAMPLE})
+_OF_CLIENTS = frozenset(
+    {ops.REQUEST, ops.FIRST_ANSWER, ops.POD, ops.HELD, ops.WORKS, ops.STUCK, ops.SAMPLE, ops.RECONNECTED}
+)
 _Event = TypeVar("_Event", bound=Event)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from sim.facts import Use
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import is_declared_cache
 from sim.servers.container import FieldPath, Mount, parse_image
@@ -38,9 +39,10 @@ def keep_data(finding: Finding) -> Change:
     """Gives a server what it lacks to keep its data: a PVC, a setting or a fixed hostname."""
     server = finding.server
     title = server.store.title
-    if is_declared_cache(server):
+    use = finding.result.facts.use
+    if is_declared_cache(server) or use is Use.CACHE:
         raise NoPatchError(finding.result.mend)
-    if server.durability.is_cache:
+    if server.durability.is_cache and use is not Use.JOB_QUEUE:
         raise NoPatchError(f"If {title} is only a cache, accept this finding. {finding.result.mend}")
     if finding.is_throwaway:
         raise NoPatchError(f"If this environment may lose its data, accept this finding. {finding.result.mend}")
