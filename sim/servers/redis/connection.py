@@ -37,7 +37,7 @@ class Connection:
             pipeline.response_callbacks = {}
             for command in commands:
                 pipeline.execute_command(*command, NEVER_DECODE=True)
-            return [None if isinstance(reply, Exception) else reply for reply in pipeline.execute(raise_on_error=False)]
+            return list(map(_as_sent, pipeline.execute(raise_on_error=False)))
 
         replies: list[Any] = self.ask(run)
         return replies
@@ -46,3 +46,10 @@ class Connection:
         if self._client is not None:
             self._client.close()
         self._client = None
+
+
+def _as_sent(reply: object) -> object:
+    """Some versions of the driver decode the reply to INFO all the same."""
+    if isinstance(reply, Exception):
+        return None
+    return reply.encode() if isinstance(reply, str) else reply
