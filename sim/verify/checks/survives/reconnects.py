@@ -146,7 +146,8 @@ def _never_stuck(program: str, needs: Collection[str], turns: Sequence[Turn], su
     recoveries = answered or [turn for turn in on_its_needs if turn.of(Reconnected, program)]
     details: Details = {"place": subjects.place(program)}
     if recoveries:
-        names = _names_of_needed(recoveries, needs, subjects)
+        seen_by = {back.server for turn in recoveries for back in turn.of(Reconnected, program)}
+        names = _names_of_needed(recoveries, needs, subjects) if answered else subjects.names(seen_by)
         drills = ", ".join(dict.fromkeys(turn.drill for turn in recoveries))
         how = "Each of its pods answered again" if answered else "It went back to work on a new connection"
         if restarts := sum(len(turn.changes(program, Change.RESTARTED)) for turn in recoveries):
