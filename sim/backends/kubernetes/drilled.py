@@ -15,6 +15,7 @@ from sim.backends.images.reference import repository_of, short_reference
 from sim.backends.kubernetes.api import JSON_PATCH, NOT_FOUND, KubernetesApi
 from sim.backends.kubernetes.permissions import Disruption
 from sim.backends.kubernetes.resources import NODES, Object, Resource, name_of, namespace_of, uid_of
+from sim.backends.kubernetes.written_files import FileReader
 from sim.errors import Refused
 from sim.servers.endpoint import Endpoint
 from sim.verdict import Fidelity
@@ -206,6 +207,10 @@ class DrilledCluster(Protocol):
 
     def disks_of(self, pods: Sequence[Object], container: str) -> VolatileDisks:
         """The disks for a power loss of that container's PVCs. Raises RigError, always without own nodes."""
+        ...
+
+    def file_reader(self) -> FileReader:
+        """For the files that its pods write. Raises RigError without own nodes."""
         ...
 
 

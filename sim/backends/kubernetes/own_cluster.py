@@ -18,6 +18,8 @@ from sim.backends.kubernetes.api import CONFLICT
 from sim.backends.kubernetes.control_plane.prerequisites import require_supported_machine
 from sim.backends.kubernetes.drilled import ON_OWN_CLUSTER, KeptCluster, Provided, Undo, Work, is_stand_in
 from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, open_cluster, resume_cluster, start_cluster
+from sim.backends.kubernetes.nodes.containers import Nodes
+from sim.backends.kubernetes.nodes.files import NodeFiles
 from sim.backends.kubernetes.nodes.images import NodeImages
 from sim.backends.kubernetes.nodes.pods import NodePods
 from sim.backends.kubernetes.nodes.volatile_disks import PodDisks
@@ -154,3 +156,6 @@ class OwnCluster:
 
     def disks_of(self, pods: Sequence[Object], container: str) -> PodDisks:
         return PodDisks(self._client, self._running, pods, container)
+
+    def file_reader(self) -> NodeFiles:
+        return NodeFiles(Nodes(self._client, self._running.cluster).output_of)

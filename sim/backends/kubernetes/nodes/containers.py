@@ -76,6 +76,11 @@ class Nodes:
         output = api.exec_start(command).decode(errors="replace")
         return int(api.exec_inspect(command)["ExitCode"]), output
 
+    def output_of(self, node: str, *argv: str) -> bytes:
+        """The standard output of a command as the node's root, whatever its exit code."""
+        api = self._client.api
+        return bytes(api.exec_start(api.exec_create(self.container(node), list(argv), stderr=False)))
+
     def _create(self, node: str) -> None:
         cluster, folder = self._cluster, self._cluster.folder / "nodes" / node
         files = node_credentials(cluster, node) | {

@@ -106,6 +106,9 @@ class SharedCluster:
     def disks_of(self, pods: Sequence[Object], container: str) -> NoReturn:  # noqa: ARG002 - never
         raise RigError("sim does not cut the power of a disk in your cluster.")
 
+    def file_reader(self) -> NoReturn:
+        raise RigError("sim does not read the files of pods in your cluster.")
+
 
 @contextmanager
 def shared_cluster(api: KubernetesApi, remit: Remit, say: Callable[[str], None]) -> Iterator[SharedCluster]:
