@@ -1,18 +1,22 @@
-"""Advice on a server's volume that fits the server. The audit and the drills share it."""
+"""Advice on a volume that fits the server or the application. The audit and the drills share it."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import PurePosixPath
 
 from sim.manifests.audit.scaling_advice import RECREATE, is_updated_by_surge
-from sim.manifests.discover.model import Server
+from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.scaling import is_declared_cache
 from sim.servers.kinds import OPERANDS
+from sim.support.wording import some
 
 DECLARED_CACHE = "It is set up as a cache that may evict any key, so it needs no volume: accept this finding."
 DUMP_FIRST = "Today's data is not on that PVC: dump it first, and restore it."
 _STARTS_ON_THE_PVC = "The server then sees what that PVC holds, not today's data: dump it first, and restore it."
 _STARTS_BESIDE_IT = "The server then sees neither today's data nor files on that PVC: dump it first, and restore it."
+_COPY_FIRST = "Copy today's files out of the pod first."
+_IMMUTABLE = "volumeClaimTemplates is immutable: delete the StatefulSet with --cascade=orphan before you apply."
 _NEEDS_A_TEMPLATE = frozenset({"Deployment", "ReplicaSet"})
 
 
@@ -39,12 +43,31 @@ def pvc_fix(server: Server) -> str:
     if server.data_path_is_guess:
         where += ", if its data is there"
     if workload.id.kind == "StatefulSet":
-        immutable = "volumeClaimTemplates is immutable: delete the StatefulSet with --cascade=orphan before you apply."
-        return " ".join((f"Mount a volumeClaimTemplate at {where}.", *_needs_on_pvc(server), DUMP_FIRST, immutable))
+        return " ".join((f"Mount a volumeClaimTemplate at {where}.", *_needs_on_pvc(server), DUMP_FIRST, _IMMUTABLE))
     if workload.id.kind in _NEEDS_A_TEMPLATE and workload.replicas > 1:
         template = f"Make it a StatefulSet with a headless Service, and mount a volumeClaimTemplate at {where}."
         return " ".join((template, *_needs_on_pvc(server), DUMP_FIRST))
     return _with_strategy(f"Mount a PersistentVolumeClaim at {where}.", server, DUMP_FIRST)
+
+
+def files_fix(workload: Workload, directories: Sequence[str], *, has_database: bool) -> str:
+    """How an application keeps the files that it writes to these directories."""
+    where = some(directories)
+    if workload.id.kind == "StatefulSet":
+        return f"Mount a volumeClaimTemplate at {where}. {_COPY_FIRST} {_IMMUTABLE}"
+    if workload.id.kind == "DaemonSet":
+        return f"Mount a hostPath volume at {where}. {_COPY_FIRST}"
+    steps = [f"Mount a PersistentVolumeClaim at {where}.", _COPY_FIRST]
+    if workload.replicas > 1 or workload.traits.is_autoscaled:
+        if not has_database:
+            return f"Mount a ReadWriteMany PVC at {where}, or keep the files in object storage. {_COPY_FIRST}"
+        steps[0] = (
+            "Each of its pods has a database of its own: use a database server, or run one pod and mount a "
+            f"PersistentVolumeClaim at {where}."
+        )
+    if is_updated_by_surge(workload):
+        steps.append(RECREATE)
+    return " ".join(steps)
 
 
 def move_mount_fix(server: Server) -> str:

@@ -8,9 +8,9 @@ from pathlib import PurePosixPath
 
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Server
+from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.values import entries
-from sim.servers.container import text_of
+from sim.servers.container import Mount, text_of
 from sim.topology.marked_yaml import Plain
 
 _FILLED_FROM = ("volumeName", "selector", "dataSource", "dataSourceRef")
@@ -18,7 +18,7 @@ _FILLED_FROM = ("volumeName", "selector", "dataSource", "dataSourceRef")
 
 @dataclass(frozen=True, slots=True)
 class DataPlace:
-    """The PVC of a server's first pod, and its data directory on that volume.
+    """The PVC of a workload's first pod, and its data directory on that volume.
 
     ``is_filled``: the PVC names a volume or a snapshot, so it need not be empty when it is new.
     """
@@ -30,6 +30,9 @@ class DataPlace:
 
     def __str__(self) -> str:
         return f"{'the root' if self.directory == '/' else self.directory} of the PVC {self.pvc}"
+
+    def is_on_pvc_of(self, other: DataPlace) -> bool:
+        return (self.namespace, self.pvc) == (other.namespace, other.pvc)
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,8 +100,12 @@ _MARKS: tuple[Callable[[Server, Inventory], set[object]], ...] = (_services, _na
 
 
 def _data_place(server: Server, inventory: Inventory) -> DataPlace | None:
-    mount, workload = server.data, server.workload
-    if mount is None or not mount.claim:
+    return place_on(server.data, server.data_path, server.workload, inventory) if server.data else None
+
+
+def place_on(mount: Mount, path: str, workload: Workload, inventory: Inventory) -> DataPlace | None:
+    """Where a path below that mount is; None unless it is a PVC's."""
+    if not mount.claim:
         return None
     templates = entries(at(inventory.objects[workload.id], "spec", "volumeClaimTemplates"))
     claim: Plain = next((each for each in templates if at(each, "metadata", "name") == mount.volume), None)
@@ -106,5 +113,5 @@ def _data_place(server: Server, inventory: Inventory) -> DataPlace | None:
     for known, pvc in inventory.of("PersistentVolumeClaim"):
         if (known.created_in, known.name) == (workload.namespace, name):
             claim = dict(pvc)
-    directory = PurePosixPath("/", mount.sub_path, PurePosixPath(server.data_path).relative_to(mount.path))
+    directory = PurePosixPath("/", mount.sub_path, PurePosixPath(path).relative_to(mount.path))
     return DataPlace(workload.namespace, name, str(directory), any(at(claim, "spec", each) for each in _FILLED_FROM))

@@ -25,6 +25,7 @@ from sim.verify.checks.survives.cold_start import judge_cold_start
 from sim.verify.checks.survives.contents import ranked_by_contents
 from sim.verify.checks.survives.dropped_requests import judge_dropped
 from sim.verify.checks.survives.failover import judge_failover
+from sim.verify.checks.survives.files import judge_files
 from sim.verify.checks.survives.full_stop import judge_full_stop
 from sim.verify.checks.survives.logins import judge_logins
 from sim.verify.checks.survives.memory import judge_memory
@@ -45,6 +46,7 @@ LIVE_STEPS = (Step.STARTS, Step.ISOLATED, Step.SURVIVES, Step.FAST)
 """Each records under its own name."""
 DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Result]]] = (
     judge_survives,
+    judge_files,
     judge_dropped,
     judge_stopping,
     judge_reconnects,

@@ -18,6 +18,7 @@ from sim.verify.events.drills import TurnEnd
 _REPLACING = ("delete", "rollout", "drain")
 DRILLS_OF: Mapping[str, tuple[str, ...]] = {
     "writes-lost": ("delete",),
+    "files-lost": _REPLACING,
     "drain-blocked": ("drain",),
     "pod-cannot-move": ("drain",),
     "requests-dropped": _REPLACING,

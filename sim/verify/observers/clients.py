@@ -22,6 +22,7 @@ from sim.verify.observers.http_requests import (
     greeting_new_pods,
     requesting,
 )
+from sim.verify.observers.kept_files import KeptFiles
 from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
 from sim.verify.observers.request_paths import Route
@@ -147,6 +148,8 @@ def observing(platform: Deployed, recorder: Recorder, options: LiveOptions, need
         routes = find_routes(platform, recorder, options)
         workers = watch_workers(platform, recorder, needs)
         observers: list[TurnObserver] = [watch_contents(platform, recorder), workers]
+        if platform.cluster.capabilities.controls_nodes:
+            observers.append(KeptFiles(platform))
         yield Clients(platform, needs, routes, changes, workers, observers)
     finally:
         changes.recorder = None

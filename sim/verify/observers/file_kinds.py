@@ -38,6 +38,7 @@ _TRANSIENT_PATH = re.compile(
     r"|/(?:\.npm|\.pki|\.mozilla|\.m2|node_modules|(?:site|dist)-packages|work/Catalina|framework/views)/"
     r"|\.(?:log(?:[.-][\w.-]+)?|pid|lock|lck|sock|tmp|temp|part|swp|py[co])$|/nohup\.out$"
 )
+_PROGRAM_FILE = re.compile(r"\.(?:php|[cm]?js|s?css|map|py[co]?|rb|so|jar|class|[mp]o|woff2?|ttf|eot|svg)$")
 _UPLOADS = re.compile(r"(?i)(?:\w+[_-])?(?:uploads?|attachments|media|documents|repositories|avatars|blobs|lfs)")
 _VARYING = re.compile(r"\d{4}|^\d+$|^(?!db$)\w{1,2}$|^(?=.*\d)(?:[0-9a-f]{7,}|[0-9A-Za-z]{16,})(?:\.|$)|.\.git$")
 """An id, a date, a hash or a shard of one, or a repository's name."""
@@ -83,6 +84,10 @@ class AppFile:
     @property
     def is_upload(self) -> bool:
         return bool(_UPLOADS.fullmatch(basename(self.directory)))
+
+    @property
+    def is_program(self) -> bool:
+        return not self.is_upload and bool(_PROGRAM_FILE.search(self.path))
 
     @property
     def role(self) -> Role:

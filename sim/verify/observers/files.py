@@ -14,14 +14,13 @@ from sim.errors import RigError
 from sim.manifests.discover.model import Workload
 from sim.servers.usage import IdSearch, Location, Role, SearchResult
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.events.files import DATABASE, DIRECTORY, FILE
 from sim.verify.observers.file_kinds import AppFile, Form, app_files, is_within, role_of_table
 from sim.verify.observers.pod_files import app_containers
 from sim.verify.observers.sqlite_copies import opened_copy, rows_of, tables_in
 
-TABLE, FILE, DIRECTORY, STORE = "table", "file", "directory", "database"
-"""The kinds of locations. They count rows, lines, files, and only whether an id is there."""
-_PROGRAM_FILE = re.compile(r"\.(?:php|[cm]?js|s?css|map|py[co]?|rb|so|jar|class|[mp]o|woff2?|ttf|eot|svg)$")
-"""An image may copy thousands of them to a volume. Only their names are searched."""
+TABLE = "table"
+"""Counts rows. Of the other kinds of location a file counts lines, a directory files, and a database only 0 or 1."""
 _COMPRESSED_PART = re.compile(r"\.(?:ldb|sst|zap|cfs|fdt)$")
 
 
@@ -51,7 +50,8 @@ def _fixed_part(name: str) -> str:
 
 
 def _needs_reading(file: AppFile) -> bool:
-    return file.file.size_bytes > 0 and not (file.form is Form.PLAIN and _PROGRAM_FILE.search(file.path))
+    """An image may copy thousands of program files to a volume. Only their names are searched."""
+    return file.file.size_bytes > 0 and not (file.form is Form.PLAIN and file.is_program)
 
 
 def _paths_to_read(files: Iterable[AppFile], max_bytes: int) -> dict[NodeContainer, list[str]]:
@@ -134,7 +134,7 @@ class IdCounter:
                 self._entries[location][file.file.inode, number] = self.search.ids_in(entry)
 
     def _add_part_of_store(self, file: AppFile, content: bytes) -> None:
-        location = Location(STORE, file.name, file.role)
+        location = Location(DATABASE, file.name, file.role)
         self._entries[location].setdefault(None, set()).update(self.search.ids_in(content))
         if self.search.only and _COMPRESSED_PART.search(file.path):
             self.is_complete = False
@@ -144,7 +144,7 @@ class IdCounter:
         location = next(iter(self._asked_for(file)), None) or _location_of(file, content, ids)
         if location.kind == FILE:
             self._add_entries(location, file, content.splitlines())
-        elif location.kind == STORE:
+        elif location.kind == DATABASE:
             self._add_part_of_store(file, content)
         else:
             in_path = self.search.ids_in(os.fsencode(file.path))
@@ -162,4 +162,4 @@ class IdCounter:
 def _location_of(file: AppFile, content: bytes, ids: set[str]) -> Location:
     if len(ids) <= 1:
         return Location(DIRECTORY, file.directory, file.role)
-    return Location(STORE if b"\0" in content else FILE, file.name, file.role)
+    return Location(DATABASE if b"\0" in content else FILE, file.name, file.role)

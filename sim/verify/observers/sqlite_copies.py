@@ -42,6 +42,15 @@ def tables_in(copy: sqlite3.Connection) -> list[str]:
 
 def rows_of(copy: sqlite3.Connection, table: str) -> Iterator[bytes]:
     """The texts and blobs of each row, joined."""
-    quoted = table.replace('"', '""')
-    for row in copy.execute(f'SELECT * FROM "{quoted}" NOT INDEXED'):  # noqa: S608 - a name is no parameter
+    for row in _select(copy, "*", table):
         yield b"\n".join(value for value in row if isinstance(value, bytes))
+
+
+def count_rows(copy: sqlite3.Connection) -> dict[str, int]:
+    return {table: _select(copy, "count(*)", table).fetchone()[0] for table in tables_in(copy)}
+
+
+def _select(copy: sqlite3.Connection, columns: str, table: str) -> sqlite3.Cursor:
+    """Without its indexes, which may need a collation that only the application has."""
+    quoted = table.replace('"', '""')
+    return copy.execute(f'SELECT {columns} FROM "{quoted}" NOT INDEXED')  # noqa: S608 - a name is no parameter

@@ -36,7 +36,7 @@ from sim.verify.events.servers import Write
 from sim.verify.observers.clients import needs_of
 from sim.verify.observers.http_requests import Routes, find_routes, requesting
 from sim.verify.observers.ledgers import try_ledger, why_not_written
-from sim.verify.upgrade import data, services
+from sim.verify.upgrade import data, files, services
 from sim.verify.upgrade.logins import accounts_in_use, accounts_of, try_accounts
 from sim.verify.upgrade.release import images_of, mark_hidden_changes
 from sim.verify.upgrade.update import Update
@@ -178,11 +178,13 @@ class _UpgradeDrill:
         self.after.say("upgrade: writing to the old version")
         servers = self._prepare_servers(touched)
         routes = find_routes(self.before, self.recorder, self.old.options)
+        old_files = files.note_files(self.before, self.after)
         ready = self._upgrade_under_load(awaited, servers, routes)
         self.after.say("upgrade: logging in, and reading the data")
         _run_in_parallel(self._check_server, self._as_they_run(servers, {workload.id for workload in ready}))
         long_running = [workload for workload in ready if not workload.runs_to_completion]
         services.await_answers(self.after, self.recorder, routes.all, long_running)
+        files.record_files(self.after, self.recorder, old_files, ready)
 
     def _note_old_version(self) -> list[Workload]:
         """Notes the pods that run now, and returns the new side's workloads that are expected to become Ready."""

@@ -8,12 +8,13 @@ from sim.facts import Facts
 from sim.manifests.audit.scaling_advice import PATCH_STRATEGY
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Server
+from sim.manifests.discover.left_volumes import application_successions, left_volumes
+from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.successors import Succession, successions
 from sim.manifests.read.updates import immutable_changes
 from sim.manifests.read.values import entries
 from sim.result import Place, Result, Rule, Severity, Step
-from sim.servers.container import Value, text_of
+from sim.servers.container import Container, Mount, Value, text_of
 from sim.verify.checks.accepted.accounts import changes_accounts
 
 PREFIX = "upgrade-"
@@ -23,13 +24,21 @@ LOSES_DATA = Rule(
     f"{PREFIX}loses-data",
     Step.ACCEPTED,
     Severity.WARNING,
-    "A server does not find its data after the upgrade",
+    "A workload does not find its data after the upgrade",
     promise="Data survives the upgrade",
-    finds="With `--against`: step 1 warns if a server gets another PVC, `subPath` or data directory. The upgrade "
-    "drill finds acknowledged writes missing, which is critical, or an error for Redis.",
-    reason="The server initialises an empty directory and becomes Ready, so the release looks successful while all "
+    finds="With `--against`: step 1 warns if a server or an application gets another PVC, `subPath` or data "
+    "directory. The upgrade drill finds a server's acknowledged writes missing, which is critical, or an error for "
+    "Redis. An application whose new pods mount another volume is an error, and critical if a database file or an "
+    "upload stays behind.",
+    reason="The workload initialises an empty directory and becomes Ready, so the release looks successful while all "
     "existing data is out of reach.",
     mend="Keep the PVC, the subPath and the data directory as they are, or move the data before the server starts.",
+)
+OF_FILES = "files"
+"""The aspect of that rule for an application, whose pod may have a server too."""
+KEEP_THE_PVC = (
+    "Keep the names of the PVC, the volumeClaimTemplate and the StatefulSet, and the subPath. Or copy the files in an "
+    "init container that mounts both. Helm and a pruning apply delete a PVC that is no longer in the manifests."
 )
 BREAKS_LOGIN = Rule(
     f"{PREFIX}breaks-login",
@@ -83,7 +92,7 @@ def immutable_field_fix(kind: str) -> str:
 
 
 def upgrade_results(old: Inventory, new: Inventory) -> Iterator[Result]:
-    """Finds changes of immutable fields, and changes that a server with data does not survive."""
+    """Finds changes of immutable fields, and changes that the data of a server or an application does not survive."""
     for object_id, data in new.objects.items():
         if object_id in old.objects and (fields := immutable_changes(object_id.kind, old.objects[object_id], data)):
             yield REJECTED.failed(
@@ -104,6 +113,20 @@ def upgrade_results(old: Inventory, new: Inventory) -> Iterator[Result]:
         elif not succession.gets_filled_volume:
             yield from _incompatible_version(succession, new)
             yield from _changed_accounts(succession, new)
+    yield from _left_volumes(old, new)
+
+
+def _left_volumes(old: Inventory, new: Inventory) -> Iterator[Result]:
+    for before, after in application_successions(old, new):
+        if left := list(left_volumes(before, after, old, new)):
+            yield LOSES_DATA.failed(
+                after.id,
+                "; ".join(dict.fromkeys(map(str, left))),
+                aspect=OF_FILES,
+                place=mount_place(after, left[0].container, left[0].mount, new),
+                mend=KEEP_THE_PVC,
+                facts=Facts.about(left[0].old, left[0].new or left[0].path),
+            )
 
 
 def data_move(succession: Succession) -> str:
@@ -121,9 +144,12 @@ def data_move(succession: Succession) -> str:
 
 def data_place(server: Server, inventory: Inventory) -> Place:
     """Where the volume with its data is mounted."""
-    mounts = server.container.mounts
-    index = [mounts.index(server.data)] if server.data in mounts else []
-    return inventory.locate(server.workload.id, *server.container.path, "volumeMounts", *index)
+    return mount_place(server.workload, server.container, server.data, inventory)
+
+
+def mount_place(workload: Workload, container: Container, mount: Mount | None, inventory: Inventory) -> Place:
+    index = [container.mounts.index(mount)] if mount in container.mounts else []
+    return inventory.locate(workload.id, *container.path, "volumeMounts", *index)
 
 
 def _incompatible_version(succession: Succession, inventory: Inventory) -> Iterator[Result]:

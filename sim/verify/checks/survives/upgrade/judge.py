@@ -13,8 +13,10 @@ from sim.verify.checks.predicted import upgrade as predicted
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, not_ready_evidence, not_ready_facts
 from sim.verify.checks.survives.drill_runs import by_workload
 from sim.verify.checks.survives.upgrade.data import judge_data
+from sim.verify.checks.survives.upgrade.files import judge_upgraded_files
 from sim.verify.checks.survives.upgrade.logins import judge_logins
 from sim.verify.checks.survives.upgrade.services import judge_answers, judge_downtime
+from sim.verify.events.files import FilesUpgraded
 from sim.verify.events.upgrade import (
     Answers,
     DataRead,
@@ -67,6 +69,8 @@ def _judge_object(history: Sequence[Observation], began_s: float, subjects: Subj
         yield _judge_rollout(rollout, subjects)
     for read in DataRead.all_in(history):
         yield judge_data(read, history, began_s, subjects)
+    for files in FilesUpgraded.all_in(history):
+        yield judge_upgraded_files(files, subjects)
     yield from judge_logins(Login.all_in(history), subjects)
     for answers in Answers.all_in(history):
         yield judge_answers(answers, subjects)
