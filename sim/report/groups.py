@@ -14,6 +14,7 @@ from sim.verdict import Fidelity, Status
 _MEASURED_ON = {Fidelity.SAME_SOFTWARE: "sim's build of the software", Fidelity.STAND_IN: "a stand-in"}
 _FIRST = (
     *("build-failed", "manifest-refused", "writes-lost", "data-not-persistent", "bucket-open", "bucket-public"),
+    "files-lost",
     *("does-not-start", "deny-all-voided", "host-unreachable", "host-blocked", "server-password-weak"),
     "single-point-of-failure",
 )

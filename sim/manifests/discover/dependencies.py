@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.hosts import resolve
@@ -22,6 +22,8 @@ _AS_A_HOST = re.compile(
 )
 _VARIABLE = re.compile(r"\$[{(]?(\w+)")
 _COMMENT = re.compile(r"^[ \t]*#.*", re.MULTILINE)
+_OWN_URL = re.compile(r"(?:localhost|127\.0\.0\.1)(?::[\w${}()]+)?(/[\w./-]*)")
+_PROBES = ("startupProbe", "livenessProbe", "readinessProbe")
 _SIDECAR = re.compile(r"exporter|metrics|reloader|fluent-?bit|filebeat|promtail")
 
 
@@ -47,6 +49,14 @@ def probe_text(container: Container, probe: str) -> str:
     hosts = (at(container.spec, probe, kind, "host") for kind in ("httpGet", "tcpSocket"))
     command = " ".join(texts(at(container.spec, probe, "exec", "command")))
     return " ".join([with_scripts(command, container), *(f"host={each}" for each in hosts if each)]).strip()
+
+
+def probe_paths(container: Container) -> Iterator[str]:
+    """The HTTP paths that its probes ask of the pod itself, also with a command such as curl. Without their queries."""
+    for probe in _PROBES:
+        yield from _OWN_URL.findall(probe_text(container, probe))
+        if path := at(container.spec, probe, "httpGet", "path"):
+            yield f"/{str(path).removeprefix('/').partition('?')[0]}"
 
 
 def with_scripts(command: str, container: Container) -> str:
@@ -95,7 +105,7 @@ def _texts(workload: Workload) -> Iterable[str]:
     for container in workload.containers:
         yield container.command_line
         yield from (_COMMENT.sub("", text_of(each)) for each in container.files.values())
-        yield from (probe_text(container, each) for each in ("startupProbe", "livenessProbe", "readinessProbe"))
+        yield from (probe_text(container, each) for each in _PROBES)
         yield from (each.text or "" for each in container.variables.values())
 
 

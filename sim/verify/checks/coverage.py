@@ -9,7 +9,8 @@ from dataclasses import dataclass
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Origin, Result, Step
-from sim.verify.checks.outcome import Coverage, no_evidence
+from sim.verify.checks.basis import applications_in
+from sim.verify.checks.outcome import Application, Coverage, no_evidence
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
 from sim.verify.checks.survives.same_shape import stood_for
@@ -31,6 +32,7 @@ class Covered:
     drilled: bool
     options: tuple[str, ...] = ()
     stood_for: bool = False
+    application: Application | None = None
 
 
 def coverage_of(observations: Sequence[Observation], inventory: Inventory) -> Coverage | None:
@@ -40,6 +42,7 @@ def coverage_of(observations: Sequence[Observation], inventory: Inventory) -> Co
 
 def summed(covered: Mapping[str, Covered]) -> Coverage:
     workloads = covered.values()
+    applications = tuple(filter(None, (covered[subject].application for subject in sorted(covered))))
     return Coverage(
         workloads=sum(workload.is_workload for workload in workloads),
         own_programs=sum(workload.own_program for workload in workloads),
@@ -48,6 +51,8 @@ def summed(covered: Mapping[str, Covered]) -> Coverage:
         drilled_servers=sum(workload.drilled for workload in workloads),
         options=tuple(sorted({option for workload in workloads for option in workload.options})),
         same_servers=sum(workload.stood_for for workload in workloads),
+        applications=applications,
+        tested_applications=sum(application.basis.is_work for application in applications) if applications else None,
     )
 
 
@@ -62,6 +67,7 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
     # A CronJob has no pod unless its schedule happens to fire, so nobody expects it to have run.
     workloads = {str(workload.id) for workload in inventory.workloads if workload.id.kind != "CronJob"} | programs
     options = _options_for_images(observations)
+    applications = applications_in(observations, inventory)
     return {
         subject: Covered(
             is_workload=subject in workloads,
@@ -71,6 +77,7 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
             drilled=subject in drilled,
             stood_for=subject in represented,
             options=() if subject in programs else options.get(subject, ()),
+            application=applications.get(subject),
         )
         for subject in sorted(workloads | servers | options.keys())
     }

@@ -4,9 +4,36 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from enum import StrEnum
 
 from sim.result import Result, Rule, Severity, Step
 from sim.verdict import Status, worst
+
+
+class Basis(StrEnum):
+    """The most that an application was seen to do."""
+
+    WRITES = "writes"
+    ANSWERED = "answered"
+    CONNECTED = "connected"
+    """A server has shown it as logged in, or as a consumer."""
+    REDIRECTED = "redirected"
+    STARTED = "started"
+    NOT_STARTED = "not-started"
+
+    @property
+    def is_work(self) -> bool:
+        return self in {Basis.WRITES, Basis.ANSWERED, Basis.CONNECTED}
+
+
+@dataclass(frozen=True, slots=True)
+class Application:
+    """``seen`` says its ``basis`` in words. ``not_requested``: its ports and paths that the drills sent no GET to."""
+
+    subject: str
+    basis: Basis
+    seen: str
+    not_requested: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -14,6 +41,7 @@ class Coverage:
     """Of the ``workloads``, those that ran their ``own_programs`` and no stand-in, and those of them ``disrupted``.
 
     ``options`` would replace the stand-ins. ``same_servers`` were not drilled, but have the shape of one that was.
+    Only those of the ``applications`` that have shown work are ``tested_applications``; None where a run has not said.
     """
 
     workloads: int
@@ -23,6 +51,8 @@ class Coverage:
     drilled_servers: int
     options: tuple[str, ...] = ()
     same_servers: int = 0
+    applications: tuple[Application, ...] = ()
+    tested_applications: int | None = None
 
     def __str__(self) -> str:
         ran = "workload ran its" if self.workloads == 1 else "workloads ran their"

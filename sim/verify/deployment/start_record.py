@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from sim.backends.kubernetes.resources import Object, name_of
+from sim.manifests.discover.dependencies import is_program, probe_paths
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
@@ -36,7 +37,16 @@ def record_start(
         stand_ins=[container for container, image in provided.items() if image is None],
         versions={container: image.version for container, image in provided.items() if image and image.version},
         **detail,
+        **_of_an_application(platform, workload),
     )
+
+
+def _of_an_application(platform: Deployed, workload: Workload) -> Object:
+    is_real = bool(workload.containers) and platform.provided[workload.id][workload.containers[0].name] is not None
+    if workload.runs_to_completion or not (is_real and is_program(workload, platform.inventory)):
+        return {}
+    paths = [path for container in workload.containers for path in probe_paths(container)]
+    return {"is_application": True, "probe_paths": paths}
 
 
 def closed_port(platform: Deployed, workload: Workload) -> str:

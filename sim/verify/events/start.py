@@ -93,6 +93,10 @@ class Start(Awaited):
     operators_hosts: tuple[str, ...] = ()
     """Its variables that name a host which an operator would create."""
     has_made_up_values: bool = False
+    is_application: bool = False
+    """It runs a program of the user's for good, and is no recognised server."""
+    probe_paths: tuple[str, ...] = ()
+    """Of an application: the HTTP paths that its probes ask, also by a command."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -16,6 +16,7 @@ from sim.result import Result, Severity, Step
 from sim.support.wording import counted, some
 from sim.verdict import Fidelity, Status
 from sim.verify.causes.edits import name_of
+from sim.verify.checks.outcome import Basis
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.report.charts.connection_matrix import Matrix, connection_matrix
@@ -24,6 +25,7 @@ from sim.verify.report.charts.workload_map import workload_map
 from sim.verify.report.drill_figures import DrillFigure, LaneRow, close_up, drill_summary, lane_words
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.blast import Blast, Client
+from sim.verify.report.pictures.journeys import JourneyPath
 from sim.verify.report.pictures.measured import Measured
 from sim.verify.report.pictures.timelines import Lane, Timeline
 from sim.verify.report.pictures.workloads import WorkloadRow, short_names
@@ -60,7 +62,7 @@ class Node:
 
 
 class Figures:
-    """What the page's template calls for the map, the connections, the drills and the blast radius."""
+    """What the page's template calls for the map, the journeys, the connections, the drills and the blast radius."""
 
     def __init__(self, report: Report) -> None:
         self._report = report
@@ -164,6 +166,12 @@ class Figures:
         if lane.subject in self._stand_ins:
             parts.append("stand-in")
         return ", ".join(parts)
+
+    def journeys(self) -> Sequence[JourneyPath]:
+        return self._measured.journeys
+
+    def was_written_through(self, subject: str) -> bool:
+        return any(each.subject == subject and each.basis is Basis.WRITES for each in self._report.applications)
 
     def blasts(self) -> Mapping[str, Sequence[Blast]]:
         """The outages and hangs, by the workload that was down."""

@@ -44,6 +44,7 @@ def _blocks(report: Report) -> Iterator[str]:
         yield "### Fixes"
         yield from map(_fix, report.fixes)
     yield from _steps(report)
+    yield from _applications(report)
     yield from _differences(report)
     yield from _section("Unknown", report.undecided)
     yield from _section("Better", report.better)
@@ -122,6 +123,16 @@ def _steps(report: Report) -> Iterator[str]:
         yield _text(report.units_note)
     if names := single_points(report):
         yield f"Single points of failure: {_text(some(names, 12))}"
+
+
+def _applications(report: Report) -> Iterator[str]:
+    rows = [
+        (_text(application.subject), _text(application.seen), _text(", ".join(application.not_requested)))
+        for application in report.applications
+    ]
+    if rows:
+        yield "### Applications"
+        yield _table(("Application", "The verdict rests on", "No request to"), rows)
 
 
 def _differences(report: Report) -> Iterator[str]:

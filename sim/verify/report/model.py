@@ -11,7 +11,7 @@ from sim.result import Replacement, Result, StepRun, has_live_step
 from sim.support.wording import counted, listed
 from sim.verdict import Status
 from sim.verify.checks.against import Changes
-from sim.verify.checks.outcome import Coverage, is_measurement, overall_status
+from sim.verify.checks.outcome import Application, Coverage, is_measurement, overall_status
 from sim.verify.checks.repeats import Repeat
 from sim.verify.report.fixes import Fix
 from sim.verify.report.pictures.measured import Measured
@@ -97,6 +97,11 @@ class Report:
         if not self.command.text:
             return {}
         return {repeat.key: self.command.repeating(repeat, self.seed) for repeat in self.repeats}
+
+    @property
+    def applications(self) -> Sequence[Application]:
+        """What the verdict rests on for each; none in the report of an earlier release."""
+        return self.coverage.applications if self.coverage else ()
 
     @property
     def results(self) -> list[Result]:

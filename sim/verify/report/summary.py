@@ -10,11 +10,13 @@ from sim.result import Result, Severity, Step, StepRun
 from sim.support.wording import counted
 from sim.verdict import Status
 from sim.verify.checks.against import Changes
-from sim.verify.checks.outcome import step_status
+from sim.verify.checks.outcome import Basis, step_status
 from sim.verify.report.causes import cause_keys
 from sim.verify.report.model import Report
+from sim.verify.report.pictures.workloads import short_names
 
 NOT_RUN = "not run"
+_MAX_NAMES_LENGTH = 24
 _CauseOf = Callable[[Result], str]
 
 
@@ -34,7 +36,18 @@ def verdict_sentence(report: Report) -> str:
         findings = _changes_sentence(report.against.name, report.against.changes, cause_keys(report))
     else:
         findings = _findings_sentence(report)
-    return f"{findings} {report.coverage}." if report.coverage else findings
+    return f"{findings} {report.coverage}.{_not_tested(report)}" if report.coverage else findings
+
+
+def _not_tested(report: Report) -> str:
+    """Names the applications that have shown no work, or counts them. One that did not start has its own finding."""
+    names = short_names(application.subject for application in report.applications)
+    parts = []
+    for basis in (Basis.REDIRECTED, Basis.STARTED):
+        if own := [names[application.subject] for application in report.applications if application.basis is basis]:
+            who = ", ".join(own) if len(", ".join(own)) <= _MAX_NAMES_LENGTH else counted(len(own), "application")
+            parts.append(f"{who} only {basis}")
+    return f" Not tested: {'; '.join(parts)}." if parts else ""
 
 
 def step_lines(report: Report) -> list[StepLine]:

@@ -59,6 +59,7 @@ class View:
         if not report.against:
             section.groups(report.accepted, "accepted")
         section.circumstances(report)
+        section.applications(report)
         return section
 
     def _complete_screen(self, report: Report, causes: Sequence[Cause], page: Path) -> Sequence[Section] | None:

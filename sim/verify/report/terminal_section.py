@@ -15,11 +15,13 @@ from sim.report.printable import printable
 from sim.result import Result, Severity, Step
 from sim.support.wording import counted, some
 from sim.verdict import Status
+from sim.verify.checks.outcome import Application
 from sim.verify.report.causes import Cause, advice_of
 from sim.verify.report.causes_text import CausesText
 from sim.verify.report.fixes import Fix
 from sim.verify.report.last_screen import Detail
 from sim.verify.report.model import Report
+from sim.verify.report.pictures.workloads import short_names
 from sim.verify.report.summary import NOT_RUN, step_lines, verdict_sentence
 from sim.verify.report.words import replacement_rows, single_points
 
@@ -85,6 +87,11 @@ class Section(CausesText):
             self.measurements(report)
         self.listing("Replaced", [f"{wanted} by {used} ({why})" for wanted, used, why in replacement_rows(report)])
 
+    def applications(self, report: Report) -> None:
+        """Adds what each application was seen to do, and what it was not asked."""
+        names = short_names(application.subject for application in report.applications)
+        self.listing("Applications", [_application_line(names[each.subject], each) for each in report.applications])
+
     def measurements(self, report: Report) -> None:
         passed = [result for result in report.results if result.rule.step is Step.FAST and result.status is Status.PASS]
         self.listing("Measured", [_measurement_line(result) for result in passed])
@@ -143,6 +150,11 @@ def _still_failing(causes: Sequence[Cause], fixes: Sequence[Fix]) -> list[Cause]
         for cause in causes
         if any(result.key not in fixed and result.severity is not Severity.WARNING for result in cause.results)
     ]
+
+
+def _application_line(name: str, application: Application) -> str:
+    line = f"{name}: {application.seen}."
+    return f"{line} No request to {', '.join(application.not_requested)}." if application.not_requested else line
 
 
 def _measurement_line(result: Result) -> str:

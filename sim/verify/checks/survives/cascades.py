@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Rule, Severity, Step
-from sim.support.wording import counted
+from sim.support.wording import counted, listed
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects
 from sim.verify.checks.survives.liveness import judge_liveness
 from sim.verify.checks.survives.requests import failed, failures_in_words
@@ -23,8 +23,9 @@ BLAST_RADIUS = Rule(
     Severity.WARNING,
     "What fails with a dependency",
     promise="What fails with each dependency was measured",
-    finds="For each dependency that the `outage` or `hang` drill takes down, it lists the clients' failed requests "
-    "and their unready and restarted pods. It is a measurement, and never fails.",
+    finds="For each dependency that the `outage` or `hang` drill takes down, it lists the clients' failed GET "
+    "requests and their unready and restarted pods. It is a measurement, and never fails. It says nothing of other "
+    "methods and paths.",
     reason="It shows whether the outage of one server, such as a cache, takes down Services that could work without "
     "it.",
     mend="Where a client should survive, give its calls to that server a short timeout and a fallback.",
@@ -87,7 +88,8 @@ def _judge_outage(turn: Turn, outage: Held, subjects: Subjects) -> Result:
     evidence = [f"{subjects.name(impact.program)}: {_describe_impact(impact)}" for impact in impacts]
     if together := other_dependencies_down(turn, outage, affected):
         evidence.append(f"at the same time as {subjects.names(together)}, which some of them need too")
-    effect = f"{subjects.names(affected)} failed with it" if affected else "no request to its clients failed"
+    paths = listed(request.path for impact in impacts for request in impact.sent)
+    effect = f"{subjects.names(affected)} failed with it" if affected else f"its clients still answered GET {paths}"
     return BLAST_RADIUS.passed(subject, f"{what}: {effect}.", *evidence, **details)
 
 
@@ -104,10 +106,10 @@ def _describe_impact(impact: Impact) -> str:
     parts = []
     if impact.sent:
         failures = failed(impact.sent)
-        requests = f"{len(failures)} of {counted(len(impact.sent), 'request')} failed"
+        requests = f"{len(failures)} of {counted(len(impact.sent), 'GET request')} failed"
         parts.append(f"{requests} ({failures_in_words(failures)})" if failures else requests)
     if impact.unready:
         parts.append(f"{counted(impact.unready, 'pod')} not Ready")
     if impact.restarted:
         parts.append(f"{counted(impact.restarted, 'pod')} restarted")
-    return ", ".join(parts) or "it stayed Ready"
+    return ", ".join(parts) or "it stayed Ready, and got no GET request"

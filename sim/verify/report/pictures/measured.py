@@ -11,6 +11,7 @@ from sim.result import Result
 from sim.verify.checks.survives.attempts import last_attempts
 from sim.verify.report.pictures.blast import Blast, blasts_in
 from sim.verify.report.pictures.connections import Connection, connections_in
+from sim.verify.report.pictures.journeys import JourneyPath, journey_paths_in
 from sim.verify.report.pictures.timelines import Timeline, timelines_in
 
 
@@ -19,6 +20,7 @@ class Measured:
     connections: tuple[Connection, ...] = ()
     timelines: tuple[Timeline, ...] = ()
     blasts: tuple[Blast, ...] = ()
+    journeys: tuple[JourneyPath, ...] = ()
 
 
 def measured_in(observations: Sequence[Observation], inventory: Inventory, results: Sequence[Result]) -> Measured:
@@ -27,4 +29,5 @@ def measured_in(observations: Sequence[Observation], inventory: Inventory, resul
         connections_in(observations, inventory, results),
         timelines_in(observations, inventory, results),
         blasts_in(observations, inventory),
+        journey_paths_in(observations),
     )
