@@ -19,6 +19,7 @@ class DataFiles(Record):
 
     kind: str
     name: str
+    directory: str
     container: str
     mount_path: str
     volume: str

@@ -40,8 +40,10 @@ _TRANSIENT_PATH = re.compile(
 )
 _PROGRAM_FILE = re.compile(r"\.(?:php|[cm]?js|s?css|map|py[co]?|rb|so|jar|class|[mp]o|woff2?|ttf|eot|svg)$")
 _UPLOADS = re.compile(r"(?i)(?:\w+[_-])?(?:uploads?|attachments|media|documents|repositories|avatars|blobs|lfs)")
-_VARYING = re.compile(r"\d{4}|^\d+$|^(?!db$)\w{1,2}$|^(?=.*\d)(?:[0-9a-f]{7,}|[0-9A-Za-z]{16,})(?:\.|$)|.\.git$")
-"""An id, a date, a hash or a shard of one, or a repository's name."""
+_VARYING = re.compile(r"\d{4}|^\d+$|^(?=.*\d)(?:[0-9a-f]{7,}|[0-9A-Za-z]{16,})(?:\.|$)|.\.git$")
+"""An id, a date, a hash, or a repository's name."""
+_SHARD = re.compile(r"(?!db$)\w{1,2}")
+"""A directory for the files whose hashes begin alike."""
 
 
 class Form(Enum):
@@ -73,10 +75,12 @@ class AppFile:
 
     @property
     def directory(self) -> str:
-        """The directory of uploads that it is in; otherwise its own, up to the first part that varies."""
+        """The directory of uploads or the store that it is in; otherwise its own, up to the first part that varies."""
         directory = self.file.mount_point
-        for part in self._parts(dirname(self.path)):
-            if _VARYING.search(part) or _UPLOADS.fullmatch(basename(directory)):
+        is_in_store = self.database not in {"", self.path}
+        for part in self._parts(self.database if is_in_store else dirname(self.path)):
+            is_shard = not self.database and _SHARD.fullmatch(part)
+            if is_shard or _VARYING.search(part) or _UPLOADS.fullmatch(basename(directory)):
                 break
             directory = join(directory, part)
         return directory

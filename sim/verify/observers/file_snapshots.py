@@ -170,6 +170,7 @@ def _described(kind: str, name: str, files: Sequence[AppFile]) -> DataFiles:
     return DataFiles(
         kind=kind,
         name=name,
+        directory=name if kind == DIRECTORY else first.directory,
         container=first.container.name,
         mount_path=first.volume.path if first.volume else first.file.mount_point,
         volume=first.volume.volume if first.volume else "",

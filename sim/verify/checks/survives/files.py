@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from pathlib import PurePosixPath
 
 from sim.facts import Facts
 from sim.history import Observation
@@ -120,7 +119,7 @@ def _fix(workload: Workload, worst: _Loss, directories: Sequence[str], *, has_da
     if worst.files.volume_type == "persistentVolumeClaim":
         return f"Mount the same directory of the PVC at {worst.files.mount_path} in every pod: remove its subPathExpr."
     fix = files_fix(workload, directories, has_database=has_database)
-    if not worst.files.volume and worst.files.mount_path == "/":
+    if worst.files.mount_path == "/":
         fix += " A volume hides the image's files: if that directory has some, let the application write elsewhere."
     return fix if worst.journeys else f"{fix} Accept this finding if it can do without these files."
 
@@ -154,11 +153,7 @@ def where_it_was(files: DataFiles) -> str:
 
 
 def _directory_for_a_pvc(files: DataFiles) -> str:
-    if files.volume or files.mount_path != "/":
-        return files.mount_path
-    path = PurePosixPath(files.name)
-    fixed = next(directory for directory in (path, *path.parents) if "*" not in str(directory))
-    return str(fixed.parent if fixed == path and files.kind != DIRECTORY else fixed)
+    return files.directory if files.mount_path == "/" else files.mount_path
 
 
 def _field_of(files: DataFiles, workload: Workload) -> FieldPath:

@@ -64,7 +64,32 @@ def _refused(history: Sequence[Observation]) -> list[Observation]:
     ]
 
 
+def _lost_file(kind: str) -> list[Observation]:
+    where = {"directory": "/data", "mount_path": "/data", "volume": "data", "volume_type": "emptyDir"}
+    files = {"kind": kind, "name": "/data/shop", "container": "main", "files": 1, "lost": 1, **where}
+    return [seen(ops.FILES, _ONE_WEB, when="its pod was deleted", listed_s=0.0, data=[files])]
+
+
 DRILLED_CASES = (
+    (
+        _lost_file("database"),
+        Case(
+            "files-lost",
+            "a database file",
+            workload("web", mount("/data"), ON_EMPTY_DIR),
+            {f"Mount a PersistentVolumeClaim at /data … {RECREATE}": (*TO_PVC, TO_RECREATE)},
+            MORE_PODS,
+        ),
+    ),
+    (
+        _lost_file("directory"),
+        Case(
+            "files-lost",
+            "the uploads of two pods",
+            workload("web", mount("/data"), ON_EMPTY_DIR, spec="replicas: 2"),
+            {"Mount a ReadWriteMany PVC at /data": (*TO_PVC, TO_SHARED)},
+        ),
+    ),
     (
         _DOWN_ALONE,
         Case(

@@ -9,6 +9,7 @@ import pytest
 from sim.history import Observation
 from sim.verdict import Status
 from sim.verify.checks.rules import rules_by_name
+from sim.verify.checks.survives.files import judge_files
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.saved.inventory import Places, reduced
 from tests.unit.samples.repositories import IN_GIT, app, application, kustomization, verified
@@ -91,7 +92,8 @@ def _follow_measured_advice(case: Case, advice: str, folder: Path) -> None:
 
 @pytest.mark.parametrize(("history", "case"), DRILLED_CASES, ids=[str(case) for _, case in DRILLED_CASES])
 def test_the_advice_of_a_drill(history: list[Observation], case: Case, tmp_path: Path) -> None:
-    results = judge_survives(history, reduced(inventory_in(tmp_path, case.manifests), Places()))
+    inventory = reduced(inventory_in(tmp_path, case.manifests), Places())
+    results = (*judge_survives(history, inventory), *judge_files(history, inventory))
     (finding,) = (result for result in results if result.rule.name == case.rule and result.status is Status.FAIL)
     _follow_measured_advice(case, finding.mend, tmp_path)
 

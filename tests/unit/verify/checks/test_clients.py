@@ -201,7 +201,9 @@ def test_a_liveness_probe_cascades_if_it_restarts_pods_during_the_fault(
 def test_the_blast_radius_names_what_failed_with_the_server() -> None:
     radius, _ = judge_cascades(outage(request(7, status=503), pod("unready", 9)), SHOP)
     assert radius.message == "Outage of 21 s: web failed with it."
-    assert radius.evidence == ("web: 1 of 23 requests failed (GET /: 1 with status 503), 1 pod not Ready",)
+    assert radius.evidence == ("web: 1 of 23 GET requests failed (GET /: 1 with status 503), 1 pod not Ready",)
+    radius, _ = judge_cascades(outage(), SHOP)
+    assert radius.message == "Outage of 21 s: its clients still answered GET /."
     unasked = [each for each in outage() if each.op != ops.REQUEST]
     assert outcomes(judge_cascades(unasked, SHOP), "blast-radius") == [("UNKNOWN", "store")]
 
