@@ -18,6 +18,7 @@ from sim.verify.redaction import Redactor
 from sim.verify.report.causes import cause_keys
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import workload_rows
+from sim.verify.report.redacted_paths import with_redacted_paths
 from sim.verify.report.repeat_command import Command
 from sim.verify.report.rows import server_rows, unit_rows
 from sim.verify.saved.folder import OldSide, Saved, save
@@ -150,7 +151,7 @@ def _conclude(prepared: _Prepared, outcome: _Outcome) -> Report:
         raise RigError(
             f"the report could not be written to {context.folder} ({error.strerror}).", next_step="free some disk space"
         ) from error
-    return saved.report(outcome.runs, evidence)
+    return with_redacted_paths(saved.report(outcome.runs, evidence), redact)
 
 
 def _heading(context: Verification, request: Request) -> Report:

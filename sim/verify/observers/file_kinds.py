@@ -29,7 +29,7 @@ _STORE_MARKER = re.compile(
 )
 _PART_OF_SQLITE = re.compile(r"(.*)-(?:wal|shm|journal)")
 _TRANSIENT_WORD = re.compile(
-    r"(?:py)?cache[ds]?|logs?|te?mp|scratch|sess(?:ions?)?|pids?|locks?|sockets?|celerybeat|multiproc|hsperfdata"
+    r"(?:py)?cache[ds]?|logs?|te?mp|scratch|sess(?:ions?)?|pids?|locks?|sockets?|(?:celery)?beat|multiproc|hsperfdata"
 )
 _DERIVED_WORD = re.compile(r"indexers?|thumbs|thumbnails?|compiled")
 _QUEUE_WORDS = frozenset({"queue", "queues", "spool"})

@@ -55,10 +55,18 @@ def app_containers(platform: Deployed, workload: Workload) -> AppContainers:
         for container in workload.containers
         if not container.init and container.name not in servers and provided.get(container.name)
     ]
+    if _is_node_agent(workload):
+        names = []
     pods = [pod for pod in platform.view.pods(workload) if not has_ended(pod)]
     running = tuple(container for pod in pods if not is_ending(pod) for container in _running_in(pod, names))
     expected = len(names) * max(len(pods), platform.view.wanted(workload))
     return AppContainers(running, are_all=len(running) == expected)
+
+
+def _is_node_agent(workload: Workload) -> bool:
+    """Whether the files on its volumes are the node's, and those of other pods."""
+    kinds = (mount.kind for container in workload.containers for mount in container.mounts)
+    return workload.id.kind == "DaemonSet" and "hostPath" in kinds
 
 
 def _running_in(pod: Object, names: list[str]) -> Iterator[AppContainer]:

@@ -19,6 +19,7 @@ from sim.verify.report.markdown import render_markdown
 from sim.verify.report.model import Report
 from sim.verify.report.page import render_page
 from sim.verify.report.pictures.measured import measured_in
+from sim.verify.report.redacted_paths import with_redacted_paths
 from sim.verify.report.summary import verdict_sentence
 from sim.verify.report.terminal import View
 from tests.unit.samples.verify_live_sample import deployment, inventory_of, made, seen, service, subject
@@ -119,6 +120,13 @@ def test_every_format_says_which_applications_showed_no_work() -> None:
     coverage = json.loads(render_json(report, Path()))["coverage"]
     assert (coverage["own_programs"], coverage["tested_applications"]) == (3, 1)
     assert [application["basis"] for application in coverage["applications"]] == ["started", "redirected", "connected"]
+
+
+def test_a_secret_in_a_path_is_redacted() -> None:
+    history = [*started(WEB, probe_paths=["/live/hunter2"]), get("/hook/hunter2", 200)]
+    report = report_of(*history, seen(ops.JOURNEY, "Journey order", request="POST /hook/hunter2"))
+    assert render_page(report).count("hunter2") == 3
+    assert "hunter2" not in render_page(with_redacted_paths(report, lambda text: text.replace("hunter2", "***")))
 
 
 def test_the_history_of_an_earlier_release_says_nothing_of_it() -> None:
