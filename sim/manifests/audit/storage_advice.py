@@ -15,6 +15,7 @@ DECLARED_CACHE = "It is set up as a cache that may evict any key, so it needs no
 DUMP_FIRST = "Today's data is not on that PVC: dump it first, and restore it."
 _STARTS_ON_THE_PVC = "The server then sees what that PVC holds, not today's data: dump it first, and restore it."
 _STARTS_BESIDE_IT = "The server then sees neither today's data nor files on that PVC: dump it first, and restore it."
+_IF_NOT_ROOT = "If it is not root, set the pod's securityContext.fsGroup."
 _COPY_FIRST = "Copy today's files out of the pod first."
 _IMMUTABLE = "volumeClaimTemplates is immutable: delete the StatefulSet with --cascade=orphan before you apply."
 _NEEDS_A_TEMPLATE = frozenset({"Deployment", "ReplicaSet"})
@@ -50,24 +51,21 @@ def pvc_fix(server: Server) -> str:
     return _with_strategy(f"Mount a PersistentVolumeClaim at {where}.", server, DUMP_FIRST)
 
 
-def files_fix(workload: Workload, directories: Sequence[str], *, has_database: bool) -> str:
-    """How an application keeps the files that it writes to these directories."""
+def files_fix(workload: Workload, directories: Sequence[str], *remarks: str, has_database: bool) -> str:
+    """How an application keeps the files that it writes to these directories. A command comes after the ``remarks``."""
     where = some(directories)
+    has_several_pods = workload.replicas > 1 or workload.traits.is_autoscaled
+    on_pvc = (_IF_NOT_ROOT, _COPY_FIRST, *remarks)
     if workload.id.kind == "StatefulSet":
-        return f"Mount a volumeClaimTemplate at {where}. {_COPY_FIRST} {_IMMUTABLE}"
+        return " ".join((f"Mount a volumeClaimTemplate at {where}.", *on_pvc, _IMMUTABLE))
     if workload.id.kind == "DaemonSet":
-        return f"Mount a hostPath volume at {where}. {_COPY_FIRST}"
-    steps = [f"Mount a PersistentVolumeClaim at {where}.", _COPY_FIRST]
-    if workload.replicas > 1 or workload.traits.is_autoscaled:
-        if not has_database:
-            return f"Mount a ReadWriteMany PVC at {where}, or keep the files in object storage. {_COPY_FIRST}"
-        steps[0] = (
-            "Each of its pods has a database of its own: use a database server, or run one pod and mount a "
-            f"PersistentVolumeClaim at {where}."
-        )
-    if is_updated_by_surge(workload):
-        steps.append(RECREATE)
-    return " ".join(steps)
+        return " ".join((f"Mount a hostPath volume at {where}.", _COPY_FIRST, *remarks))
+    if has_several_pods and not has_database:
+        return " ".join((f"Mount a ReadWriteMany PVC at {where}, or keep the files in object storage.", *on_pvc))
+    mount = f"Mount a PersistentVolumeClaim at {where}."
+    if has_several_pods:
+        mount = f"Each of its pods has a database of its own: use a database server, or run one pod. For that: {mount}"
+    return " ".join((mount, *on_pvc, *([RECREATE] if is_updated_by_surge(workload) else [])))
 
 
 def move_mount_fix(server: Server) -> str:

@@ -118,10 +118,12 @@ def _names(losses: Sequence[_Loss]) -> list[str]:
 def _fix(workload: Workload, worst: _Loss, directories: Sequence[str], *, has_database: bool) -> str:
     if worst.files.volume_type == "persistentVolumeClaim":
         return f"Mount the same directory of the PVC at {worst.files.mount_path} in every pod: remove its subPathExpr."
-    fix = files_fix(workload, directories, has_database=has_database)
+    remarks = []
     if worst.files.mount_path == "/":
-        fix += " A volume hides the image's files: if that directory has some, let the application write elsewhere."
-    return fix if worst.journeys else f"{fix} Accept this finding if it can do without these files."
+        remarks.append("A volume hides the image's files: if that directory has some, write the data elsewhere.")
+    if not worst.journeys:
+        remarks.append("Accept this finding if it can do without these files.")
+    return files_fix(workload, directories, *remarks, has_database=has_database)
 
 
 def _kept(subject: str, turns: Sequence[FilesCompared], subjects: Subjects) -> Result:

@@ -48,7 +48,7 @@ def test_a_database_that_the_new_pod_creates_again_is_lost() -> None:
     assert result.message == "It lost the database /data/shop.db when its pod was deleted."
     assert result.place.file == "web/spec/template/spec/volumes/0"
     assert result.mend.startswith("Mount a PersistentVolumeClaim at /data. ")
-    assert "Recreate" in result.mend
+    assert all(word in result.mend for word in ("fsGroup", "Recreate"))
 
 
 def test_a_database_on_a_pvc_passes() -> None:
