@@ -191,6 +191,8 @@ class Store:
     tuning: Tuning | None = None
     often_a_cache: bool = False
     """Lost writes are then a warning."""
+    has_heartbeats: bool = False
+    """Its protocol ends a silent connection by itself, with the default interval later than a drill waits."""
     starts_slowly: bool = False
     first_probe_s: int = 5
     """From its start until a probe can do it no harm."""

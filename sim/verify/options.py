@@ -57,6 +57,7 @@ class LiveOptions:
     """Whether every workload is drilled, so that none stands for another of its shape."""
     urls: tuple[str, ...] = ()
     """The project's URLs, which the drills request."""
+    journeys: tuple[object, ...] = ()
 
     url: str = ""
     locustfile: Path | None = None

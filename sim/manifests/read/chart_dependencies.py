@@ -36,9 +36,11 @@ class Chart:
 
 
 @contextmanager
-def with_dependencies(folder: Path, values: Sequence[Path], helm: Helm | None) -> Iterator[Chart]:
+def with_dependencies(
+    folder: Path, values: Sequence[Path], helm: Helm | None, *, always_copies: bool = False
+) -> Iterator[Chart]:
     """Without ``helm`` nothing is downloaded. Raises BadInput."""
-    if not any(_missing(folder)):
+    if not always_copies and not any(_missing(folder)):
         yield Chart(folder)
         return
     with tempfile.TemporaryDirectory(prefix="sim-chart-") as name:

@@ -7,16 +7,18 @@ import re
 import subprocess
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
 from sim.errors import BadInput
-from sim.manifests.read.chart_dependencies import with_dependencies
+from sim.manifests.read.chart_dependencies import Chart, with_dependencies
 from sim.manifests.read.chart_values import ignored_values, text_of
 from sim.manifests.read.documents import Parsed, parse_objects
 from sim.manifests.read.manifest_set import Beyond, Cause, FieldPath, Location, Manifest, ManifestSet, Unread
 from sim.manifests.read.placeholders import made_up
+from sim.manifests.read.renderings import Renderings
 from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
 from sim.support.programs import program_path
 
@@ -39,7 +41,7 @@ class ChartOptions:
 
     ``settings`` are those of ``--set``. ``inline``: the values that a GitOps object has, each with helm's flag for a
     setting or else as YAML. ``is_complete``: nobody adds values when it is installed. ``pull``: dependencies may be
-    downloaded.
+    downloaded. ``application``: the Argo CD Application that renders it.
     """
 
     values: Sequence[Path] = ()
@@ -49,6 +51,8 @@ class ChartOptions:
     inline: Sequence[tuple[str, str]] = ()
     is_complete: bool = False
     pull: bool = False
+    application: Manifest | None = None
+    is_upgrade: bool = False
 
 
 def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestSet:
@@ -57,7 +61,7 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         note = f"skipped, because it is a library chart: {folder.name}"
         return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
     try:
-        with with_dependencies(folder, options.values, options.helm if options.pull else None) as chart:
+        with _supplied(folder, options) as chart:
             rendered, demanded = _rendered(folder, chart.folder, options, namespace)
     except BadInput as error:
         message = f"a Helm chart, which must be rendered first: {error.what}"
@@ -73,8 +77,18 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         return ManifestSet([folder], (), [failure], entries=entries)
     parsed = parse_objects(rendered.stdout)
     templates = _Templates(folder, rendered.stdout, chart.local)
+    renderings = _renderings(folder, options, namespace, rendered.stdout)
     manifests = [
-        Manifest(each.id, each.data, folder, each.top, partial(templates.locate, each)) for each in parsed.objects
+        Manifest(
+            each.id,
+            each.data,
+            folder,
+            each.top,
+            partial(templates.locate, each),
+            changing_fields=partial(renderings.changing_fields, each.id),
+            application=options.application,
+        )
+        for each in parsed.objects
     ]
     errors = [  # of a repeated key helm takes the later value, and many charts depend on that
         Unread(
@@ -96,6 +110,24 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     )
     note = f"Helm chart {folder.name}: templates rendered with {given}"
     return ManifestSet([folder], manifests, failures, [note], ignored=ignored, entries=entries, around=around)
+
+
+def _supplied(folder: Path, options: ChartOptions) -> AbstractContextManager[Chart]:
+    return with_dependencies(folder, options.values, options.helm if options.pull else None)
+
+
+def _renderings(source: Path, options: ChartOptions, namespace: str, first: str) -> Renderings:
+    def render(folder: Path, *, is_upgrade: bool) -> str:
+        rendered, _ = _rendered(source, folder, replace(options, is_upgrade=is_upgrade), namespace)
+        return "" if rendered.returncode else rendered.stdout
+
+    return Renderings(
+        first=first,
+        supplied=partial(_supplied, source, options),
+        render=render,
+        values=[*map(text_of, options.values), *(text for _, text in options.inline), *options.settings],
+        can_look_up=options.application is None,
+    )
 
 
 def _rendered(
@@ -135,6 +167,8 @@ def _run(folder: Path, options: ChartOptions, namespace: str) -> subprocess.Comp
         "--skip-tests",
         f"--namespace={namespace or 'default'}",
     ]
+    if options.is_upgrade:
+        command.append("--is-upgrade")
     # helm reads the names as one line of CSV.
     command += ['--values="{}"'.format(str(each.resolve()).replace('"', '""')) for each in options.values]
     with tempfile.TemporaryDirectory(prefix="sim-helm-") as home:

@@ -104,6 +104,10 @@ class Manifest:
     origin: Callable[[FieldPath], Location] = field(repr=False)
     number: int = 1
     file: Path | None = None
+    changing_fields: Callable[[], Sequence[FieldPath]] = field(default=tuple, repr=False)
+    """Returns the fields that its chart fills differently each time. The first call may render the chart again."""
+    application: Manifest | None = field(default=None, repr=False)
+    """The Argo CD Application that renders its chart."""
 
     def locate(self, *path: str | int) -> Location:
         """Where the field is written: in a file, a patch or a template. For a missing one, where its parent is."""

@@ -100,6 +100,7 @@ def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, h
         release=str(helm.get("releaseName") or application.id.name),
         inline=inline,
         is_complete=not helm.get("fileParameters"),
+        application=application,
     )
     namespace = _namespace(application)
     return Target(folder, lambda: in_namespace(read_chart(folder, options, namespace), namespace))

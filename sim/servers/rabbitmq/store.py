@@ -109,6 +109,7 @@ STORE = Store(
     connection_limit=capacity.connection_limit,
     kept_log=capacity.kept_log,
     keeps_accounts=True,
+    has_heartbeats=True,
     starts_slowly=True,
     first_probe_s=20,  # an earlier rabbitmq-diagnostics may create the Erlang cookie, as root
     clustering=CLUSTERING,

@@ -32,6 +32,7 @@ from sim.verify.checks.survives.memory import judge_memory
 from sim.verify.checks.survives.partition import judge_partition
 from sim.verify.checks.survives.power_loss import judge_power_loss
 from sim.verify.checks.survives.queues import judge_queues
+from sim.verify.checks.survives.readiness import judge_readiness
 from sim.verify.checks.survives.reconnects import judge_reconnects
 from sim.verify.checks.survives.replica_writes import judge_replica_writes
 from sim.verify.checks.survives.same_shape import judge_with_same_shapes
@@ -52,6 +53,7 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_reconnects,
     judge_logins,
     judge_cascades,
+    judge_readiness,
     judge_cold_start,
     judge_failover,
     judge_full_stop,

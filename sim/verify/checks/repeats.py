@@ -25,6 +25,7 @@ DRILLS_OF: Mapping[str, tuple[str, ...]] = {
     "traffic-before-ready": _REPLACING,
     "sigterm-ignored": _REPLACING,
     "liveness-cascades": ("outage", "hang"),
+    "readiness-cascades": ("outage",),
     "restart-deadlock": ("full-stop",),
     "job-gives-up": ("cold-start",),
     "start-up-deadlock": ("cold-start",),

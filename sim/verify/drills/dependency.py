@@ -15,7 +15,7 @@ from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.dependencies import is_program, reachable
 from sim.manifests.discover.model import Workload
-from sim.manifests.discover.probes import probe_number, tolerated_s
+from sim.manifests.discover.probes import LIVENESS, may_ask_others, probe_number, tolerated_s
 from sim.servers.container import Container
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
@@ -24,23 +24,17 @@ from sim.verify.cluster.view import CONTROLLERS, has_ended
 from sim.verify.drills.drill import Attempt, Hit, Hits, Target
 from sim.verify.drills.survey import Survey
 from sim.verify.events import operations as ops
+from sim.verify.observers.readiness import ReadinessWatch
 
 _MAX_FAULT_DURATION_S = 120.0
 _MIN_FAULT_DURATION_S = 7.0
 """Longer than sim's own requests wait, so that a program without a time-out shows."""
 _MARGIN_S = 3.0
 _TABLE = "sim_away"
-_LIVENESS = "livenessProbe"
 
 
 class NoOpenPortError(RigError):
     """Nothing can be taken away: the workload speaks UDP, or step 3 has reported its ports."""
-
-
-def may_ask_others(container: Container) -> bool:
-    """Whether its liveness probe could depend on another workload. A connection to its own port does not."""
-    probe = container.spec.get(_LIVENESS)
-    return bool(probe) and (not at(probe, "tcpSocket") or bool(at(probe, "tcpSocket", "host")))
 
 
 def aim_in_turns(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
@@ -112,10 +106,13 @@ def has_stopped(platform: Deployed, workload: Workload) -> bool:
     return not platform.view.wanted(workload) and all(map(has_ended, platform.view.pods(workload)))
 
 
-def hold(attempt: Attempt, fault: Callable[[Workload], AbstractContextManager[str]]) -> Hits:
+def hold(
+    attempt: Attempt, fault: Callable[[Workload], AbstractContextManager[str]], *, tries_readiness: bool = False
+) -> Hits:
     """Keeps ``fault`` on all targets for longer than their clients' liveness probes tolerate.
 
-    ``fault`` yields its evidence, and raises SimError unless it has taken effect.
+    ``fault`` yields its evidence, and raises SimError unless it has taken effect. With ``tries_readiness`` it also
+    outlasts a readiness probe that fails while its program still works.
     """
     platform, recorder = attempt.platform, attempt.recorder
     running = {workload.id for workload in platform.running()}
@@ -131,20 +128,23 @@ def hold(attempt: Attempt, fault: Callable[[Workload], AbstractContextManager[st
     with ExitStack() as faults:
         hits = {workload.id: inject(workload, faults) for workload in attempt.workloads}
         held = [target for target in attempt.targets if not hits[target.workload.id].refusal]
-        clients = [client for target in held for client in target.clients if client.id in running]
-        _wait_and_record(attempt, held, {client.id: _times_to_liveness_kill_s(platform, client) for client in clients})
+        clients = {client.id: client for target in held for client in target.clients if client.id in running}
+        _wait_and_record(attempt, held, list(clients.values()), tries_readiness=tries_readiness)
     return hits
 
 
 def _wait_and_record(
-    attempt: Attempt, held: Sequence[Target], times_to_kill_s: Mapping[ObjectId, Mapping[str, float]]
+    attempt: Attempt, held: Sequence[Target], clients: Sequence[Workload], *, tries_readiness: bool
 ) -> None:
-    """Lets the fault last, and records for how long. ``times_to_kill_s``: by client and container."""
-    recorder = attempt.recorder
+    """Lets the fault last, and records for how long."""
+    platform, recorder = attempt.platform, attempt.recorder
+    times_to_kill_s = {client.id: _times_to_liveness_kill_s(platform, client) for client in clients}
     from_s = recorder.clock.now_s()
     lasts_s = _duration_s(times_to_kill_s.values())
-    attempt.platform.say(f"{recorder.part}: for {lasts_s:.0f} s")
+    platform.say(f"{recorder.part}: for {lasts_s:.0f} s")
     poll(attempt.check, recorder.clock, deadline_s=lasts_s if held else 0.0, poll_s=0.25)
+    if tries_readiness:
+        ReadinessWatch(platform, recorder, attempt.routes, from_s, _MAX_FAULT_DURATION_S, attempt.check).follow(clients)
     for target in held:
         recorder.record(
             ops.HELD,
@@ -170,16 +170,16 @@ def _times_to_liveness_kill_s(platform: Deployed, client: Workload) -> dict[str,
     age_s = _youngest_container_age_s(platform, client)
 
     def time_to_kill_s(container: Container) -> float:
-        if not may_ask_others(container):  # it is watched too, but no fault is held longer for it
+        if not may_ask_others(container, LIVENESS):  # it is watched too, but no fault is held longer for it
             return 0.0
-        delay_s = max(0, probe_number(container, _LIVENESS, "initialDelaySeconds") - age_s)
-        return round(tolerated_s(container, _LIVENESS) + delay_s, 1)
+        delay_s = max(0, probe_number(container, LIVENESS, "initialDelaySeconds") - age_s)
+        return round(tolerated_s(container, LIVENESS) + delay_s, 1)
 
     provided = platform.provided.get(client.id, {})
     return {
         container.name: time_to_kill_s(container)
         for container in client.containers
-        if container.spec.get(_LIVENESS) and provided.get(container.name)
+        if container.spec.get(LIVENESS) and provided.get(container.name)
     }
 
 
@@ -197,7 +197,7 @@ def refusing(platform: Deployed, workload: Workload) -> Iterator[str]:
 
     The kubelet, servers and Sentinels are exempt: it keeps its data and its cluster. Raises SimError.
     """
-    ports = _tcp_ports(platform, workload)
+    ports = tcp_ports(platform, workload)
     peers = _peer_addresses(platform, workload)
     pods = platform.view.ready_pods(workload)
     open_ports = [
@@ -208,7 +208,7 @@ def refusing(platform: Deployed, workload: Workload) -> Iterator[str]:
     with ExitStack() as undo:
         for pod in pods:
             undo.callback(_remove_rules, platform, workload, pod)
-            _run_in_network(
+            run_in_network(
                 platform, pod, ("nft", "-f", "-"), _reset_script(ports, peers | _gateway_addresses(platform, pod))
             )
         for pod, port in open_ports:
@@ -217,7 +217,7 @@ def refusing(platform: Deployed, workload: Workload) -> Iterator[str]:
         yield f"{', '.join(map(name_of, pods))} refused and reset the applications' connections"
 
 
-def _tcp_ports(platform: Deployed, workload: Workload) -> list[int]:
+def tcp_ports(platform: Deployed, workload: Workload) -> list[int]:
     """The target ports of its Services, and then those of its servers."""
     service_ports = [
         port
@@ -252,16 +252,17 @@ def _reset_script(ports: Collection[int], exempt: Collection[str]) -> str:
 
 def _gateway_addresses(platform: Deployed, pod: Object) -> set[str]:
     """The addresses of the pod's gateway, from which the kubelet's probes come."""
-    return set(re.findall(r"via (\S+)", _run_in_network(platform, pod, ("ip", "-4", "route", "show", "default"))))
+    return set(re.findall(r"via (\S+)", run_in_network(platform, pod, ("ip", "-4", "route", "show", "default"))))
 
 
 def _remove_rules(platform: Deployed, workload: Workload, pod: Object) -> None:
     """Lets the pod accept connections again, if it is still there."""
     if uid_of(pod) in map(uid_of, platform.view.pods(workload)):
-        _run_in_network(platform, pod, ("nft", "-f", "-"), deletion_script(_TABLE))
+        run_in_network(platform, pod, ("nft", "-f", "-"), deletion_script(_TABLE))
 
 
-def _run_in_network(platform: Deployed, pod: Object, argv: Sequence[str], stdin: str = "") -> str:
+def run_in_network(platform: Deployed, pod: Object, argv: Sequence[str], stdin: str = "") -> str:
+    """Runs a network tool in the pod's network namespace, and returns its output. Raises RigError."""
     code, output = platform.cluster.in_network(pod, argv, stdin)
     if code:
         raise RigError(

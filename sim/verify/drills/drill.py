@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 
 from sim.backends.effects import Effect
@@ -18,6 +19,7 @@ from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts, Reason
+from sim.verify.observers.request_paths import Route
 
 _MAX_PARALLEL_TARGETS = 16
 
@@ -37,6 +39,8 @@ class Target:
     only_primary: bool = False
     turn: int = 0
     clients: tuple[Workload, ...] = ()
+    keeps_pods: bool = False
+    """The drill does without a new pod, which would cost its data or start a failover."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +57,10 @@ class Attempt:
     undos: dict[ObjectId, Undo] = field(default_factory=dict)
     held: dict[ObjectId, object] = field(default_factory=dict)
     """What ``Drill.prepare`` leaves to the drill's other functions."""
+    routes: Sequence[Route] = ()
+    """Those that are requested during the drill."""
+    until_judged: ExitStack = field(default_factory=ExitStack)
+    """The part of the fault that lasts until the programs have been waited for. It is undone on every way out."""
 
     @property
     def workloads(self) -> list[Workload]:

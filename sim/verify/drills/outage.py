@@ -1,4 +1,4 @@
-"""A dependency goes away for longer than its clients' liveness probes tolerate, and returns."""
+"""A dependency goes away for longer than its clients' probes tolerate, and returns."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from functools import partial
 
 from sim.errors import RigError
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.probes import LIVENESS, may_ask_others
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.drills.dependency import (
@@ -16,7 +17,6 @@ from sim.verify.drills.dependency import (
     can_be_scaled_to_zero,
     has_stopped,
     hold,
-    may_ask_others,
     refusing,
     scale,
     stands_alone,
@@ -36,11 +36,11 @@ def _is_needed(survey: Survey, workload: Workload) -> bool:
     clients = [client for client in survey.clients_of(workload) if not client.runs_to_completion]
     if survey.server_of(workload):
         return bool(clients)
-    return any(may_ask_others(container) for client in clients for container in client.containers)
+    return any(may_ask_others(container, LIVENESS) for client in clients for container in client.containers)
 
 
 def _refuse_clients(attempt: Attempt) -> Hits:
-    return hold(attempt, partial(refusing, attempt.platform))
+    return hold(attempt, partial(refusing, attempt.platform), tries_readiness=True)
 
 
 def _must_keep_running(survey: Survey, workload: Workload) -> Reason | None:
@@ -79,7 +79,7 @@ _STOP = replace(
     facts=DrillFacts("it was scaled to 0", replaces_pod=False, stops_all_pods=True),
     does="Scales it to 0, for longer than its clients' liveness probes tolerate",
     spares=_must_keep_running,
-    inject=lambda attempt: hold(attempt, partial(_scaled_to_zero, attempt.platform)),
+    inject=lambda attempt: hold(attempt, partial(_scaled_to_zero, attempt.platform), tries_readiness=True),
     writes_per_s=0.0,
 )
 DRILL = replace(_REFUSAL, without_own_nodes=_STOP)

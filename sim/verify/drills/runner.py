@@ -162,7 +162,8 @@ class DrillRunner:
         if self._needs_safeguards:
             self._drill_in_batches(drill, targets, recorder)
         else:
-            self._attempt(drill, Attempt(self.platform, recorder, targets, check=lambda: None))
+            routes = self.clients.routes.all
+            self._attempt(drill, Attempt(self.platform, recorder, targets, check=lambda: None, routes=routes))
 
     def _drill_in_batches(self, drill: Drill, targets: Sequence[Target], recorder: Recorder) -> None:
         """Hits a few targets at a time, only while all is healthy, and stops if the other workloads suffer."""
@@ -195,7 +196,10 @@ class DrillRunner:
         if not workloads:
             return
         self.platform.say(f"{attempt.recorder.part}: {counted(len(workloads), 'workload')}")
-        with self.clients.watching(attempt.recorder, drill.option, drill.facts, workloads) as watch:
+        with (
+            self.clients.watching(attempt.recorder, drill.option, drill.facts, workloads) as watch,
+            attempt.until_judged,
+        ):
             with watch.disturbing():
                 recovered = self._disturb_and_restore(drill, attempt, watch)
             watch.await_programs(self.running, {workload.id for workload in workloads} - recovered)

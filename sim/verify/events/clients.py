@@ -107,3 +107,31 @@ class Stuck(Event):
     def _values(cls, observation: Observation) -> dict[str, Any]:
         """Reads the empty object that stands for no answer as None."""
         return super()._values(observation) | {"answer": observation.detail["answer"] or None}
+
+
+@dataclass(frozen=True, kw_only=True)
+class CutOffPath(HttpAnswer):
+    """How a request has ended through the Service, while every pod answered it well."""
+
+    is_named: bool
+    """The user has named its URL."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ReadinessTried(Event):
+    """A program near the end of a dependency's outage.
+
+    FAILED if no pod was Ready although a path worked. UNSURE if its probe failed, and that had no such effect.
+    """
+
+    op = ops.READINESS
+
+    needs_it: bool = False
+    """None of its real paths worked without that dependency."""
+    container: str = ""
+    """The one whose probe failed."""
+    acts_after_s: float = 0.0
+    probe_status: int = 0
+    """The answer to the probe's request; 0 if there was none, or sim cannot send it."""
+    pods: int = 0
+    cut_off: tuple[CutOffPath, ...] = ()

@@ -28,6 +28,8 @@ class DrillFacts:
     """The volumes lose what was not synced."""
     caveat: str = ""
     """What it does not show when no write was lost."""
+    reconnect_fix: str = ""
+    """The advice for a program that does not work again after it, in place of the general one."""
 
 
 @dataclass(frozen=True, slots=True)

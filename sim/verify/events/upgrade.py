@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from enum import StrEnum
 
 from sim.history import Outcome
 from sim.verdict import Fidelity
@@ -47,6 +48,26 @@ class ServerSideUpdate(Event):
     message: str = ""
 
 
+class KeptBecause(StrEnum):
+    """Why an upgrade leaves a Secret or a ConfigMap as it is."""
+
+    INSTALL_HOOK = "install-hook"
+    IMMUTABLE = "immutable"
+    NOT_IN_MANIFESTS = "not-in-manifests"
+    """A Job, an operator or somebody else creates it."""
+    NOT_UPDATED = "not-updated"
+
+
+@dataclass(frozen=True, kw_only=True)
+class MissingKey(Record):
+    """A key that the new pods require, and that the old version's Secret or ConfigMap does not have."""
+
+    kind: str
+    name: str
+    key: str
+    kept_because: KeptBecause
+
+
 @dataclass(frozen=True, kw_only=True)
 class Upgraded(Event):
     """Whether a workload is Ready after the upgrade; UNSURE if it was not before."""
@@ -59,6 +80,7 @@ class Upgraded(Event):
     replaced: bool = False
     """All its pods are new."""
     cause: NotReady | None = field(default=None, metadata=inline_for(Outcome.FAILED))
+    missing: MissingKey | None = None
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -22,6 +22,7 @@ from sim.verify.observers.http_requests import (
     greeting_new_pods,
     requesting,
 )
+from sim.verify.observers.journey_drafts.fetching import draft_journeys
 from sim.verify.observers.kept_files import KeptFiles
 from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
@@ -146,6 +147,8 @@ def observing(platform: Deployed, recorder: Recorder, options: LiveOptions, need
     changes.start()
     try:
         routes = find_routes(platform, recorder, options)
+        if not options.journeys:
+            draft_journeys(platform, recorder, options, needs)
         workers = watch_workers(platform, recorder, needs)
         observers: list[TurnObserver] = [watch_contents(platform, recorder), workers]
         if platform.cluster.capabilities.controls_nodes:

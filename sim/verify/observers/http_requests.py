@@ -63,7 +63,7 @@ def find_routes(platform: Deployed, recorder: Recorder, options: LiveOptions) ->
     """Tries each path. One that is not HTTP or answers with an error from the start is left alone. Raises RigError."""
     for note in unusable_urls(platform.inventory, options):
         platform.note(note)
-    routes = _reachable_routes(platform, options)
+    routes = reachable_routes(platform, options)
     answers = _first_answers(platform, routes)
     for route, answer in answers.items():
         is_good = outcome_of_answer(answer) is Outcome.OK
@@ -73,7 +73,7 @@ def find_routes(platform: Deployed, recorder: Recorder, options: LiveOptions) ->
     return Routes(all=good, queueing=queueing)
 
 
-def _reachable_routes(platform: Deployed, options: LiveOptions) -> list[Route]:
+def reachable_routes(platform: Deployed, options: LiveOptions) -> list[Route]:
     """The routes whose port is open, has a cluster IP, and leads to no stand-in."""
     answered = open_ports(platform)
     return [
@@ -155,6 +155,12 @@ def _by_port(routes: Sequence[Route]) -> list[list[Route]]:
 def _client(platform: Deployed, routes: Sequence[Route]) -> HttpClient:
     address = platform.view.address_of(routes[0].service)
     return HttpClient(address, routes[0].port.number, [route.request for route in routes], len(routes))
+
+
+def ask_services(platform: Deployed, routes: Sequence[Route]) -> list[tuple[Route, HttpAnswer]]:
+    """Requests each route once, on a new connection to its Service. Raises RigError."""
+    answers = _ask(platform, [_client(platform, [route]) for route in routes])
+    return [(routes[answer.client], answer) for answer in sorted(answers, key=lambda answer: answer.client)]
 
 
 def ask_pods(

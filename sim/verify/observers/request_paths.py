@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from urllib.parse import quote
 
 from sim.errors import BadInput
@@ -34,6 +34,8 @@ class Route:
     host: str
     target: str
     probe: bool
+    is_named: bool = False
+    """The user has named its URL."""
 
     @property
     def path(self) -> str:
@@ -106,7 +108,13 @@ def _routes_of_port(
     public = []
     if options.capabilities.may_change_workloads:
         public = [*_ingress_requests(inventory, service, port), ("", "/")]
-    return _distinct_routes(service, port, [*named, *probed, *public], {path for _, path in probed})
+    routes = _distinct_routes(service, port, [*named, *probed, *public], {path for _, path in probed})
+    named_targets = {_quoted(path) for _, path in named}
+    return [replace(route, is_named=route.target in named_targets) for route in routes]
+
+
+def _quoted(path: str) -> str:
+    return quote(f"/{path.removeprefix('/')}", safe="/?&=%:@,;+", errors="replace")
 
 
 def _distinct_routes(
@@ -120,7 +128,7 @@ def _distinct_routes(
     default_host = next((host for host, _ in usable if host), f"{service.id.name}.{service.id.created_in}")
     by_target: dict[str, Route] = {}
     for host, path in usable:
-        target = quote(f"/{path.removeprefix('/')}", safe="/?&=%:@,;+", errors="replace")
+        target = _quoted(path)
         by_target.setdefault(
             target, Route(service, port, host=host or default_host, target=target, probe=path in probed)
         )

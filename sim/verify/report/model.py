@@ -83,6 +83,8 @@ class Report:
     command: Command = field(default_factory=Command)
     repeats: tuple[Repeat, ...] = ()
     since: Since | None = None
+    journey_drafts: str = ""
+    """Lines for ``sim.toml``, if no journey was given."""
 
     @property
     def carried_note(self) -> str:

@@ -60,6 +60,7 @@ class View:
             section.groups(report.accepted, "accepted")
         section.circumstances(report)
         section.applications(report)
+        section.journey_drafts(report)
         return section
 
     def _complete_screen(self, report: Report, causes: Sequence[Cause], page: Path) -> Sequence[Section] | None:

@@ -92,6 +92,11 @@ class Section(CausesText):
         names = short_names(application.subject for application in report.applications)
         self.listing("Applications", [_application_line(names[each.subject], each) for each in report.applications])
 
+    def journey_drafts(self, report: Report) -> None:
+        """Adds their lines unwrapped, so that they can be pasted."""
+        if report.journey_drafts:
+            self._lines += [click.style("Journeys for sim.toml", bold=True), *report.journey_drafts.splitlines(), ""]
+
     def measurements(self, report: Report) -> None:
         passed = [result for result in report.results if result.rule.step is Step.FAST and result.status is Status.PASS]
         self.listing("Measured", [_measurement_line(result) for result in passed])

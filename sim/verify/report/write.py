@@ -7,6 +7,7 @@ from pathlib import Path
 
 from sim.errors import RigError
 from sim.verify.report.document import render_json
+from sim.verify.report.journey_drafts import DRAFTS_FILE
 from sim.verify.report.junit import render_junit
 from sim.verify.report.markdown import render_markdown
 from sim.verify.report.model import Report
@@ -30,6 +31,8 @@ WRITERS: Mapping[str, tuple[str, Callable[[Report], str]]] = {
 def write_report(report: Report, folder: Path) -> dict[str, str]:
     """Writes each format into the folder, and returns the text of each file by its name. Raises RigError."""
     files = {JSON_FILE: render_json(report, folder), **{file: write(report) for file, write in WRITERS.values()}}
+    if report.journey_drafts:
+        files[DRAFTS_FILE] = report.journey_drafts
     try:
         for name, text in files.items():
             (folder / name).write_text(text, encoding="utf-8", errors="replace", newline="\n")

@@ -26,7 +26,9 @@ OF_CONNECTIONS = frozenset(
     }
 )
 """Rules that probing the connections between pods decides."""
-OF_CLIENTS = frozenset({"liveness-cascades", "does-not-reconnect", "start-up-deadlock", "job-gives-up"})
+OF_CLIENTS = frozenset(
+    {"liveness-cascades", "readiness-cascades", "does-not-reconnect", "start-up-deadlock", "job-gives-up"}
+)
 """Rules about a program that a fault of its dependency measures."""
 _IF_NOTHING_RAN = frozenset({"does-not-start", "does-not-recover", "server-too-slow"})
 """Without a subject, their result says that a step had no workload."""

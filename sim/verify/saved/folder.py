@@ -27,6 +27,7 @@ from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.checks.repeats import Repeat, repeats_in
 from sim.verify.earlier_releases import with_facts
 from sim.verify.report.causes import cause_keys
+from sim.verify.report.journey_drafts import drafts_in
 from sim.verify.report.model import Against, Report
 from sim.verify.report.pictures.measured import measured_in
 from sim.verify.saved.carried import Carried
@@ -38,7 +39,7 @@ _SCHEMA = 1
 _SIMS_OWN_WORDS = frozenset(
     {"phase", "of", "id", "whole", "broken", "facts", "drill", "fidelity", "reach", "resolved", "before", "after"}
     | {"option", "kind", "software", "group", "protocol", "source", "parts", "places"}
-    | {"change", "run", "closed_as"}
+    | {"change", "run", "closed_as", "kept_because"}
 )
 """Keys whose values never come from a Secret. Redacting one, because a password is the same word, would garble it."""
 
@@ -106,6 +107,7 @@ class Saved:
             measured=measured,
             coverage=self._coverage(evidence),
             repeats=self.repeats(evidence, results),
+            journey_drafts=drafts_in(evidence.observations) if evidence else "",
         )
 
     def _with_acceptances(self, runs: Sequence[StepRun]) -> tuple[StepRun, ...]:

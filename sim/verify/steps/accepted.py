@@ -17,6 +17,7 @@ from sim.result import Origin, Result, Step, has_live_step
 from sim.verify.checks.accepted.accounts import account_results
 from sim.verify.checks.accepted.chart_values import chart_value_results
 from sim.verify.checks.accepted.jobs import job_results
+from sim.verify.checks.accepted.renderings import rendering_results
 from sim.verify.checks.accepted.stray_logins import stray_login_results
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.predicted.table import PREDICTIONS
@@ -123,6 +124,7 @@ def _results_beside_audit(context: Verification, unit: Unit) -> Iterator[Result]
     yield from (result for predict in PREDICTIONS for result in predict(unit.inventory))
     yield from context.hooks.predict_upgrade(unit)
     yield from chart_value_results(unit.manifests, unit.values, unit.base)
+    yield from rendering_results(unit.manifests, unit.base)
 
 
 def _ask(context: Verification, answers: dict[str, ServerAnswers], *, on_cluster: bool) -> None:

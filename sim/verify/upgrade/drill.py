@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass, field, replace
+from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 from typing import TypeVar
 
@@ -38,6 +38,7 @@ from sim.verify.observers.http_requests import Routes, find_routes, requesting
 from sim.verify.observers.ledgers import try_ledger, why_not_written
 from sim.verify.upgrade import data, files, services
 from sim.verify.upgrade.logins import accounts_in_use, accounts_of, try_accounts
+from sim.verify.upgrade.missing_keys import find_missing_key
 from sim.verify.upgrade.release import images_of, mark_hidden_changes
 from sim.verify.upgrade.update import Update
 
@@ -308,6 +309,8 @@ class _UpgradeDrill:
         if cause is not None and after.view.is_complete(workload) and cause.reason == "NoPod":
             cause = Cause("NotListening", "its pods are Ready, but it does not listen, or its rollout does not end")
         detail: Object = after.described(workload, cause) if cause else {}
+        if cause and (missing := find_missing_key(after.cluster.api, workload, self.new.inventory)):
+            detail["missing"] = asdict(missing)
         detail |= {"fidelity": after.fidelity(workload).value, "not_shown": self._why_not_shown(workload)}
         self.recorder.record(ops.UPGRADED, str(workload.id), outcome_of(cause is None), replaced=replaced, **detail)
 

@@ -29,7 +29,7 @@ Contents = Mapping[tuple[str, str, str], frozenset[str] | None]
 
 
 @dataclass(frozen=True, slots=True)
-class _Reference:
+class Reference:
     kind: str
     name: str
     path: FieldPath
@@ -74,23 +74,23 @@ def _made_secrets(audited: Audited) -> Iterator[tuple[ObjectId, str, frozenset[s
         )
 
 
-def _required(kind: str, source: Data, path: FieldPath, field: str) -> Iterator[_Reference]:
+def _required(kind: str, source: Data, path: FieldPath, field: str) -> Iterator[Reference]:
     """What ``source[field]`` refers to, unless it is optional."""
     reference, path = mapping(source.get(field)), (*path, field)
     name_key = next((key for key in ("name", "secretName", "claimName") if reference.get(key)), None)
     if name_key is not None and reference.get("optional") is not True:
         name = str(reference[name_key])
-        yield _Reference(kind, name, (*path, name_key))
+        yield Reference(kind, name, (*path, name_key))
         for where, each in ((path, reference), *members(reference, path, "items")):
             if each.get("key"):
-                yield _Reference(kind, name, (*where, "key"), str(each["key"]))
+                yield Reference(kind, name, (*where, "key"), str(each["key"]))
 
 
-def _referred(workload: Workload) -> Iterator[_Reference]:
+def required_by(workload: Workload) -> Iterator[Reference]:
     """Each object and key that the pod cannot start without."""
     for key, kind in (("serviceAccountName", "ServiceAccount"), ("priorityClassName", "PriorityClass")):
         if workload.spec.get(key):
-            yield _Reference(kind, str(workload.spec[key]), (*workload.path, key))
+            yield Reference(kind, str(workload.spec[key]), (*workload.path, key))
     for path, volume in members(workload.spec, workload.path, "volumes"):
         yield from _required("PersistentVolumeClaim", volume, path, "persistentVolumeClaim")
         for where, source in ((path, volume), *members(volume, path, "projected", "sources")):
@@ -112,7 +112,7 @@ def _pod_references(audited: Audited) -> Iterator[Remark]:
         data, namespace = audited.objects[workload.id], workload.namespace
         claims = members(data, (), "spec", "volumeClaimTemplates")
         told = {*_ALWAYS_THERE, *(("PersistentVolumeClaim", str(at(each, "metadata", "name"))) for _, each in claims)}
-        for each in _referred(workload):
+        for each in required_by(workload):
             if each.kind == "PriorityClass":
                 there = bool(audited.named(each.kind, each.name)) or each.name.startswith("system-")
             else:
@@ -133,7 +133,7 @@ def _pod_references(audited: Audited) -> Iterator[Remark]:
 def _keys(audited: Audited) -> Iterator[Remark]:
     known = contents(audited)
     for workload in audited.templates:
-        for each in _referred(workload):
+        for each in required_by(workload):
             keys = known.get((workload.namespace, each.kind, each.name))
             if each.key and keys is not None and each.key not in keys:
                 similar = near(each.key, sorted(keys)) if len(keys) <= _MOST_SUGGESTED else None

@@ -77,6 +77,7 @@ def _got_stuck(
     details: Details = {
         "place": place,
         "origin": Origin.IMAGES,
+        "mend": turn.facts.reconnect_fix or NO_RECONNECT.mend,
         "facts": Facts(drills=(turn.drill,), faulted=tuple(faulted)),
     }
     still_failed = f"still failed {stuck.after_s:.0f} s after"

@@ -19,7 +19,8 @@ from sim.verify.events.event import Event
 from sim.verify.events.pods import Change, PodChange
 
 _OF_CLIENTS = frozenset(
-    {ops.REQUEST, ops.FIRST_ANSWER, ops.POD, ops.HELD, ops.WORKS, ops.STUCK, ops.SAMPLE, ops.RECONNECTED}
+    {ops.REQUEST, ops.FIRST_ANSWER, ops.POD, ops.HELD, ops.READINESS, ops.SAMPLE}
+    | {ops.WORKS, ops.STUCK, ops.RECONNECTED}
 )
 _Event = TypeVar("_Event", bound=Event)
 

@@ -91,8 +91,12 @@ def test_a_changed_client_has_its_servers_taken_away_and_their_jobs_run() -> Non
     scope, db = _after_editing("web", stand_ins=["gateway"]), known(_shop()["db"])
     assert (_names(scope.drilled), _names(scope.dependencies)) == ({"web", "gateway"}, {"db", "cache"})
     assert _names(scope.started - scope.drilled) == {"db", "cache", "migrate", "other", "other-db"}
-    hitting = [each for each in ("kill", "delete", "outage", "hang", "cold-start", "memory") if scope.hits(each, db)]
-    assert (hitting, scope.probes_connections) == (["delete", "outage", "hang", "cold-start"], False)
+    hitting = [
+        each
+        for each in ("kill", "delete", "outage", "hang", "failover", "cold-start", "memory")
+        if scope.hits(each, db)
+    ]
+    assert (hitting, scope.probes_connections) == (["delete", "outage", "hang", "failover", "cold-start"], False)
     assert _after_editing("web", drills=("kill",)).hits("kill", db)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
@@ -20,7 +21,9 @@ from sim.verify.events.files import FilesUpgraded
 from sim.verify.events.upgrade import (
     Answers,
     DataRead,
+    KeptBecause,
     Login,
+    MissingKey,
     ServerSideUpdate,
     ServiceGap,
     Update,
@@ -43,6 +46,15 @@ NOT_TRIED = Rule(
     can_fail=False,
 )
 _INVALID = "422"
+_HOW_TO_ADD_A_KEY = {
+    KeptBecause.INSTALL_HOOK: "it is a Helm hook that only an installation runs. Add pre-upgrade to its helm.sh/hook "
+    "annotation and keep its generated values with lookup, or put the key into a new {kind}.",
+    KeptBecause.IMMUTABLE: "it is immutable. Put the key into a {kind} with a new name.",
+    KeptBecause.NOT_IN_MANIFESTS: "a Job, an operator or a person has created it, and the manifests do not contain "
+    "it. Add the key there before you upgrade, or put it into a new {kind}.",
+    KeptBecause.NOT_UPDATED: "the object from the old version is kept. Add the key to it before you upgrade, or put "
+    "it into a new {kind}.",
+}
 
 
 def judge_upgrade(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -115,6 +127,14 @@ def _judge_rollout(rollout: Upgraded, subjects: Subjects) -> Result:
     message = f"It starts on an empty cluster, but not over the old version: {cause.reason}."
     evidence = not_ready_evidence(cause)
     details["facts"] = not_ready_facts(cause)
+    if missing := rollout.missing:
+        details["mend"] = _missing_key_fix(missing)
+        details["facts"] = replace(details["facts"], referenced=f"{missing.kind} {missing.name}", key=missing.key)
     if doubt := doubt_of(cause):
         return STALLS.unknown(subject, message, *evidence, doubt, **details | {"shortage": shortage_behind(cause)})
     return STALLS.failed(subject, message, *evidence, **details | {"severity": Severity.ERROR})
+
+
+def _missing_key_fix(missing: MissingKey) -> str:
+    how = _HOW_TO_ADD_A_KEY[missing.kept_because].format(kind=missing.kind)
+    return f"The upgrade does not add the key {missing.key} to {missing.kind} {missing.name}: {how}"

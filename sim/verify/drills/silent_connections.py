@@ -1,0 +1,94 @@
+"""Makes open TCP connections silent: the server's end is gone, and its client never hears of that.
+
+The rules are in the clients' own network namespaces. There they also stop a reset from the server's node, or from a
+later pod with the server's address.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+
+from sim.actions.faults.netfilter import Rule, counted_packets, creation_script, deletion_script, listing_command
+from sim.backends.kubernetes.resources import Object, name_of
+from sim.errors import RigError
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.drills.dependency import run_in_network
+
+_LIST = ("ss", "--no-header", "--tcp", "--numeric", "state", "established")
+_CLOSE = ("ss", "--kill", "--no-header", "--tcp", "--numeric", "state", "connected")
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Connection:
+    """A connection as its server sees it: by the client's address and port."""
+
+    address: str
+    port: int
+
+
+def connections_to(platform: Deployed, pods: Iterable[Object], ports: Collection[int]) -> set[Connection]:
+    """The open connections to those ports of a server's pods. Raises RigError."""
+    return {connection for pod in pods for connection in _parse(run_in_network(platform, pod, _LIST), ports)}
+
+
+def _parse(listing: str, ports: Collection[int]) -> Iterable[Connection]:
+    """Reads the lines of ``ss``. A server that listens on IPv6 too has peers such as ``[::ffff:10.0.0.7]:4321``."""
+    for line in listing.splitlines():
+        with suppress(ValueError):
+            _received, _unsent, local, peer = line.split()
+            address, _, port = peer.rpartition(":")
+            if int(local.rpartition(":")[2]) in ports:
+                yield Connection(address.strip("[]").removeprefix("::ffff:"), int(port))
+
+
+def close_at_server(platform: Deployed, pods: Iterable[Object], connections: Collection[Connection]) -> None:
+    """Closes the server's end, so that it holds no lock for these clients and hands them no job. Raises RigError.
+
+    A kernel without ``CONFIG_INET_DIAG_DESTROY`` leaves them open, and reports no error.
+    """
+    peers = _any_of(f"dst {connection.address}:{connection.port}" for connection in sorted(connections))
+    for pod in pods:
+        run_in_network(platform, pod, (*_CLOSE, peers))
+
+
+@dataclass(frozen=True, slots=True)
+class Silence:
+    """The rules in one client's pod, for its connections from ``ports`` to one of the server's ``addresses``."""
+
+    platform: Deployed
+    table: str
+    pod: Object
+    ports: Sequence[int]
+    addresses: tuple[str, ...]
+
+    def begin(self) -> None:
+        """Raises RigError."""
+        ports = ", ".join(map(str, self.ports))
+        rules = [
+            Rule("input", self.addresses, f"tcp dport {{ {ports} }} counter drop"),
+            Rule("output", self.addresses, f"tcp sport {{ {ports} }} drop"),
+        ]
+        run_in_network(self.platform, self.pod, ("nft", "-f", "-"), creation_script(self.table, rules))
+
+    def count_unheard_packets(self) -> int:
+        """How many of the server's packets have not reached the client. Raises RigError."""
+        return counted_packets(name_of(self.pod), run_in_network(self.platform, self.pod, listing_command(self.table)))
+
+    def end(self) -> None:
+        """Removes the rules. First it closes the client's end, where it might wait throughout the later drills."""
+        servers = _any_of(f"dst {address}" for address in self.addresses)
+        ports = _any_of(f"sport = :{port}" for port in self.ports)
+        cluster = self.platform.cluster
+        try:
+            cluster.in_network(self.pod, (*_CLOSE, f"{servers} and {ports}"))
+            code, output = cluster.in_network(self.pod, ("nft", "-f", "-"), deletion_script(self.table))
+        except RigError:  # the pod has been replaced, and its rules went with it
+            return
+        if code:
+            raise RigError(f"sim's rules in {name_of(self.pod)} could not be removed.", evidence=output[-300:])
+
+
+def _any_of(conditions: Iterable[str]) -> str:
+    return f"( {' or '.join(conditions)} )"
