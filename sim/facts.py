@@ -17,6 +17,8 @@ class Problem(StrEnum):
     """The server's image does not start with a volume where an earlier version kept its data."""
     WRITES_BUFFERED = "writes-buffered"
     """A setting keeps acknowledged writes in the server's memory, so a crash of its process loses them."""
+    STORED_DATA_LOST = "stored-data-lost"
+    """A journey's writes went with a server's data or a pod's files, and not with a program's memory."""
     MEMORY_OVER_LIMIT = "memory-over-limit"
     """A server's own bound on its memory is not below its container's limit."""
 

@@ -24,7 +24,8 @@ from sim.manifests.render.documented import documented_images
 from sim.manifests.render.policies import policy_files
 from sim.manifests.render.prometheus import render_prometheus
 from sim.report.scenario_table import render_scenarios
-from sim.topology.model import EnvironmentName
+from sim.support import project
+from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import Plan
 
@@ -123,7 +124,8 @@ def kustomize(*, directory: Path, topology_path: Path | None, repository: str, s
     """Write the manifests for Kubernetes: a base, an overlay for each environment, and what supports them.
 
     Then, for example: kubectl diff -k DIR/k8s/overlays/production. No secret is written, only names in a vault.
-    Files that you wrote or edited are never overwritten.
+    Files that you wrote or edited are never overwritten. Without settings, DIR gets a sim.toml with the checkout as
+    a journey for sim verify.
     """
     from sim.manifests.render.kustomize.small import small_overlays  # noqa: PLC0415 - rarely asked for
     from sim.manifests.render.owned_files import write_owned  # noqa: PLC0415
@@ -135,11 +137,21 @@ def kustomize(*, directory: Path, topology_path: Path | None, repository: str, s
     say(f"wrote {written.files} files below {directory}")
     for path in written.removed:
         say(f"removed {path}, which the topology no longer has")
+    _add_checkout_journey(directory, read_topology_file(topology_path).topology)
     stand_ins = {server.app for server in plans[0].servers if server.confined}
     if stand_ins:
         say(f"{len(stand_ins)} Deployments have no image except sim's stand-in: give them an `image` in the topology")
     overlay = next(name.rpartition("/")[0] for name in files if "transformer" in files[name])
     say(f"next: kubectl kustomize {directory / overlay}")
+
+
+def _add_checkout_journey(directory: Path, topology: Topology) -> None:
+    """Not below a project's settings either, which it would hide."""
+    from sim.manifests.render.kustomize.checkout import checkout_journey  # noqa: PLC0415 - only this command needs it
+
+    file, journey = directory / project.FILE, checkout_journey(topology)
+    if journey and not os.path.lexists(file) and project.find_project(directory).file is None:
+        _write(file, journey, 0o644)
 
 
 def kustomize_files(

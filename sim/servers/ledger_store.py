@@ -22,12 +22,14 @@ SCRATCH = "sim_verify"
 """How the names of sim's schemas, tables, queues and keys on a user's server begin."""
 
 
-class LedgerStore(Protocol):
-    """One client's access to the stored entries. It reconnects by itself and is used by one thread only."""
-
+class EntryWriter(Protocol):
     def write(self, id: str) -> OperationResult:  # noqa: A002 - the entry's name
         """Write one entry and wait for confirmation. OK: confirmed. INDETERMINATE: sent, but no answer came."""
         ...
+
+
+class LedgerStore(EntryWriter, Protocol):
+    """One client's access to the stored entries. It reconnects by itself and is used by one thread only."""
 
     def begin(self, id: str) -> bool:  # noqa: A002 - the entry's name
         """Start writing an entry but leave it incomplete (no commit, missing parts) until :meth:`close`.

@@ -15,6 +15,8 @@ from sim.errors import BadInput
 from sim.support import image_build
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.image_build import BUILD_KEYS
+from sim.support.journey_parsing import parse_journeys
+from sim.support.journeys import JOURNEYS_SCHEMA, Journey
 from sim.support.keys import TEXT, TEXTS, Key, table_of
 from sim.support.objectives import OBJECTIVE_KEYS, OBJECTIVES_HINT, Objective, are_objectives
 
@@ -87,6 +89,11 @@ SETTINGS: Mapping[str, Key] = {
         "Additional URLs that `sim verify` requests during its drills. Each begins with `http://`, and its host is a"
         " Service of the manifests.",
     ),
+    "journeys": Key(
+        JOURNEYS_SCHEMA,
+        '[{name = "order", write = {url = "http://web.shop/orders", json = {note = "{id}"}}}]',
+        "Writes that `sim verify` sends through your application during every drill, and counts afterwards.",
+    ),
     "trusted_provisioners": Key(
         TEXTS,
         '["nfs.csi.k8s.io"]',
@@ -98,6 +105,7 @@ SETTINGS: Mapping[str, Key] = {
 _CHECKS: Mapping[str, Callable[[object], bool]] = {
     "objectives": are_objectives,
     "build": image_build.are_builds,
+    "journeys": lambda _value: True,  # its parser says what is wrong, without quoting a password
     **dict.fromkeys(("compare", "pull"), lambda value: isinstance(value, bool)),
 }
 
@@ -118,6 +126,7 @@ class Project:
     build: Mapping[str, image_build.Build] = field(default_factory=dict)
     objectives: Mapping[str, Objective] = field(default_factory=dict)
     urls: tuple[str, ...] = ()
+    journeys: tuple[Journey, ...] = ()
     trusted_provisioners: tuple[str, ...] = ()
 
 
@@ -188,6 +197,7 @@ def _project(file: Path, settings: Any) -> Project:
         units=tuple(map(unit_beside, settings.get("units", ()))),
         verify=tuple(map(beside, settings.get("verify", ()))),
         urls=tuple(settings.get("urls", ())),
+        journeys=parse_journeys(settings.get("journeys", []), file),
         trusted_provisioners=tuple(settings.get("trusted_provisioners", ())),
     )
 

@@ -29,6 +29,7 @@ from sim.verify.events.drill_facts import Reason
 from sim.verify.observers import safeguards
 from sim.verify.observers.buckets import object_stores, own_name
 from sim.verify.observers.http_requests import MAX_REQUESTS_PER_S
+from sim.verify.observers.journeys.path import JourneyPath, paths_of
 from sim.verify.observers.own_names import own_suffix
 from sim.verify.observers.request_paths import routes_of
 from sim.verify.options import LiveOptions
@@ -123,11 +124,22 @@ def _probe_lines(cluster: _Cluster, remit: Remit) -> Iterator[str]:
 def _drill_lines(api: KubernetesApi, cluster: _Cluster, remit: Remit, options: LiveOptions) -> Iterator[str]:
     drills = allowed_drills(chosen_drills(options.drills), remit.consent)
     pdbs = read_pdbs(api, remit.consent.namespaces if drills else ())
-    survey = Survey(cluster.view, cluster.inventory, cluster.servers, pdbs, remit.consent)
+    paths = [path for path in paths_of(options.journeys, cluster.inventory) if _is_disposable(path, remit)]
+    holders = {holder for path in paths for holder in path.holders_of_work}
+    survey = Survey(cluster.view, cluster.inventory, cluster.servers, pdbs, remit.consent, holders_of_work=holders)
+    yield from _section("Sends these journeys; THEIR WRITES STAY", [_journey_line(path) for path in paths])
     planned = plan(drills, survey, cluster.present, options.workloads)
     yield from plan_lines(planned, survey, remit)
     if any(entry.targets for entry in planned):
         yield from request_lines(cluster.inventory, cluster.present, options)
+
+
+def _is_disposable(path: JourneyPath, remit: Remit) -> bool:
+    return all(remit.consent.allows(Effect.CHANGES_USER_DATA, namespace) for namespace in path.namespaces)
+
+
+def _journey_line(path: JourneyPath) -> str:
+    return f"{path.journey.name}: {', '.join(map(str, path.journey.requests))}"
 
 
 def plan_lines(planned: Sequence[Planned], survey: Survey, remit: Remit) -> Iterator[str]:

@@ -14,6 +14,7 @@ from sim.backends.kubernetes.drilled import (
     Activity,
     Capabilities,
 )
+from sim.support.journeys import Journey
 from sim.support.objectives import Objective
 from sim.topology.object_id import ObjectId
 from sim.verify.images import ImageOptions
@@ -57,7 +58,7 @@ class LiveOptions:
     """Whether every workload is drilled, so that none stands for another of its shape."""
     urls: tuple[str, ...] = ()
     """The project's URLs, which the drills request."""
-    journeys: tuple[object, ...] = ()
+    journeys: tuple[Journey, ...] = ()
 
     url: str = ""
     locustfile: Path | None = None

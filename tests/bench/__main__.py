@@ -47,6 +47,7 @@ _WITHOUT_ENGINE = {
 _ON_A_STACK = {
     "drills": drilling.measure,
     "repeat": drilling.measure_repeat,
+    "journey": drilling.measure_journey,
     "gateway": gateway.measure,
     "services": services.measure,
     "drivers": drivers.measure,

@@ -1,4 +1,4 @@
-"""``sim verify`` with all drills, on one application with one database; and one drill again on a kept cluster."""
+"""``sim verify`` with all drills, on one application with one database; one drill again; and what a journey adds."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import yaml
 from docker import DockerClient
 
 from sim.backends.containers import cluster_state, state
@@ -17,6 +18,7 @@ from sim.history import only, read_history
 from sim.verify.events import operations as ops
 from tests.bench.measuring import Figure, keep
 from tests.docker.client_manifests import LIVE, MYSQL, PAUSE, READY, mysql, web, write_manifests
+from tests.docker.journey_manifests import journey_in, shop_with_worker
 
 _SIM = (sys.executable, "-m", "sim")
 
@@ -56,3 +58,18 @@ def measure_repeat(_client: DockerClient, rounds: int, reports: Path) -> None:
     beyond_s = [wall_s - drill_s for wall_s, drill_s in zip(walls_s, drills_s, strict=True)]
     figures = (Figure("seconds beyond the drill's own", "≤", 15, beyond_s),)
     keep("A drill again", figures, {"wall_s": walls_s, "drill_s": drills_s}, reports)
+
+
+def measure_journey(_client: DockerClient, rounds: int, reports: Path) -> None:
+    """All drills on a web server, a queue and a worker, with a journey and without."""
+    walls_s: dict[bool, list[float]] = {True: [], False: []}
+    with tempfile.TemporaryDirectory(prefix="sim-bench-") as folder:
+        manifests = Path(folder, "all.yaml")
+        manifests.write_text(yaml.safe_dump_all(shop_with_worker("shop", "")))
+        for number in range(rounds):
+            for has_journey in (False, True) if number % 2 else (True, False):
+                Path(folder, "sim.toml").write_text(journey_in("shop", reads=False) if has_journey else "")
+                walls_s[has_journey].append(_wall_s(manifests, "--skip", "6"))
+    ratios = [with_s / without_s for with_s, without_s in zip(walls_s[True], walls_s[False], strict=True)]
+    raw = {"with_s": walls_s[True], "without_s": walls_s[False]}
+    keep("A journey", (Figure("a run with it ÷ one without", "≤", 1.25, ratios),), raw, reports)

@@ -13,7 +13,7 @@ from sim.checks.operations import LOAD
 from sim.clock import Clock
 from sim.errors import RigError
 from sim.history import Outcome
-from sim.servers.ledger_store import LedgerStore
+from sim.servers.ledger_store import EntryWriter, LedgerStore
 
 _LONGEST_SLEEP_S = 0.05
 _STOP_TIMEOUT_S = 30.0
@@ -129,7 +129,7 @@ def _write(
             progress.skipped += own.skipped
 
 
-def put(context: Recording, entries: Entries, ledger_store: LedgerStore, entry: str, due_s: float) -> bool:
+def put(context: Recording, entries: Entries, ledger_store: EntryWriter, entry: str, due_s: float) -> bool:
     """Writes and records one entry. Returns whether it was acknowledged."""
     sent_s = context.clock.now_s()
     settled = ledger_store.write(entry)

@@ -193,6 +193,10 @@ class DrilledCluster(Protocol):
         """Around an undo: no limit, lost Lease or removed label refuses a connection, command or request in it."""
         ...
 
+    def kill(self, pod: Object, status: Object) -> None:
+        """Sends SIGKILL to the container with that status. Raises RigError, always without own nodes."""
+        ...
+
     def freeze(self, pod: Object, status: Object, *, frozen: bool) -> None:
         """Stops or resumes the container with that status. Raises RigError, always without own nodes."""
         ...

@@ -145,6 +145,9 @@ class OwnCluster:
     def cleaning_up(self) -> AbstractContextManager[None]:
         return nullcontext()
 
+    def kill(self, pod: Object, status: Object) -> None:
+        self._pods.signal(pod, status, "SIGKILL", hold=False)
+
     def freeze(self, pod: Object, status: Object, *, frozen: bool) -> None:
         self._pods.freeze(pod, status, frozen=frozen)
 

@@ -140,6 +140,7 @@ def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Projec
         drills=chosen_drills(options, steps),
         complete=options.complete or bool(options.workloads),
         urls=project.urls if Step.SURVIVES in steps else (),
+        journeys=project.journeys if Step.SURVIVES in steps else (),
         url=options.url,
         locustfile=options.locustfile,
         workers=options.workers or 0,

@@ -30,10 +30,18 @@ _SIDECAR = re.compile(r"exporter|metrics|reloader|fluent-?bit|filebeat|promtail"
 def is_program(workload: Workload, inventory: Inventory) -> bool:
     """Neither a server nor one's companion, such as a Sentinel. A sidecar does not count."""
     servers = {each.container.name for each in inventory.servers if each.workload.id == workload.id}
-    running = [each for each in workload.containers if not each.init]
-    main = [each for each in running if not _SIDECAR.search(f"{each.name} {parse_image(each.image).name}")]
-    others = (each for each in (main or running)[:1] if each.name not in servers)
-    return any(not any(store.is_companion(each) for store in STORES.values()) for each in others)
+    if all(container.init for container in workload.containers):
+        return False
+    main = main_container(workload)
+    return main.name not in servers and not any(store.is_companion(main) for store in STORES.values())
+
+
+def main_container(workload: Workload) -> Container:
+    """The first that is neither an init container nor, if there are others, a known sidecar."""
+    running = [container for container in workload.containers if not container.init]
+    return min(
+        running, key=lambda container: bool(_SIDECAR.search(f"{container.name} {parse_image(container.image).name}"))
+    )
 
 
 def named_in(text: str, workload: Workload, container: Container, inventory: Inventory) -> set[ObjectId]:
@@ -71,6 +79,23 @@ def dependencies(inventory: Inventory) -> dict[ObjectId, set[ObjectId]]:
     for host in inventory.hosts:
         found[host.workload.id] |= {each.id for each in host.targets}
     return {known: named - {known} for known, named in found.items()}
+
+
+def likely_dependencies(inventory: Inventory) -> dict[ObjectId, set[ObjectId]]:
+    """The workloads that each one may call. A CronJob is never applied, and is left out.
+
+    A server that no program names is taken to serve its namespace: its host may be set in their images.
+    """
+    workloads = {workload.id: workload for workload in inventory.workloads if workload.id.kind != "CronJob"}
+    all_named = dependencies(inventory)
+    named = {client: all_named[client] & workloads.keys() for client in workloads}
+    programs = [client for client, workload in workloads.items() if is_program(workload, inventory)]
+    selected = {workload.id for service in inventory.services for workload in service.workloads}
+    servers = {server.workload.id for server in inventory.servers} & selected & workloads.keys()
+    unnamed = servers.difference(*(named[program] for program in programs))
+    for program in programs:
+        named[program] |= {server for server in unnamed if server.created_in == program.created_in} - {program}
+    return named
 
 
 def awaited_servers(inventory: Inventory, servers: Collection[ObjectId]) -> dict[ObjectId, set[ObjectId]]:

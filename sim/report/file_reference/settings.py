@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from sim.support.accepted_keys import ENTRY_KEYS
 from sim.support.image_build import BUILD_KEYS
+from sim.support.journeys import JOURNEY_KEYS, REQUEST_KEYS
 from sim.support.keys import TEXT, Key, Schema, table_of
 from sim.support.objectives import OBJECTIVE_KEYS
 from sim.support.project import SETTINGS
@@ -21,8 +22,8 @@ above it within the Git repository. `sim init` writes a first one. This page is 
 All keys are optional, and paths are relative to the file. A command-line option takes precedence over a setting.
 `SIM_PROJECT=FILE` names another file, and an empty `SIM_PROJECT` turns the settings off.
 
-If the current folder has no settings, `sim verify PATH` takes `build`, `objectives` and `urls` from the settings in or
-above PATH. It never takes `pull` or `trusted_provisioners` from there.
+If the current folder has no settings, `sim verify PATH` takes `build`, `objectives`, `urls` and `journeys` from the
+settings in or above PATH. It never takes `pull` or `trusted_provisioners` from there.
 
 ## Keys
 {_table(SETTINGS)}
@@ -32,6 +33,15 @@ above PATH. It never takes `pull` or `trusted_provisioners` from there.
 
 ## An entry of `objectives`
 {_table(OBJECTIVE_KEYS)}
+
+## An entry of `journeys`
+{_table(JOURNEY_KEYS)}
+
+## A request of a journey
+Its texts may use `{{id}}`, `{{answer}}`, `{{answer.FIELD}}` and `{{secret.NAME/KEY}}`:
+see [Journeys](../guides/journeys.md).
+
+{_table(REQUEST_KEYS)}
 
 {editor}
 The same line works in `pyproject.toml`, but replaces the schema that your editor would use for the rest of that file.

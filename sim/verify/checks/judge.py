@@ -27,6 +27,7 @@ from sim.verify.checks.survives.dropped_requests import judge_dropped
 from sim.verify.checks.survives.failover import judge_failover
 from sim.verify.checks.survives.files import judge_files
 from sim.verify.checks.survives.full_stop import judge_full_stop
+from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.checks.survives.logins import judge_logins
 from sim.verify.checks.survives.memory import judge_memory
 from sim.verify.checks.survives.partition import judge_partition
@@ -62,6 +63,7 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_replica_writes,
     judge_power_loss,
     judge_memory,
+    judge_journeys,
 )
 """The checks of step 5. Each gets what all drills have recorded, and how the workloads started."""
 
@@ -127,6 +129,7 @@ def _judge_drills(evidence: Evidence) -> Iterator[Result]:
     if drilled or not upgraded:  # otherwise the upgrade was the only drill
         yield from judge_all_attempts(partial(_judge_drills_and_same_shapes, evidence.inventory), [*started, *drilled])
     yield from judge_upgrade(upgraded, evidence.inventory)
+    yield from judge_journeys(upgraded, evidence.inventory)
 
 
 def _judge_drills_and_same_shapes(inventory: Inventory, drilled: Sequence[Observation]) -> list[Result]:

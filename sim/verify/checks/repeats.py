@@ -72,7 +72,7 @@ class _RepeatFinder:
         if result.rule.name.startswith(OF_AN_UPGRADE):
             return Repeat(result.key, Step.SURVIVES, ops.UPGRADE)
         workloads = self._behind_service.get(result.subject, {result.subject})
-        concerned = workloads | self._needs.get(result.subject, set())
+        concerned = workloads | set(result.facts.faulted) | self._needs.get(result.subject, set())
         turns = [turn for turn in self._turns if not concerned.isdisjoint(turn.hit)]
         if result.rule.step is not Step.SURVIVES or not turns:
             return Repeat(result.key, result.rule.step)

@@ -71,14 +71,14 @@ def _fill(attempt: Attempt, filler: Filler, most_bytes: float) -> _Filling:
 
 def _termination(attempt: Attempt, server: Server, pod: Object) -> Object:
     """How the container that ``pod`` had has ended; empty if it has not."""
-    container_id = status_of(pod, server).get("containerID")
+    container_id = status_of(pod, server.container.name).get("containerID")
 
     def reported() -> Object:
         for live_pod in attempt.platform.view.pods(server.workload):
             if uid_of(live_pod) != uid_of(pod):
                 continue
             for key in ("state", "lastState"):
-                terminated: Object = status_of(live_pod, server).get(key, {}).get("terminated", {})
+                terminated: Object = status_of(live_pod, server.container.name).get(key, {}).get("terminated", {})
                 if terminated.get("containerID") == container_id:
                     return terminated
         return {}
@@ -126,7 +126,8 @@ def _fill_one(attempt: Attempt, server: Server, pod: Object) -> Hit:
         refused=last.refused,
         evidence=evidence,
     )
-    is_over = have_restarted(attempt.platform.view, server, [pod] if filling.silence else [])
+    killed = [pod] if filling.silence else []
+    is_over = have_restarted(attempt.platform.view, server.workload, server.container.name, killed)
     return Hit(began_s, evidence, is_over)
 
 

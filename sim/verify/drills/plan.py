@@ -141,8 +141,10 @@ def _must_be_hit_itself(survey: Survey, workload: Workload, drill: Drill, resche
     """Whether no workload of the same shape can stand for it in that drill.
 
     Their clients may differ. So one that programs use keeps the drills that test them, and all drills unless one of
-    those gives its pods new addresses.
+    those gives its pods new addresses. A journey's writes are in no other workload.
     """
+    if workload.id in survey.on_journeys:
+        return True
     if survey.clients_of(workload):
         return drill.tests_clients or workload.id not in rescheduled
     return bool(survey.needs.get(workload.id)) and drill.tests_clients and not drill.is_rescheduling

@@ -78,7 +78,7 @@ def _prepare(attempt: Attempt) -> None:
         attempt.held[workload.id] = moved
         try:
             moved.disks.move_onto_disks()
-            moved.has_restarted = have_restarted(platform.view, server, pods)
+            moved.has_restarted = have_restarted(platform.view, workload, server.container.name, pods)
         except NoDiskError as error:
             moved.give_up(error.what, left_out=True)
         except SimError as error:
@@ -117,7 +117,8 @@ def _cut(attempt: Attempt) -> Hits:
             return Hit.refused(began_s, f"{error.what} {error.evidence}")
         evidence = f"{', '.join(map(name_of, pods))} lost power; {canary}"
         refusal = "" if canary.proves_the_cut else f"{evidence}. Something may have synced the machine's disks."
-        return Hit(began_s, evidence, have_restarted(view, moved.server, pods), refusal=refusal)
+        is_over = have_restarted(view, moved.server.workload, moved.server.container.name, pods)
+        return Hit(began_s, evidence, is_over, refusal=refusal)
 
     servers = _moved_servers(attempt)
     with ThreadPoolExecutor(_MAX_PARALLEL_SERVERS) as pool:

@@ -67,6 +67,10 @@ class Survey:
     needs: Mapping[ObjectId, Collection[ObjectId]] = field(default_factory=dict)
     own_nodes: bool = True
     answers: Answers | None = None
+    on_journeys: Collection[ObjectId] = ()
+    """The workloads that a journey's writes may pass."""
+    holders_of_work: Collection[ObjectId] = ()
+    """The programs that may hold a journey's acknowledged writes."""
 
     @property
     def left_out(self) -> Mapping[Work, str]:

@@ -28,6 +28,9 @@ class DataPlace(Record):
     workload: str
     location: Location
 
+    def __str__(self) -> str:
+        return f"{self.location} of {self.workload.rpartition('/')[2].rpartition(' ')[2]}"
+
 
 @dataclass(frozen=True, kw_only=True)
 class JourneyTried(Event):

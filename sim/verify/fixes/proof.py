@@ -203,7 +203,8 @@ class Prover:
             if finding.aspect in options:
                 needed.add(options[finding.aspect])
             else:
-                needed.update(DRILLS_OF.get(finding.rule.name, ()))
+                seen_in = [options[drill] for drill in finding.facts.drills if drill in options]
+                needed.update(DRILLS_OF.get(finding.rule.name, seen_in))
         chosen = self._context.options.drills
         if chosen:
             needed &= set(chosen)

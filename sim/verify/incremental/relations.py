@@ -8,14 +8,16 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import cached_property
 
 from sim.manifests.discover.clusters import Cluster, clusters_of
-from sim.manifests.discover.dependencies import dependencies, is_program, reachable
+from sim.manifests.discover.dependencies import dependencies, is_program, likely_dependencies, reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.manifests.read.values import selector
+from sim.support.journeys import Journey
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
+from sim.verify.observers.journeys.path import paths_of
 
 _BY_NAME = frozenset(
     {"ConfigMap", "Secret", "PersistentVolumeClaim", "ServiceAccount", "PriorityClass", "RuntimeClass"}
@@ -49,8 +51,9 @@ class Relations:
     A CronJob is never applied, so it is not among ``workloads``.
     """
 
-    def __init__(self, inventory: Inventory) -> None:
+    def __init__(self, inventory: Inventory, journeys: Iterable[Journey] = ()) -> None:
         self.inventory = inventory
+        self._journeys = tuple(journeys)
         self.workloads = {workload.id: workload for workload in inventory.workloads if workload.id.kind != "CronJob"}
         self.servers = {server.workload.id for server in inventory.servers} & self.workloads.keys()
         self.programs = {workload.id for workload in self.workloads.values() if is_program(workload, inventory)}
@@ -65,19 +68,8 @@ class Relations:
 
     @cached_property
     def needs(self) -> Edges:
-        """For each workload, the workloads that it may call.
-
-        A server that no program names is taken to serve its namespace, as in the drills.
-        """
-        named = {dependency for program in self.programs for dependency in self.named[program]}
-        unnamed = {server for server in self.servers - named if self.services_of(server)}
-        return {
-            client: {*self.named[client], *(server for server in unnamed if self._may_serve(server, client))}
-            for client in self.workloads
-        }
-
-    def _may_serve(self, server: ObjectId, client: ObjectId) -> bool:
-        return client in self.programs and client != server and server.created_in == client.created_in
+        """For each workload, the workloads that it may call."""
+        return likely_dependencies(self.inventory)
 
     @cached_property
     def clusters(self) -> list[Cluster]:
@@ -90,9 +82,10 @@ class Relations:
 
     @cached_property
     def mates(self) -> Edges:
-        """For each workload, itself and those that share a replicated server, Service, PDB or PVC, directly or not."""
+        """For each workload, itself and all tied to it by a replicated server, Service, PDB, PVC or journey."""
         edges: dict[str, set[str]] = defaultdict(set)
-        for group in (*self._cluster_groups(), *self._sharing_groups()):
+        on_paths = (path.workloads for path in paths_of(self._journeys, self.inventory))
+        for group in (*self._cluster_groups(), *self._sharing_groups(), *on_paths):
             for member in group:
                 edges[str(member)].update(map(str, group))
         by_name = {str(workload): workload for workload in self.workloads}

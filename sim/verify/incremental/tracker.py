@@ -61,7 +61,7 @@ class Tracker:
         self._sources = sources
         self._earlier = earlier
         self._signer_of_variable = Signer.from_environment()
-        self._relations = Relations(context.inventory)
+        self._relations = Relations(context.inventory, context.options.journeys)
         self._images: Images | None = None
         self._settings = _settings(context)
         self._code = code_digest()
@@ -190,6 +190,7 @@ def _settings(context: Verification) -> dict[str, object]:
         "--workload": options.workloads,
         "--complete": options.complete,
         "its URLs": (options.url, options.urls),
+        "its journeys": repr(options.journeys),
         "its load": (locustfile.hex(), options.workers),
         "its objectives": options.objectives,
         "what may be pulled": (options.obtaining.pull, is_offline()),
@@ -197,7 +198,8 @@ def _settings(context: Verification) -> dict[str, object]:
     }
     # The seed chooses nothing that a result depends on, and the images are compared by their ids.
     blank = LiveOptions()
-    named_above = ("drills", "workloads", "url", "urls", "locustfile", "workers", "objectives", "obtaining", "complete")
+    of_drills = ("drills", "workloads", "complete", "urls", "journeys")
+    named_above = (*of_drills, "url", "locustfile", "workers", "objectives", "obtaining")
     harmless = ("seed", "keep", "purpose", "images", "shared", "deploy", "reuse", "shortens_delays")
     others = replace(options, **{name: getattr(blank, name) for name in (*named_above, *harmless)})
     return named | {"its options": repr(others)}

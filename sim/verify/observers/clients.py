@@ -139,7 +139,9 @@ class Clients:
 
 
 @contextmanager
-def observing(platform: Deployed, recorder: Recorder, options: LiveOptions, needs: Needs) -> Iterator[Clients]:
+def observing(
+    platform: Deployed, recorder: Recorder, options: LiveOptions, needs: Needs, journeys: TurnObserver
+) -> Iterator[Clients]:
     """Finds the routes, and records pod changes for all of step 5. Raises RigError when the relay fails."""
     for program, needed in needs.items():
         recorder.record(ops.DEPENDS, str(program), Outcome.OK, on=list(map(str, needed)))
@@ -153,6 +155,7 @@ def observing(platform: Deployed, recorder: Recorder, options: LiveOptions, need
         observers: list[TurnObserver] = [watch_contents(platform, recorder), workers]
         if platform.cluster.capabilities.controls_nodes:
             observers.append(KeptFiles(platform))
-        yield Clients(platform, needs, routes, changes, workers, observers)
+        # The journeys come last: their writes are counted once all workers are back.
+        yield Clients(platform, needs, routes, changes, workers, [*observers, journeys])
     finally:
         changes.recorder = None

@@ -31,6 +31,7 @@ from sim.verify.observers import safeguards
 from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.observers.availability import answering_port
 from sim.verify.observers.clients import needs_of, observing
+from sim.verify.observers.journeys.observer import Journeys, tried_journeys
 from sim.verify.steps.results import judged_so_far, tell_so_far
 
 Representatives = Mapping[ObjectId, ObjectId]
@@ -42,15 +43,28 @@ def survives(context: Verification) -> None:
     platform, options = context.once(deployed), context.options
     if options.drills == (ops.UPGRADE,):  # it runs on the old side's cluster
         return
-    capabilities, recorder = platform.cluster.capabilities, platform.recorder.of(ops.SURVIVES)
     _record_missing_permissions(platform, options.drills)
-    if not capabilities.may_change_workloads:
+    if not platform.cluster.capabilities.may_change_workloads:
         safeguards.require_health(platform)
-
     running = still_running(platform)
+    recorder = platform.recorder.of(ops.SURVIVES)
+    with tried_journeys(platform, recorder, options.journeys, context.state.secrets) as journeys:
+        _run_drills(context, platform, running, journeys)
+
+
+def _run_drills(context: Verification, platform: Deployed, running: list[Workload], journeys: Journeys) -> None:
+    options, capabilities = context.options, platform.cluster.capabilities
+    recorder = platform.recorder.of(ops.SURVIVES)
     drills = allowed_drills(chosen_drills(options.drills), options.consent, own_nodes=capabilities.controls_nodes)
     survey = take_survey(platform, options.consent, running if drills else ())
-    survey = replace(survey, needs=needs_of(platform), own_nodes=capabilities.controls_nodes)
+    programs = {program.id for program in platform.programs()}
+    survey = replace(
+        survey,
+        needs=needs_of(platform),
+        own_nodes=capabilities.controls_nodes,
+        holders_of_work={holder for path in journeys.paths for holder in path.holders_of_work & programs},
+        on_journeys={workload for path in journeys.paths for workload in path.workloads},
+    )
     planned, represented = _plan(context, platform, survey, drills, running)
     _record_plan(platform, planned, represented, {workload.id for workload in running})
 
@@ -60,7 +74,7 @@ def survives(context: Verification) -> None:
         ledgers.try_all(recorder, servers)
         if not _hit_by(planned):
             return
-        with observing(platform, recorder, options, survey.needs) as clients:
+        with observing(platform, recorder, options, survey.needs, journeys) as clients:
             runner = DrillRunner(
                 platform=platform,
                 survey=survey,

@@ -31,11 +31,14 @@ from sim.verify.context import Verification
 from sim.verify.deployment.adaptations import adapt
 from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.image_supply import supply_for
+from sim.verify.drills.upgrade import DRILL
 from sim.verify.events import operations as ops
 from sim.verify.events.servers import Write
 from sim.verify.observers.clients import needs_of
 from sim.verify.observers.http_requests import Routes, find_routes, requesting
+from sim.verify.observers.journeys.observer import Journeys, tried_journeys
 from sim.verify.observers.ledgers import try_ledger, why_not_written
+from sim.verify.observers.turn_observer import Disturbance
 from sim.verify.upgrade import data, files, services
 from sim.verify.upgrade.logins import accounts_in_use, accounts_of, try_accounts
 from sim.verify.upgrade.missing_keys import find_missing_key
@@ -178,14 +181,26 @@ class _UpgradeDrill:
         awaited = self._note_old_version()
         self.after.say("upgrade: writing to the old version")
         servers = self._prepare_servers(touched)
-        routes = find_routes(self.before, self.recorder, self.old.options)
-        old_files = files.note_files(self.before, self.after)
-        ready = self._upgrade_under_load(awaited, servers, routes)
-        self.after.say("upgrade: logging in, and reading the data")
-        _run_in_parallel(self._check_server, self._as_they_run(servers, {workload.id for workload in ready}))
-        long_running = [workload for workload in ready if not workload.runs_to_completion]
-        services.await_answers(self.after, self.recorder, routes.all, long_running)
-        files.record_files(self.after, self.recorder, old_files, ready)
+        with tried_journeys(self.before, self.recorder, self.new.options.journeys, self.new.state.secrets) as journeys:
+            routes = find_routes(self.before, self.recorder, self.old.options)
+            old_files = files.note_files(self.before, self.after)
+            ready = self._upgrade_under_load(awaited, servers, routes, journeys)
+            self.after.say("upgrade: logging in, and reading the data")
+            _run_in_parallel(self._check_server, self._as_they_run(servers, {workload.id for workload in ready}))
+            long_running = [workload for workload in ready if not workload.runs_to_completion]
+            services.await_answers(self.after, self.recorder, routes.all, long_running)
+            files.record_files(self.after, self.recorder, old_files, ready)
+            self._count_journeys(journeys, {workload.id for workload in awaited if workload not in ready})
+
+    def _count_journeys(self, journeys: Journeys, down: Collection[ObjectId]) -> None:
+        """Counts their writes in the new version. A Job that has run again may have changed data too."""
+        hit = [
+            workload
+            for workload in self.after.workloads
+            if self._is_replaced(workload) or self.update.changes(workload.id)
+        ]
+        journeys.move_to(self.after)
+        journeys.after_fault(Disturbance(self.recorder, DRILL.facts, hit), down)
 
     def _note_old_version(self) -> list[Workload]:
         """Notes the pods that run now, and returns the new side's workloads that are expected to become Ready."""
@@ -195,11 +210,13 @@ class _UpgradeDrill:
         return [workload for workload in self.after.workloads if self._is_awaited(workload, ran)]
 
     def _upgrade_under_load(
-        self, awaited: Sequence[Workload], servers: Sequence[Succession], routes: Routes
+        self, awaited: Sequence[Workload], servers: Sequence[Succession], routes: Routes, journeys: Journeys
     ) -> list[Workload]:
         """Applies the new version amid writes and requests, and records the rollouts. Returns the Ready workloads."""
         clock = self.recorder.clock
-        with self._load(servers, routes) as gaps:
+        turn = Disturbance(self.recorder, DRILL.facts, awaited)
+        with journeys.during(turn), self._load(servers, routes) as gaps:
+            journeys.before_fault(turn)
             began_s = clock.now_s()
             self.recorder.record(ops.UPGRADE_BEGAN, "", Outcome.OK)
             causes = self._apply(awaited)

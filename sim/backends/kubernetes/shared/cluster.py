@@ -94,6 +94,9 @@ class SharedCluster:
     def cleaning_up(self) -> AbstractContextManager[None]:
         return self.gate.cleaning_up()
 
+    def kill(self, pod: Object, status: Object) -> None:  # noqa: ARG002 - never
+        raise RigError("sim does not signal processes from the nodes of your cluster.")
+
     def freeze(self, pod: Object, status: Object, *, frozen: bool) -> None:  # noqa: ARG002 - never
         raise RigError("sim does not stop processes in your cluster.")
 

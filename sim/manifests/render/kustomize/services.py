@@ -101,15 +101,15 @@ def service_secret(server: ServerSpec, topology: Topology) -> Object | None:
     }
     keys |= {f"sim_{secret}": secret for value in inside.values() for secret in PLACEHOLDER.findall(value)}
     template = {name: PLACEHOLDER.sub(r"{{ .sim_\1 }}", value) for name, value in inside.items()}
-    return external_secret(topology, _secret(server), keys, template=template, merged=True) if keys else None
+    return external_secret(topology, secret_name_of(server.app), keys, template=template, merged=True) if keys else None
 
 
 def _labels(server: ServerSpec, topology: Topology) -> dict[str, str]:
     return {**server.labels, **recommended_labels(topology.name, server.app, server.kind)}
 
 
-def _secret(server: ServerSpec) -> str:
-    return f"{server.app}-secret"
+def secret_name_of(app: str) -> str:
+    return f"{app}-secret"
 
 
 def _mounts_token(topology: Topology) -> bool:
@@ -160,7 +160,7 @@ def _container(server: ServerSpec, topology: Topology, shared: Mapping[str, str]
 
 def _variable(server: ServerSpec, name: str, value: str) -> Object:
     if has_secret(value):
-        return {"name": name, "valueFrom": {"secretKeyRef": {"name": _secret(server), "key": name}}}
+        return {"name": name, "valueFrom": {"secretKeyRef": {"name": secret_name_of(server.app), "key": name}}}
     return {"name": name, "value": value}
 
 

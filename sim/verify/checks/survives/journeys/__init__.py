@@ -1,0 +1,1 @@
+"""Step 5: what became of the writes that the journeys sent through the application."""

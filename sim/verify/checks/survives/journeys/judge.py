@@ -1,0 +1,251 @@
+"""The results of each journey: one for each rule and workload, however many drills show it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+
+from sim.checks.ledger import named
+from sim.facts import Facts
+from sim.history import Observation, Outcome
+from sim.manifests.discover.inventory import Inventory
+from sim.result import Details, Origin, Result, Rule, Severity
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.survives.drill_runs import by_workload, drills_in
+from sim.verify.checks.survives.journeys.accounting import TurnBalance, balances_of
+from sim.verify.checks.survives.journeys.blame import Blame, Suspects
+from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_UPGRADE, NOT_TESTED, RuleSet
+from sim.verify.events import operations as ops
+from sim.verify.events.drills import JobState, TurnEnd
+from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, journey_name
+
+_NAMED_IDS = 3
+_REDELIVER_SOONER = (
+    "Shorten the time after which the broker redelivers a job, such as Celery's visibility_timeout, or have a worker"
+    " take back the abandoned jobs when it starts."
+)
+
+
+@dataclass(frozen=True, slots=True)
+class _Turn:
+    """A count, with the workloads on which the fault took effect."""
+
+    balance: TurnBalance
+    suspects: Suspects
+
+    @property
+    def drill(self) -> str:
+        return self.balance.count.part
+
+
+def judge_journeys(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    """The results of the drills' part of the history, or of the upgrade's."""
+    journeys = JourneyTried.all_in(observations)
+    if not journeys:
+        return
+    subjects, histories = Subjects(inventory), by_workload(observations)
+    for journey in journeys:
+        rules = IN_UPGRADE if journey.part == ops.UPGRADE else IN_DRILLS
+        turns = list(_turns_of(journey, observations, histories[journey.target], subjects)) if journey.is_ok else []
+        drills_with_jobs = {job.part for job in JobState.all_in(observations)}
+        yield from _Judge(journey, rules, subjects, drills_with_jobs).results(turns)
+
+
+def _turns_of(
+    journey: JourneyTried, observations: Sequence[Observation], history: Sequence[Observation], subjects: Subjects
+) -> Iterator[_Turn]:
+    ends = TurnEnd.all_in(observations)
+    for balance in balances_of(JourneyWrite.all_in(history), JourneyCounted.all_in(history), tried_s=journey.t_s):
+        count = balance.count
+        hit = next((end.hit for end in ends if end.part == count.part and end.t_s >= count.t_s), count.hit)
+        lossy = _servers_that_lost_writes(hit, count.part, observations, subjects) if balance.lost else []
+        if hit:
+            yield _Turn(balance, Suspects(journey, hit, lossy, subjects))
+
+
+def _servers_that_lost_writes(
+    hit: Sequence[str], drill: str, observations: Sequence[Observation], subjects: Subjects
+) -> list[str]:
+    histories = by_workload(observations)
+    lossy = []
+    for server in subjects.servers.keys() & hit:
+        for run in drills_in(histories.get(server, ())):
+            findings = run.durability(subjects.servers[server].kind) if run.name == drill and run.was_read else None
+            if findings and findings.numbers.get("lost"):
+                lossy.append(server)
+    return lossy
+
+
+@dataclass(frozen=True, slots=True)
+class _Judge:
+    """``drills_with_jobs``: those in which sim has run the Jobs again, one of which may rebuild a schema."""
+
+    journey: JourneyTried
+    rules: RuleSet
+    subjects: Subjects
+    drills_with_jobs: set[str]
+
+    @property
+    def _name(self) -> str:
+        return f"journey {journey_name(self.journey.target)}"
+
+    def results(self, turns: Sequence[_Turn]) -> Iterator[Result]:
+        if not self.journey.is_ok:
+            yield self._not_tried()
+            return
+        counted = [turn for turn in turns if not self._why_not_counted(turn)]
+        yield from self._not_counted(turns)
+        yield from self._judge(
+            self.rules.lost, counted, partial(self._loss, self._careless_program(counted)), "none is lost"
+        )
+        yield from self._judge(self.rules.stuck, counted, self._stuck, "none is stuck")
+        if not self.journey.allows_repeats:
+            yield from self._judge(self.rules.repeated, counted, self._repeat, "none is repeated")
+
+    def _judge(
+        self, rule: Rule, turns: Sequence[_Turn], failure_in: Callable[[_Turn], Result | None], holds: str
+    ) -> Iterator[Result]:
+        """The failures by workload, and a PASS for each other workload that was hit in a turn without one."""
+        failures: dict[str, list[Result]] = defaultdict(list)
+        good_turns: dict[str, list[_Turn]] = defaultdict(list)
+        for turn in turns:
+            if failure := failure_in(turn):
+                failures[failure.subject].append(failure)
+            elif turn.balance.acknowledged and turn.balance.examined:
+                for workload in sorted(set(turn.suspects.hit).intersection(self.journey.path)):
+                    good_turns[workload].append(turn)
+        yield from map(_merged, failures.values())
+        for workload, shown_in in good_turns.items():
+            if workload not in failures:
+                yield self._passed(rule, workload, shown_in, holds)
+
+    def _passed(self, rule: Rule, workload: str, turns: Sequence[_Turn], holds: str) -> Result:
+        acknowledged = sum(turn.balance.acknowledged for turn in turns)
+        drills = tuple(dict.fromkeys(turn.drill for turn in turns))
+        message = f"Of {acknowledged} acknowledged writes of {self._name}, {holds} ({', '.join(drills)})."
+        details = self._details(workload, drills) | {"numbers": {"acknowledged": acknowledged}}
+        return rule.passed(workload, message, self._route(), **details)
+
+    def _careless_program(self, turns: Sequence[_Turn]) -> Blame | None:
+        """The first that has lost writes with its process. It is then also the one that drops them in an outage."""
+        blames = (turn.suspects.blame_for_loss(turn.balance) for turn in turns if turn.balance.lost)
+        return next((blame for blame in blames if not blame.problem and not self._is_server(blame)), None)
+
+    def _is_server(self, blame: Blame) -> bool:
+        return blame.workload in self.subjects.servers
+
+    def _loss(self, careless: Blame | None, turn: _Turn) -> Result | None:
+        balance = turn.balance
+        if not balance.lost:
+            return None
+        blame = turn.suspects.blame_for_loss(balance)
+        if careless and not blame.problem and self._is_server(blame):
+            blame = careless
+        evidence = [f"missing from {store}" for store in balance.lost_from]
+        if balance.vanished:
+            evidence.append(f"{len(balance.vanished)} of them were there at an earlier count")
+        failure = self._failed(self.rules.lost, blame.workload, turn, balance.lost, "were lost", *evidence)
+        numbers = {"acknowledged": balance.examined, "lost": len(balance.lost)}
+        origin = Origin.MANIFESTS if blame.problem else Origin.IMAGES
+        facts = replace(failure.facts, problem=blame.problem)
+        return replace(failure, mend=blame.fix, numbers=numbers, origin=origin, facts=facts)
+
+    def _repeat(self, turn: _Turn) -> Result | None:
+        repeated = turn.balance.repeated
+        if not repeated:
+            return None
+        workload = turn.suspects.busiest_program()
+        return self._failed(self.rules.repeated, workload, turn, repeated, "took effect more than once")
+
+    def _stuck(self, turn: _Turn) -> Result | None:
+        balance, count = turn.balance, turn.balance.count
+        if not balance.stuck and not balance.delayed:
+            return None
+        evidence = [f"{queue.queue} has {queue.count} after {count.waited_s:.0f} s" for queue in count.unfinished]
+        if not count.is_flowing:
+            evidence.append("the writes that sim sent after the drill have not arrived, either")
+        workers = self.journey.workers
+        workload = workers[0] if len(workers) == 1 else turn.suspects.busiest_program()
+        if balance.stuck:
+            return self._failed(self.rules.stuck, workload, turn, balance.stuck, "were left stuck", *evidence)
+        what = "were left waiting for the broker to redeliver them"
+        failure = self._failed(self.rules.stuck, workload, turn, balance.delayed, what, *evidence)
+        return replace(failure, severity=Severity.WARNING, mend=_REDELIVER_SOONER)
+
+    def _failed(
+        self, rule: Rule, workload: str, turn: _Turn, ids: tuple[str, ...], what: str, *evidence: str
+    ) -> Result:
+        hit, count = turn.suspects.hit, turn.balance.count
+        on_path = [other for other in hit if other != workload and other in self.journey.path]
+        when = f"when {count.when}" if workload in hit else f"by a fault of {self.subjects.names(on_path or hit)}"
+        message = f"{len(ids)} of {turn.balance.examined} acknowledged writes of {self._name} {what} {when}."
+        lines = [f"{turn.drill}: {named(ids, _NAMED_IDS)}", *evidence, self._route()]
+        if on_path and workload in hit:
+            lines.append(f"at the same time as {self.subjects.names(on_path)}")
+        details = self._details(workload, (turn.drill,))
+        if workload not in hit:
+            details["facts"] = replace(details["facts"], faulted=tuple(on_path or hit))
+        return rule.failed(workload, message, *lines, **details | {"origin": Origin.IMAGES})
+
+    def _details(self, workload: str, drills: tuple[str, ...]) -> Details:
+        return {"aspect": self._name, "place": self.subjects.place(workload), "facts": Facts(drills=drills)}
+
+    def _route(self) -> str:
+        """The way of a write, as far as it was seen."""
+        journey, names = self.journey, self.subjects.names
+        stages = [
+            journey.request,
+            names(journey.entries),
+            ", ".join(map(str, journey.queues)),
+            names(journey.workers) if journey.queues else "",
+            ", ".join(map(str, journey.stores)),
+        ]
+        return " → ".join(filter(None, stages))
+
+    def _why_not_counted(self, turn: _Turn) -> tuple[str, bool] | None:
+        """The reason, and whether that leaves the verdict open."""
+        balance, count = turn.balance, turn.balance.count
+        if not count.is_ok:
+            return count.message, count.outcome is Outcome.FAILED
+        if balance.vanished and turn.drill in self.drills_with_jobs:
+            return "they are gone, but sim has run the Jobs again, and one may have removed them", False
+        if not balance.acknowledged and not (balance.lost or balance.repeated):
+            failure = balance.writes[-1].message if balance.writes else "none was sent"
+            return f"none was acknowledged: {failure}", True
+        return None
+
+    def _not_counted(self, turns: Sequence[_Turn]) -> Iterator[Result]:
+        reasons = [(turn.drill, *reason) for turn in turns if (reason := self._why_not_counted(turn))]
+        if not reasons:
+            if not turns:
+                yield self._unknown("met no drill.", NOT_CHECKED)
+            return
+        drill, why, is_open = max(reasons, key=lambda reason: reason[2])
+        others = [f"{other}: {other_why}" for other, other_why, _ in reasons if (other, other_why) != (drill, why)]
+        yield self._unknown(f"was not counted ({drill}): {why}.", {} if is_open else NOT_CHECKED, *others)
+
+    def _not_tried(self) -> Result:
+        journey = self.journey
+        details: Details = {"mend": journey.fix}
+        evidence = journey.evidence.splitlines()
+        if journey.part == ops.UPGRADE:  # the new version may have added its requests
+            return self._unknown(f"did not run on the old version: {journey.message}.", NOT_CHECKED, *evidence)
+        if journey.outcome is Outcome.INDETERMINATE:
+            return self._unknown(f"was not checked: {journey.message}.", details | NOT_CHECKED, *evidence)
+        return self._unknown(f"fails before any fault: {journey.message.removesuffix('.')}.", details, *evidence)
+
+    def _unknown(self, what: str, details: Details, *evidence: str) -> Result:
+        subject = next(iter(self.journey.entries), self.journey.target)
+        aspect = f"{self._name}, upgrade" if self.journey.part == ops.UPGRADE else self._name
+        details = {"aspect": aspect, "place": self.subjects.place(subject), **details}
+        return NOT_TESTED.unknown(subject, f"The {self._name} {what}", *evidence, **details)
+
+
+def _merged(failures: Sequence[Result]) -> Result:
+    """The worst of one workload's failures, with the others as evidence."""
+    worst, *others = sorted(failures, key=lambda failure: failure.severity.rank)
+    drills = tuple(dict.fromkeys(drill for failure in (worst, *others) for drill in failure.facts.drills))
+    evidence = (*worst.evidence, *(f"also: {failure.message}" for failure in others))
+    return replace(worst, evidence=evidence, facts=replace(worst.facts, drills=drills))

@@ -1,0 +1,88 @@
+"""The rules of the journeys."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from sim.result import Rule, Severity, Step, measured
+from sim.verify.checks.predicted import upgrade
+
+LOSES_WRITES = Rule(
+    "journey-loses-writes",
+    Step.SURVIVES,
+    Severity.CRITICAL,
+    "The application loses writes that it has accepted",
+    promise="Writes that the application accepts survive the drills that ran",
+    finds="A write of a journey was acknowledged, and after a drill it is missing and in no queue, although later "
+    "writes arrive.",
+    reason="The customer has been told that the order is accepted, and nobody will ever see it.",
+    mend="Answer only once the write is committed or its message is confirmed, and acknowledge a job only once its "
+    "result is stored.",
+)
+REPEATS_WRITES = Rule(
+    "journey-repeats-writes",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "The application carries out a write twice",
+    promise="Each accepted write takes effect once",
+    finds="After a drill, a write of a journey is there more often than one was before any fault. sim has sent it "
+    'once. It is no finding with `repeats = "allowed"`.',
+    reason="A redelivered job charges, ships or mails a second time.",
+    mend="Make the job idempotent: store its id under a unique key, in the same transaction as its result. If a "
+    'repeat does no harm, set repeats = "allowed" in the journey.',
+)
+STUCK_WRITES = Rule(
+    "journey-writes-stuck",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "Accepted writes stay in a queue",
+    promise="Accepted writes are carried out after a drill",
+    finds="A write of a journey is still in a queue when nothing has moved for 60 s, or neither it nor later writes "
+    "arrive. It is a warning if a worker had taken it, so that the broker may still redeliver it.",
+    reason="Nothing is lost yet, but the customer waits until somebody notices, or for an hour's visibility time-out.",
+    mend="Have the worker consume again after a connection error, and retry the jobs that have failed.",
+)
+NOT_TESTED = Rule(
+    "journey-not-tested",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "A journey was not tested",
+    finds="A journey fails before any fault, sim cannot show that it would notice a loss, or its writes cannot be "
+    "counted after a drill. The result is UNKNOWN. It is not checked behind a stand-in, or with `--context` in a "
+    "namespace that is not disposable.",
+    reason="Without it, nothing shows that the application keeps the writes that it accepts.",
+    mend="Correct the request that the result names.",
+    can_fail=False,
+)
+UPGRADE_REPEATS_WRITES = replace(
+    REPEATS_WRITES,
+    name=f"{upgrade.PREFIX}repeats-writes",
+    title="The upgrade makes the application carry out a write twice",
+    promise="Each write takes effect once in the upgrade",
+    finds="With `--against`: as `journey-repeats-writes`, for the writes before and during the upgrade.",
+)
+UPGRADE_STUCK_WRITES = replace(
+    STUCK_WRITES,
+    name=f"{upgrade.PREFIX}leaves-writes-stuck",
+    title="Accepted writes stay in a queue after the upgrade",
+    promise="Accepted writes are carried out after the upgrade",
+    finds="With `--against`: as `journey-writes-stuck`, for the writes before and during the upgrade.",
+    mend="Let the new version consume the queues and the message format of the old one until they are empty.",
+)
+
+
+@dataclass(frozen=True, slots=True)
+class RuleSet:
+    """The upgrade has rules of its own: its findings are about the change, and not about either version."""
+
+    lost: Rule
+    repeated: Rule
+    stuck: Rule
+
+
+IN_DRILLS = RuleSet(LOSES_WRITES, REPEATS_WRITES, STUCK_WRITES)
+IN_UPGRADE = RuleSet(
+    replace(measured(upgrade.LOSES_DATA), severity=Severity.CRITICAL, title="Data does not survive the upgrade"),
+    UPGRADE_REPEATS_WRITES,
+    UPGRADE_STUCK_WRITES,
+)

@@ -1,0 +1,106 @@
+"""What an answer gives to the requests after it, and what marks it as an acknowledgement. Pure."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from html.parser import HTMLParser
+
+from sim.backends.kubernetes.probing.http_sender import HttpResponse
+
+_URL_PART = re.compile(r"([/?&=#])")
+
+
+@dataclass(frozen=True)
+class Answer:
+    """``was_redirected``: it is that of another URL than the request's."""
+
+    response: HttpResponse
+    was_redirected: bool = False
+
+    @property
+    def location(self) -> str:
+        """The target of a redirect; empty for any other answer."""
+        is_redirect = 300 <= self.response.status < 400
+        return next(iter(self.response.header_values("Location")), "") if is_redirect else ""
+
+    @property
+    def whole(self) -> str:
+        """The value of ``{answer}``: its body, without the quotes of a JSON string."""
+        return self._document if isinstance(self._document, str) else self.response.text.strip()
+
+    def field(self, path: Sequence[str]) -> object:
+        """The field of its JSON, or the value of the HTML input of that name. None if it has neither."""
+        if self._document is None:
+            return self._inputs.get(".".join(path))
+        value = self._document
+        for key in path:
+            if isinstance(value, list) and key.isdecimal() and int(key) < len(value):
+                value = value[int(key)]
+            elif isinstance(value, dict):
+                value = value.get(key)
+            else:
+                return None
+        return value
+
+    @cached_property
+    def _document(self) -> object:
+        try:
+            return json.loads(self.response.body)
+        except (ValueError, RecursionError):
+            return None
+
+    @cached_property
+    def _inputs(self) -> dict[str, str]:
+        parser = _InputParser()
+        try:
+            parser.feed(self.response.text)
+        except AssertionError:  # its way to reject a malformed declaration
+            return parser.values
+        return parser.values
+
+
+class _InputParser(HTMLParser):
+    """Collects the first value of each named input. Some frameworks put their CSRF token into a meta element."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.values: dict[str, str] = {}
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        attributes = dict(attrs)
+        name = attributes.get("name")
+        if name and tag in {"input", "meta"}:
+            self.values.setdefault(name, attributes.get("value" if tag == "input" else "content") or "")
+
+
+@dataclass(frozen=True, slots=True)
+class Acknowledgement:
+    """The status and the redirect target that the writes had before any fault."""
+
+    status: int
+    target: re.Pattern[str]
+
+    @classmethod
+    def shared_by(cls, answers: Sequence[Answer]) -> Acknowledgement | None:
+        """None unless the answers are alike. A part of the target that differs among them may be anything similar."""
+        statuses = {answer.response.status for answer in answers}
+        targets = [_URL_PART.split(answer.location) for answer in answers]
+        if len(statuses) != 1 or len(set(map(len, targets))) != 1:
+            return None
+        return cls(statuses.pop(), re.compile("".join(map(_pattern_of, zip(*targets, strict=True)))))
+
+    def matches(self, answer: Answer) -> bool:
+        return answer.response.status == self.status and bool(self.target.fullmatch(answer.location))
+
+
+def _pattern_of(parts: Sequence[str]) -> str:
+    """As narrow as the samples allow: ``/orders/new`` must not pass for ``/orders/17``."""
+    if len(set(parts)) == 1:
+        return re.escape(parts[0])
+    if all(part.isdecimal() for part in parts):
+        return r"\d+"
+    return f"[^/?&=#]{{{min(map(len, parts))},}}"

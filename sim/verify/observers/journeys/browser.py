@@ -1,0 +1,103 @@
+"""Sends a journey's requests as one user's browser would: it keeps cookies, and follows the redirects of a GET."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from http import HTTPStatus
+from urllib.parse import quote, urljoin, urlsplit
+
+from sim.support.journeys import Journey, Request
+from sim.verify.observers.journeys.answers import Answer
+from sim.verify.observers.journeys.confidential import CONFIDENTIAL_NAME, quoted_error
+from sim.verify.observers.journeys.site import Site
+from sim.verify.observers.journeys.templates import Encoded, Values, encode
+
+_MAX_REDIRECTS = 5
+_MIN_TOKEN_LENGTH = 12
+"""A shorter cookie, such as a language, is no secret, and redacting it would garble the report."""
+_MAX_LEARNT_SECRETS = 200
+"""A server may renew a cookie with every answer."""
+_FAILURES = {"cut": "was cut off", "timeout": "timed out", "refused": "was refused"}
+
+
+@dataclass(slots=True)
+class Browser:
+    """``secrets`` are the values that the report must not have. It adds the cookies and tokens that it gets.
+
+    A cookie's attributes are ignored: it is meant for the public host and for TLS, which end before the Service.
+    """
+
+    site: Site
+    journey: Journey
+    secrets: set[str]
+    _cookies: dict[str, str] = field(default_factory=dict)
+    _learnt_secrets: int = 0
+
+    def send(self, request: Request, values: Values, timeout_s: float, *, follows_redirects: bool = True) -> Answer:
+        """Raises SimError when sim's own means fail."""
+        self._learn_tokens(request, values)
+        encoded = encode(request, values)
+        answer = self._send_once(request, encoded, timeout_s)
+        for _ in range(_MAX_REDIRECTS if follows_redirects and request.method == "GET" else 0):
+            target = _target_on_same_host(answer.location, request, encoded)
+            if not target:
+                break
+            encoded = replace(encoded, target=target)
+            answer = replace(self._send_once(request, encoded, timeout_s), was_redirected=True)
+        return answer
+
+    def _send_once(self, request: Request, encoded: Encoded, timeout_s: float) -> Answer:
+        if self._cookies:
+            cookies = [encoded.headers.get("Cookie"), *(f"{name}={value}" for name, value in self._cookies.items())]
+            encoded = replace(encoded, headers={**encoded.headers, "Cookie": "; ".join(filter(None, cookies))})
+        response = self.site.send(request, encoded, timeout_s)
+        for header in response.header_values("Set-Cookie"):
+            self._keep_cookie(header)
+        return Answer(response)
+
+    def _keep_cookie(self, header: str) -> None:
+        pair, *attributes = (part.strip() for part in header.split(";"))
+        name, _, value = pair.partition("=")
+        if not value or "max-age=0" in map(str.lower, attributes):
+            self._cookies.pop(name, None)
+        else:
+            self._cookies[name] = value
+            self._learn_secret(value)
+
+    def _learn_tokens(self, request: Request, values: Values) -> None:
+        for name, value in values.items():
+            is_in_a_header = any(f"{{{name}}}" in header for header in request.headers.values())
+            if name != "id" and isinstance(value, str) and (is_in_a_header or CONFIDENTIAL_NAME.search(name)):
+                self._learn_secret(value)
+
+    def _learn_secret(self, value: str) -> None:
+        if len(value) >= _MIN_TOKEN_LENGTH and value not in self.secrets and self._learnt_secrets < _MAX_LEARNT_SECRETS:
+            self.secrets.add(value)
+            self._learnt_secrets += 1
+
+    def describe(self, request: Request, answer: Answer) -> str:
+        """Says which request it was, and what came back."""
+        response = answer.response
+        if response.failure:
+            return f"{request} {_FAILURES.get(response.failure, f'failed ({response.failure})')}"
+        text = f"{request} answered {response.status}"
+        if answer.was_redirected:
+            text += " after a redirect"
+        if answer.location:
+            text += f" and redirected to {quote(answer.location.partition('?')[0], safe='/:%')}"
+        if response.status >= HTTPStatus.BAD_REQUEST and (body := quoted_error(response, self.journey, self.secrets)):
+            text += f": {body}"
+        return text
+
+
+def _target_on_same_host(location: str, request: Request, encoded: Encoded) -> str:
+    """The path and query of a redirect that stays with the application; empty for any other."""
+    host = encoded.headers["Host"]
+    try:
+        parts = urlsplit(urljoin(f"http://{host}{encoded.target}", location))
+        own_hosts = {urlsplit(f"//{host}").hostname, urlsplit(request.url).hostname}
+    except ValueError:
+        return ""
+    if not location or parts.hostname not in own_hosts:
+        return ""
+    return quote(f"{parts.path or '/'}?{parts.query}".removesuffix("?"), safe="/?&=%:@,;+")

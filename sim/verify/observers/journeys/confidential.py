@@ -1,0 +1,85 @@
+"""A journey's passwords and tokens: takes them from Secrets, and keeps them out of the report. Pure."""
+
+from __future__ import annotations
+
+import base64
+import re
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
+from urllib.parse import parse_qsl, urlsplit
+
+from sim.backends.kubernetes.probing.http_sender import HttpResponse
+from sim.errors import RigError
+from sim.manifests.discover.containers import Sources
+from sim.manifests.discover.inventory import Inventory
+from sim.support.journeys import PLACEHOLDER, SECRET, Journey, Request, texts_in
+from sim.support.redaction import MARK, redact
+from sim.verify.observers.journeys.path import destination_of
+
+CONFIDENTIAL_NAME = re.compile(
+    r"pass|pwd|secret|token|key|auth|cookie|session|csrf|nonce|credential|jwt", re.IGNORECASE
+)
+_ASSIGNMENT = re.compile(r"""([\w-]+)["']?\s*[=:>]\s*["']?(?=([^\s&"'<,}]+))""")
+_MARKUP = re.compile(r"<(script|style)\b.*?</\1>|<[^<>]*>", re.DOTALL | re.IGNORECASE)
+_TOKEN_LIKE = re.compile(r"(?=[\w+=-]*\d)[\w+=-]{16,}")
+_SCANNED_CHARACTERS = 20_000
+_QUOTED_CHARACTERS = 200
+
+
+def values_from_secrets(journey: Journey, inventory: Inventory) -> dict[str, str]:
+    """The value of each ``{secret.NAME/KEY}``, from the namespace of the write's Service. Raises RigError."""
+    namespace = destination_of(journey.write, inventory).service.id.created_in
+    sources, values = Sources(inventory.objects), {}
+    for placeholder in {name for request in journey.requests for name in request.placeholders}:
+        if placeholder.startswith(SECRET):
+            name, _, key = placeholder.removeprefix(SECRET).partition("/")
+            text = sources.value(namespace, "Secret", name, key).text
+            if text is None:
+                what = f"sim has no value for the key {key} of Secret {namespace}/{name}"
+                raise RigError(what, next_step="Name a Secret that the manifests define, or that their pods use.")
+            values[placeholder] = text
+    return values
+
+
+def secrets_of(journey: Journey) -> set[str]:
+    """The values that the settings give under a name such as ``password`` or ``Authorization``."""
+    values = {value for request in journey.requests for value in _confidential_values(request)}
+    return {value for value in values if value and not PLACEHOLDER.search(value)}
+
+
+def _confidential_values(request: Request) -> Iterator[str]:
+    query = dict(parse_qsl(urlsplit(request.url).query))
+    in_body = dict(_ASSIGNMENT.findall(request.body or ""))
+    for table in (query, request.form, request.json, in_body):
+        yield from _values_under_confidential_names(table)
+    for value in _values_under_confidential_names(request.headers):
+        scheme, _, credentials = value.rpartition(" ")
+        yield credentials
+        if scheme.lower() == "basic":
+            with suppress(ValueError):
+                yield base64.b64decode(credentials).decode().partition(":")[2]
+
+
+def _values_under_confidential_names(node: object) -> Iterator[str]:
+    if isinstance(node, list):
+        for entry in node:
+            yield from _values_under_confidential_names(entry)
+    elif isinstance(node, Mapping):
+        for name, value in node.items():
+            if isinstance(value, str | int) and not isinstance(value, bool) and CONFIDENTIAL_NAME.search(name):
+                yield str(value)
+            else:
+                yield from _values_under_confidential_names(value)
+
+
+def quoted_error(response: HttpResponse, journey: Journey, secrets: Collection[str]) -> str:
+    """The beginning of an error's body, as plain text.
+
+    It may repeat the request, and sim cannot tell a password in a plain body. So none of such a body's words stays.
+    """
+    plain_bodies = texts_in([request.body for request in journey.requests])
+    words = {word for body in plain_bodies for word in re.split(r"""[\s<>"'&=:,{}]+""", body)}
+    text = redact(response.text[:_SCANNED_CHARACTERS], {*secrets, *words})
+    text = _TOKEN_LIKE.sub(MARK, _MARKUP.sub(" ", text))
+    printable = "".join(character if character.isprintable() else " " for character in text)
+    return " ".join(printable.split())[:_QUOTED_CHARACTERS]

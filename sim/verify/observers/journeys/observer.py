@@ -1,0 +1,231 @@
+"""Runs the journeys around each turn of a drill, and records what became of their writes."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Collection, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, TypeVar
+
+import msgspec
+
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.probing.http_sender import HttpSender
+from sim.errors import BadInput, SimError
+from sim.history import Outcome
+from sim.support.journeys import Journey
+from sim.support.waiting import poll
+from sim.support.wording import listed
+from sim.topology.object_id import ObjectId
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.events import operations as ops
+from sim.verify.events.journeys import journey_target
+from sim.verify.observers.journeys.browser import Browser
+from sim.verify.observers.journeys.confidential import secrets_of, values_from_secrets
+from sim.verify.observers.journeys.counters import StoreCounter
+from sim.verify.observers.journeys.path import JourneyPath, path_of, paths_of
+from sim.verify.observers.journeys.session import Session
+from sim.verify.observers.journeys.settling import Settler
+from sim.verify.observers.journeys.site import ClusterSite
+from sim.verify.observers.journeys.trial import try_journey
+from sim.verify.observers.journeys.writer import Writer
+from sim.verify.observers.turn_observer import Disturbance, TurnObserver
+
+_BASELINE_TIMEOUT_S = 15.0
+_SURGE_LEAD_S = 0.75
+_SLOW_DRAIN_S = 15.0
+"""A backlog that took this long to arrive after a drill halves the rate, down to a quarter of the first."""
+_FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE."
+_T = TypeVar("_T")
+_R = TypeVar("_R")
+
+
+@dataclass(slots=True)
+class _Running:
+    """A journey that has passed its trial. ``acknowledged_before``: how many of its writes were when the turn began."""
+
+    site: ClusterSite
+    settler: Settler
+    acknowledged_before: int = 0
+
+    @property
+    def path(self) -> JourneyPath:
+        return self.site.path
+
+    @property
+    def writer(self) -> Writer:
+        return self.settler.writer
+
+    def is_reached_by(self, turn: Disturbance) -> bool:
+        """By its namespaces, since a host that is set in an image leaves a workload off the path."""
+        return any(workload.namespace in self.path.namespaces for workload in turn.targets)
+
+
+@dataclass(slots=True)
+class Journeys(TurnObserver):
+    """All journeys that work. ``secrets`` are the run's, to which it adds their passwords and tokens."""
+
+    platform: Deployed
+    secrets: set[str]
+    resources: ExitStack
+    _running: list[_Running] = field(default_factory=list)
+    _interrupted: threading.Event = field(default_factory=threading.Event)
+
+    @property
+    def paths(self) -> list[JourneyPath]:
+        return [running.path for running in self._running]
+
+    def try_all(self, journeys: Sequence[Journey], recorder: Recorder) -> None:
+        """Tries each journey, and records whether it is used."""
+        for journey in journeys:
+            self.secrets.update(secrets_of(journey))
+        if journeys:
+            self.platform.say(f"trying {listed(f'journey {journey.name}' for journey in journeys)}")
+        self._running = [running for running in self._in_parallel(partial(self._try, recorder), journeys) if running]
+
+    def _try(self, recorder: Recorder, journey: Journey) -> _Running | None:
+        platform = self.platform
+        record = partial(recorder.record, ops.JOURNEY, journey_target(journey.name), request=str(journey.write))
+        try:
+            path = path_of(journey, platform.inventory)
+        except BadInput as error:
+            record(Outcome.FAILED, message=error.what, evidence=error.evidence, fix="Correct its URL in sim.toml.")
+            return None
+        record = partial(record, **_described(path))
+        if left_out := self._why_left_out(path):
+            record(Outcome.INDETERMINATE, message=left_out[0], fix=left_out[1])
+            return None
+        sender = self.resources.enter_context(closing(HttpSender(platform.relay)))
+        site = ClusterSite(platform, path, sender, self._interrupted)
+        try:
+            from_secrets = values_from_secrets(journey, platform.inventory)
+            self.secrets.update(from_secrets.values())
+            writer = Writer(Session(Browser(site, journey, self.secrets), from_secrets))
+            baseline = try_journey(writer, recorder, has_workers=bool(path.workers), caches=_caches(platform))
+        except SimError as error:
+            platform.cluster.raise_if_stopped()
+            if stand_ins := self._stand_ins_among(path.workloads):
+                message = f"{error.what}, and a stand-in runs for {stand_ins}"
+                record(Outcome.INDETERMINATE, message=message, evidence=error.evidence, fix=_FOR_A_STAND_IN)
+            else:
+                record(Outcome.FAILED, message=error.what, evidence=error.evidence, fix=error.next_step)
+            return None
+        record(Outcome.OK, **msgspec.to_builtins({"queues": baseline.queues, "stores": baseline.stores}))
+        writer.rate_per_s = baseline.rate_per_s
+        settler = Settler(writer, baseline)
+        settler.accept_first_writes()
+        return _Running(site, settler)
+
+    def _why_left_out(self, path: JourneyPath) -> tuple[str, str] | None:
+        """Why it is not even tried, and what would change that."""
+        platform = self.platform
+        for namespace in sorted(path.namespaces):
+            if not platform.cluster.allows(Effect.CHANGES_USER_DATA, namespace):
+                why = f"sim cannot take its writes back, and namespace {namespace} is not disposable"
+                return why, f"If its data may change: --disposable {namespace}"
+        if stand_ins := self._stand_ins_among(path.entries):
+            return f"a stand-in runs for {stand_ins}", _FOR_A_STAND_IN
+        if absent := path.entries - {workload.id for workload in platform.running()}:
+            return f"{listed(workload.name for workload in absent)} is not running", ""
+        return None
+
+    def _stand_ins_among(self, workload_ids: Collection[ObjectId]) -> str:
+        workloads = (workload for workload in self.platform.workloads if workload.id in workload_ids)
+        return listed(workload.name for workload in workloads if not self.platform.runs_own_program(workload))
+
+    def _reached_by(self, turn: Disturbance) -> list[_Running]:
+        return [running for running in self._running if running.is_reached_by(turn)]
+
+    @contextmanager
+    def during(self, turn: Disturbance) -> Iterator[None]:
+        with ExitStack() as stack:
+            for running in self._reached_by(turn):
+                running.acknowledged_before = len(running.writer.acknowledged)
+                stack.enter_context(running.writer.writing(turn.recorder))
+            yield
+
+    def before_fault(self, turn: Disturbance) -> None:
+        clock, reached = turn.recorder.clock, self._reached_by(turn)
+
+        def have_written() -> bool:
+            return all(len(running.writer.acknowledged) > running.acknowledged_before for running in reached)
+
+        poll(have_written, clock, deadline_s=_BASELINE_TIMEOUT_S)
+        targets = {workload.id for workload in turn.targets}
+        aimed_at = [running for running in reached if running.path.workers & targets]
+        for running in aimed_at:
+            running.writer.surge()
+        if aimed_at:
+            clock.sleep_s(_SURGE_LEAD_S)
+
+    def after_fault(self, turn: Disturbance, down: Collection[ObjectId]) -> None:
+        if reached := self._reached_by(turn):
+            self.platform.say(f"{turn.recorder.part}: counting the journeys' writes")
+            self._in_parallel(partial(self._count, turn, down), reached)
+
+    def move_to(self, new_version: Deployed) -> None:
+        """After an upgrade, the journeys use the new version's Services, and follow the data that it has moved."""
+        self.platform = new_version
+        for running in self._running:
+            path = next(paths_of([running.path.journey], new_version.inventory), running.path)
+            running.site.move_to(new_version, path)
+            if isinstance(counter := running.settler.baseline.counter, StoreCounter):
+                counter.follow_migration(running.settler.arrived)
+
+    def _count(self, turn: Disturbance, down: Collection[ObjectId], running: _Running) -> None:
+        settler, baseline = running.settler, running.settler.baseline
+        hit = sorted(str(workload.id) for workload in turn.targets)
+        target = journey_target(running.path.journey.name)
+        record = partial(turn.recorder.record, ops.JOURNEY_COUNT, target, hit=hit, when=turn.facts.when)
+        if unrecovered := running.path.workloads.intersection(down):
+            settler.forget()
+            record(
+                Outcome.INDETERMINATE, message=f"{listed(workload.name for workload in unrecovered)} did not recover"
+            )
+            return
+        try:
+            settled = settler.count(turn.recorder)
+        except SimError as error:
+            self.platform.cluster.raise_if_stopped()
+            settler.forget()
+            record(Outcome.FAILED, message="; ".join(filter(None, (error.what, error.next_step))))
+            return
+        record(Outcome.OK, **msgspec.to_builtins(settled))
+        if settled.waited_s > baseline.latency_s + _SLOW_DRAIN_S and not settler.given_up:
+            running.writer.rate_per_s = max(running.writer.rate_per_s / 2, baseline.rate_per_s / 4)
+
+    def _in_parallel(self, work: Callable[[_T], _R], items: Sequence[_T]) -> list[_R]:
+        with ThreadPoolExecutor(max(1, len(items)), thread_name_prefix="journey") as pool:
+            try:
+                return list(pool.map(work, items))
+            except BaseException:
+                self._interrupted.set()
+                raise
+
+
+@contextmanager
+def tried_journeys(
+    platform: Deployed, recorder: Recorder, journeys: Sequence[Journey], secrets: set[str]
+) -> Iterator[Journeys]:
+    """Yields the observer of those journeys that work before any fault."""
+    with ExitStack() as resources:
+        observer = Journeys(platform, secrets, resources)
+        observer.try_all(journeys, recorder)
+        yield observer
+
+
+def _described(path: JourneyPath) -> dict[str, Any]:
+    return {
+        "entries": sorted(map(str, path.entries)),
+        "workers": sorted(map(str, path.workers)),
+        "path": sorted(map(str, path.workloads)),
+        "allows_repeats": path.journey.allows_repeats,
+    }
+
+
+def _caches(platform: Deployed) -> set[str]:
+    return {str(server.workload.id) for server in platform.real_servers() if server.durability.is_cache}

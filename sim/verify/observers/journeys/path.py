@@ -1,0 +1,91 @@
+"""The workloads that a journey's writes may pass, from the manifests alone. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from urllib.parse import urlsplit
+
+from sim.errors import BadInput
+from sim.manifests.discover.dependencies import is_program, likely_dependencies
+from sim.manifests.discover.inventory import Inventory
+from sim.support.journeys import Journey, Request
+from sim.topology.object_id import ObjectId
+from sim.verify.observers.http_load import Target, target_of
+
+_Needs = Mapping[ObjectId, Collection[ObjectId]]
+
+
+@dataclass(frozen=True, slots=True)
+class JourneyPath:
+    """``entries`` are behind the Service of its write. ``workers`` may take work from a server on the path."""
+
+    journey: Journey
+    entries: frozenset[ObjectId]
+    workers: frozenset[ObjectId]
+    workloads: frozenset[ObjectId]
+
+    @property
+    def holders_of_work(self) -> frozenset[ObjectId]:
+        """The programs that may hold a write after it was acknowledged. Without workers, the entries do the work."""
+        return self.workers or self.entries
+
+    @property
+    def namespaces(self) -> set[str]:
+        return {workload.created_in for workload in self.workloads}
+
+
+def origin_of(request: Request) -> str:
+    return f"http://{urlsplit(request.url).netloc}"
+
+
+def destination_of(request: Request, inventory: Inventory) -> Target:
+    """The Service and port that the request names. Raises BadInput."""
+    return target_of(origin_of(request), inventory)
+
+
+def paths_of(journeys: Iterable[Journey], inventory: Inventory) -> Iterator[JourneyPath]:
+    """The paths of those journeys whose Services the manifests have."""
+    for journey in journeys:
+        with suppress(BadInput):
+            yield path_of(journey, inventory)
+
+
+def path_of(journey: Journey, inventory: Inventory) -> JourneyPath:
+    """Raises BadInput if one of its URLs names no Service of the manifests."""
+
+    def behind(request: Request) -> set[ObjectId]:
+        return {workload.id for workload in destination_of(request, inventory).service.workloads}
+
+    needs = likely_dependencies(inventory)
+    entries = behind(journey.write)
+    workloads = _with_dependencies({called for request in journey.requests for called in behind(request)}, needs)
+    workers: set[ObjectId] = set()
+    while new_workers := _workers_of(workloads, needs, inventory) - workers - entries:
+        workers |= new_workers
+        workloads = _with_dependencies(workloads | workers, needs)
+    return JourneyPath(journey, frozenset(entries), frozenset(workers), frozenset(workloads))
+
+
+def _with_dependencies(workloads: set[ObjectId], needs: _Needs) -> set[ObjectId]:
+    reached = set(workloads)
+    while more := {needed for workload in reached for needed in needs.get(workload, ())} - reached:
+        reached |= more
+    return reached
+
+
+def _workers_of(workloads: Collection[ObjectId], needs: _Needs, inventory: Inventory) -> set[ObjectId]:
+    """The programs that use one of these servers which can hold a queue, or that use any of them and serve nobody."""
+    servers = [server for server in inventory.servers if server.workload.id in workloads]
+    brokers = {server.workload.id for server in servers if server.store.clustering.queues or server.store.often_a_cache}
+    all_servers = {server.workload.id for server in servers}
+    serving = {workload.id for service in inventory.services for workload in service.workloads}
+    workers = set()
+    for program in inventory.workloads:
+        if program.runs_to_completion or not program.replicas or not is_program(program, inventory):
+            continue
+        sources = brokers if program.id in serving else all_servers
+        if not sources.isdisjoint(needs.get(program.id, ())):
+            workers.add(program.id)
+    return workers

@@ -1,0 +1,154 @@
+"""One user of a journey, who logs in, writes and reads."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from http import HTTPStatus
+
+from sim.errors import RigError, SimError
+from sim.history import Outcome
+from sim.servers.messaging_protocol import OperationResult
+from sim.support.journeys import PLACEHOLDER, Request
+from sim.verify.observers.journeys.answers import Acknowledgement, Answer
+from sim.verify.observers.journeys.browser import Browser
+from sim.verify.observers.journeys.templates import MissingFieldError, Values, filled, values_of
+
+_SETUP_TIMEOUT_S = 30.0
+"""An installer takes a while."""
+_REQUEST_TIMEOUT_S = 10.0
+_MIN_SETUP_INTERVAL_S = 3.0
+
+
+class _StepError(RigError):
+    """A request has not succeeded. ``answer`` is None if it could not be made."""
+
+    def __init__(self, what: str, answer: Answer | None = None) -> None:
+        super().__init__(what)
+        self.answer = answer
+
+    @property
+    def is_transient(self) -> bool:
+        """Whether it may pass without a new login."""
+        if self.answer is None:
+            return False
+        response = self.answer.response
+        is_overloaded = response.status == HTTPStatus.TOO_MANY_REQUESTS
+        return bool(response.failure) or is_overloaded or response.status >= HTTPStatus.INTERNAL_SERVER_ERROR
+
+
+@dataclass(slots=True)
+class Session:
+    """Is used by one thread at a time. Until it has an ``acknowledgement``, any status below 400 is one.
+
+    ``read_values``: for each acknowledged write, the values of the placeholders in ``read`` as they were then.
+    """
+
+    browser: Browser
+    from_secrets: Values = field(default_factory=dict, repr=False)
+    """The values of the placeholders that name a Secret."""
+    acknowledgement: Acknowledgement | None = None
+    read_values: dict[str, Values] = field(default_factory=dict)
+    last_answer: Answer | None = None
+    """That of the latest write which was acknowledged."""
+    last_failure: str = ""
+    """Why the latest write that was not acknowledged was not."""
+    has_failed_for_now: bool = False
+    """That failure may pass by itself."""
+    _setup_answers: dict[int, Answer] = field(default_factory=dict)
+    _setup_s: float = float("-inf")
+    _may_be_logged_out: bool = False
+
+    def set_up(self) -> list[str]:
+        """Sends the ``setup`` requests, and describes those that failed. Raises SimError when sim's own means fail.
+
+        It goes on after a failure, and keeps that step's earlier answer: to register a user works only once.
+        """
+        failures = []
+        for number, request in enumerate(self.browser.journey.setup):
+            earlier = [answer for step, answer in sorted(self._setup_answers.items()) if step < number]
+            try:
+                self._setup_answers[number] = self._send(request, "", earlier, _SETUP_TIMEOUT_S)
+            except _StepError as error:
+                failures.append(f"setup request {number + 1}: {error.what}")
+        self._setup_s = self.browser.site.clock.now_s()
+        self._may_be_logged_out = False
+        return failures
+
+    def log_in_again(self) -> None:
+        """Repeats the setup, unless it has just run: a login is slow, and may be rate-limited."""
+        if self.browser.site.clock.now_s() - self._setup_s > _MIN_SETUP_INTERVAL_S:
+            self.set_up()
+
+    def write(self, id: str) -> OperationResult:  # noqa: A002 - as in LedgerStore
+        """Sends one write, and never again. It is OK if acknowledged, and may have taken effect in any other case."""
+        try:
+            if self._may_be_logged_out:
+                self.log_in_again()
+            self._write(id)
+        except SimError as error:
+            self.last_failure = error.what
+            self.has_failed_for_now = not isinstance(error, _StepError) or error.is_transient
+            self._may_be_logged_out = not self.has_failed_for_now
+            return OperationResult(id, Outcome.INDETERMINATE, error.what)
+        return OperationResult(id, Outcome.OK)
+
+    def _write(self, entry_id: str) -> None:
+        journey = self.browser.journey
+        answers = self._answers_of_setup()
+        for request in journey.preparations:
+            answers.append(self._send(request, entry_id, answers, _REQUEST_TIMEOUT_S))
+        answer = self._send(journey.write, entry_id, answers, _REQUEST_TIMEOUT_S, follows_redirects=False)
+        if self.acknowledgement and not self.acknowledgement.matches(answer):
+            raise _StepError(self.browser.describe(journey.write, answer), answer)
+        if journey.read:
+            self.read_values[entry_id] = self._values_for(journey.read, entry_id, [*answers, answer])
+        self.last_answer = answer
+
+    def _send(
+        self,
+        request: Request,
+        entry_id: str,
+        earlier: Sequence[Answer],
+        timeout_s: float,
+        *,
+        follows_redirects: bool = True,
+    ) -> Answer:
+        """Raises _StepError unless it succeeds."""
+        values = self._values_for(request, entry_id, earlier)
+        answer = self.browser.send(request, values, timeout_s, follows_redirects=follows_redirects)
+        if answer.response.failure or answer.response.status >= HTTPStatus.BAD_REQUEST:
+            raise _StepError(self.browser.describe(request, answer), answer)
+        if filled(request.contains, values) not in answer.response.text:
+            raise _StepError(f"{self.browser.describe(request, answer)}, without what contains says", answer)
+        return answer
+
+    def read(self, request: Request, values: Values) -> Answer:
+        """Sends the read with a write's ``values``. Its headers get the tokens of the latest login.
+
+        Raises SimError when sim's own means fail.
+        """
+        renewed = {name: value for name in self.header_placeholders(request) if (value := self.setup_value(name))}
+        return self.browser.send(request, {**values, **renewed}, _REQUEST_TIMEOUT_S)
+
+    def header_placeholders(self, request: Request) -> set[str]:
+        """Those that only its headers take from an answer."""
+        in_headers = {name for header in request.headers.values() for name in PLACEHOLDER.findall(header)}
+        return in_headers - {"id", *PLACEHOLDER.findall(request.url)}
+
+    def setup_value(self, placeholder: str) -> object:
+        """The value that the setup's answers have for it; None if they have none."""
+        try:
+            return values_of([placeholder], self.from_secrets, self._answers_of_setup())[placeholder]
+        except MissingFieldError:
+            return None
+
+    def _answers_of_setup(self) -> list[Answer]:
+        return [answer for _, answer in sorted(self._setup_answers.items())]
+
+    def _values_for(self, request: Request, entry_id: str, answers: Sequence[Answer]) -> Values:
+        placeholders = {"id", *request.placeholders, *PLACEHOLDER.findall(request.contains)}
+        try:
+            return values_of(placeholders, {**self.from_secrets, "id": entry_id}, answers)
+        except MissingFieldError as error:
+            raise _StepError(f"{request} cannot be sent: {error.what}") from error

@@ -1,0 +1,233 @@
+"""Counts a journey's writes after a fault, and waits for those that are still on their way."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, field
+
+from sim.errors import RigError, SimError
+from sim.servers.usage import Location, Role
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.events.journeys import DataPlace, Tally, Unfinished
+from sim.verify.observers.journeys.counters import Source
+from sim.verify.observers.journeys.site import Site
+from sim.verify.observers.journeys.trial import Baseline
+from sim.verify.observers.journeys.writer import Writer
+
+_POLL_S = 0.3
+_QUEUE_POLL_S = 2.0
+_UNREADABLE_TIMEOUT_S = 30.0
+_QUIET_S = 3.0
+"""Without progress for this long, sim sends further writes to see whether any get through."""
+_LOSS_TIMEOUT_S = 30.0
+"""A program may keep a write in its memory, and retry it after a back-off."""
+_STUCK_TIMEOUT_S = 60.0
+"""Longer than a worker's usual back-off, and than the common checks for stalled jobs take."""
+_KNOWN_TIMEOUT_S = 6.0
+"""Once such a wait has been in vain, the journey has that finding anyway."""
+_MAX_WAIT_S = 600.0
+_PROBES = 3
+_POLLED_READS = 40
+_SAMPLED_READS = 20
+_MAX_READS = 500
+_ONLY_A_PART = "sim would count what a list leaves out as lost; use {id} or a field of the write's answer in read"
+
+
+@dataclass(frozen=True, slots=True)
+class Settled:
+    """The fields of ``JourneyCounted`` that a count gives."""
+
+    tallies: Sequence[Tally]
+    unfinished: Sequence[Unfinished]
+    is_flowing: bool
+    waited_s: float
+
+
+@dataclass(slots=True)
+class Settler:
+    """Counts one journey's writes after each turn.
+
+    ``arrived`` were there at their last count, and ``given_up`` were not. ``limited``: the sources that turned out to
+    keep only the latest writes. ``in_vain``: the time-outs that have expired before.
+    """
+
+    writer: Writer
+    baseline: Baseline
+    arrived: list[str] = field(default_factory=list)
+    given_up: list[str] = field(default_factory=list)
+    limited: set[Source] = field(default_factory=set)
+    in_vain: set[float] = field(default_factory=set)
+    _counted: int = 0
+
+    def accept_first_writes(self) -> None:
+        self.arrived = self._take_new_ids()
+
+    def forget(self) -> None:
+        """Drops all writes so far: after a turn without a count, a loss would be blamed on the wrong drill."""
+        self._take_new_ids()
+        self.arrived, self.given_up = [], []
+
+    def count(self, recorder: Recorder) -> Settled:
+        """Raises SimError if the writes cannot be counted."""
+        clock = recorder.clock
+        began_s = clock.now_s()
+        count = _Count(self.writer, self.baseline, self.limited)
+        new_ids = self._take_new_ids()
+        count.read([*new_ids, *self._at_most(_SAMPLED_READS, self.arrived)])
+        if count.is_unusual(self.arrived):
+            count.read(self._at_most(_MAX_READS, self.arrived))
+        has_waited = bool(count.missing())
+        count.wait(_QUIET_S + self.baseline.latency_s)
+        is_flowing = self._decide_on_missing(count, recorder) if count.missing() else True
+        if has_waited:  # a redelivery may have repeated one that had already been read
+            count.read(list(dict.fromkeys([*new_ids, *count.missing()])))
+        missing = count.missing()
+        unfinished = count.unfinished() if missing else []
+        count.read(self._at_most(_POLLED_READS, self.given_up))
+        self._remember(count)
+        return Settled(count.tallies(), unfinished, is_flowing, round(clock.now_s() - began_s, 1))
+
+    def _decide_on_missing(self, count: _Count, recorder: Recorder) -> bool:
+        """Sends further writes, and waits for all. Returns whether those have arrived.
+
+        If they have, the missing ones are not merely behind in a queue. Raises SimError if no source can be trusted.
+        """
+        self.writer.session.log_in_again()
+        count.read(count.ids())
+        whole_before = count.whole_by_source()
+        for _ in range(_PROBES):
+            self.writer.write(recorder)
+        probes = self._take_new_ids()
+        count.read(probes)
+        count.wait(self._timeout_s(_STUCK_TIMEOUT_S), only=probes)
+        is_flowing = bool(probes) and not count.missing(probes)
+        count.read(count.ids())
+        # No fault has come between the two counts, so what has gone was pushed out by the new writes.
+        self.limited |= {source for source, ids in count.whole_by_source().items() if whole_before[source] - ids}
+        is_queued = bool(count.unfinished())
+        may_be_cut_off = self.baseline.counter.may_show_a_part and probes and not is_flowing and not is_queued
+        if may_be_cut_off or self.limited.issuperset(self.baseline.usual):
+            raise RigError("only a part of them can be seen", next_step=_ONLY_A_PART)
+        timeout_s = _STUCK_TIMEOUT_S if is_queued or not is_flowing else _LOSS_TIMEOUT_S
+        if is_flowing and not set(count.missing()) & set(self.arrived):  # what was there once is not on its way
+            count.wait(self._timeout_s(timeout_s))
+        if count.missing():
+            self.in_vain.add(timeout_s)
+        return is_flowing
+
+    def _timeout_s(self, first_time_s: float) -> float:
+        return (_KNOWN_TIMEOUT_S if first_time_s in self.in_vain else first_time_s) + self.baseline.latency_s
+
+    def _at_most(self, limit: int, ids: Sequence[str]) -> Sequence[str]:
+        return _from_both_ends(ids, limit) if self.baseline.counter.reads_one_by_one else ids
+
+    def _take_new_ids(self) -> list[str]:
+        new_ids = self.writer.acknowledged[self._counted :]
+        self._counted += len(new_ids)
+        return new_ids
+
+    def _remember(self, count: _Count) -> None:
+        missing = set(count.missing())
+        self.arrived = sorted({*self.arrived, *count.ids()} - missing)
+        self.given_up = sorted({*self.given_up} - {*count.ids()} | missing)
+
+
+def _from_both_ends(ids: Sequence[str], limit: int) -> Sequence[str]:
+    """The oldest and the latest. A store loses all that it has, or its latest writes."""
+    return ids if len(ids) <= limit else [*ids[: limit // 2], *ids[-limit // 2 :]]
+
+
+@dataclass(slots=True)
+class _Count:
+    """One count. ``_found`` has the latest reading of each id that it has asked for."""
+
+    writer: Writer
+    baseline: Baseline
+    limited: Collection[Source]
+    _found: dict[Source, dict[str, int]] = field(default_factory=dict)
+
+    @property
+    def _site(self) -> Site:
+        return self.writer.session.browser.site
+
+    def read(self, ids: Sequence[str]) -> None:
+        """Counts these ids. Raises SimError if that has not worked for a while, with new logins."""
+        ends_s = self._site.clock.now_s() + _UNREADABLE_TIMEOUT_S
+        while ids:
+            try:
+                found = self.baseline.counter.count(ids)
+            except SimError:
+                self._site.pause(1.0)
+                if self._site.clock.now_s() > ends_s:
+                    raise
+                self.writer.session.log_in_again()
+            else:
+                for source, counts in found.items():
+                    self._found.setdefault(source, {}).update(counts)
+                return
+
+    def ids(self) -> list[str]:
+        return sorted({entry_id for counts in self._found.values() for entry_id in counts})
+
+    def tallies(self) -> list[Tally]:
+        return [
+            Tally(store=source, usual=self.baseline.usual[source], found=counts)
+            for source, counts in self._found.items()
+            if source not in self.limited
+        ]
+
+    def missing(self, among: Collection[str] | None = None) -> list[str]:
+        missing = {key for tally in self.tallies() for key, times in tally.found.items() if times < tally.usual}
+        return sorted(missing if among is None else missing.intersection(among))
+
+    def is_unusual(self, ids: Collection[str]) -> bool:
+        return any(tally.found.get(key, tally.usual) != tally.usual for tally in self.tallies() for key in ids)
+
+    def whole_by_source(self) -> dict[Source, set[str]]:
+        return {
+            tally.store: {entry_id for entry_id, times in tally.found.items() if times >= tally.usual}
+            for tally in self.tallies()
+        }
+
+    def wait(self, quiet_s: float, only: Collection[str] | None = None) -> None:
+        """Waits for the missing writes, or ``only`` for those, while any arrive or their queues move."""
+        clock = self._site.clock
+        began_s = moved_s = asked_queues_s = clock.now_s()
+        unfinished: Sequence[Unfinished] | None = None
+        while self.missing(only) and clock.now_s() - began_s < _MAX_WAIT_S:
+            if clock.now_s() - moved_s > quiet_s * self._site.pause(_POLL_S):
+                return
+            missing = self.missing()
+            self.read(_from_both_ends(missing, _POLLED_READS) if self.baseline.counter.reads_one_by_one else missing)
+            if self.missing() != missing:
+                moved_s = clock.now_s()
+            elif clock.now_s() - asked_queues_s > _QUEUE_POLL_S:
+                earlier, unfinished, asked_queues_s = unfinished, self.unfinished(), clock.now_s()
+                if earlier is not None and _total(unfinished) < _total(earlier):
+                    moved_s = clock.now_s()
+
+    def unfinished(self) -> list[Unfinished]:
+        """The queues that have some of the missing writes, or more messages than before any fault."""
+        missing = set(self.missing())
+        unfinished = []
+        for place, counts in sorted(self._site.search_everywhere(self.writer.prefix).items()):
+            is_queue = place.location.role in {Role.QUEUED, Role.IN_FLIGHT} or place in self.baseline.queues
+            if is_queue and (ids := sorted(missing.intersection(+counts))):
+                unfinished.append(Unfinished(queue=place, count=len(ids), ids=tuple(ids)))
+        return [*unfinished, *self._grown_backlogs()]
+
+    def _grown_backlogs(self) -> Iterator[Unfinished]:
+        """Leaves out a queue that nobody consumed from the start: it grows whether or not writes arrive."""
+        for (broker, name), backlog in sorted(self._site.backlogs().items()):
+            if before := self.baseline.idle.get((broker, name)):
+                growth = {
+                    Role.QUEUED: backlog.waiting - before.waiting,
+                    Role.IN_FLIGHT: backlog.in_flight - before.in_flight,
+                }
+                for role, count in growth.items():
+                    if count > 0:
+                        yield Unfinished(queue=DataPlace(broker, Location("queue", name, role)), count=count)
+
+
+def _total(unfinished: Sequence[Unfinished]) -> int:
+    return sum(queue.count for queue in unfinished)

@@ -1,0 +1,182 @@
+"""A journey's access to the cluster: its Services, and the servers and files in which its writes may be."""
+
+from __future__ import annotations
+
+import threading
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Protocol
+
+from sim.backends.kubernetes.drilled import Activity
+from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse, HttpSender
+from sim.clock import Clock
+from sim.errors import BadInput, RigError, SimError
+from sim.manifests.discover.model import Server, Workload
+from sim.servers.usage import Backlog, IdSearch, Location, SearchResult
+from sim.support.journeys import Request
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.events.journeys import DataPlace
+from sim.verify.observers.files import search_files
+from sim.verify.observers.http_load import Target
+from sim.verify.observers.journeys.path import JourneyPath, destination_of, origin_of
+from sim.verify.observers.journeys.templates import Encoded
+from sim.verify.observers.ledgers import why_not_written
+from sim.verify.observers.safeguards import why_spared
+from sim.verify.observers.server_data import backlogs_of, search_server
+
+Counts = Mapping[DataPlace, Counter[str]]
+"""How often each place has each id."""
+Backlogs = Mapping[tuple[str, str], Backlog]
+"""By the broker's workload and the queue's name."""
+
+
+class Site(Protocol):
+    """Where a journey runs. Each method raises SimError if sim's own means fail, or the run has to stop."""
+
+    @property
+    def clock(self) -> Clock: ...
+
+    @property
+    def search_failures(self) -> Mapping[str, str]:
+        """By a workload's name, why the latest search everywhere has left all or some of it out."""
+        ...
+
+    def send(self, request: Request, encoded: Encoded, timeout_s: float) -> HttpResponse:
+        """Sends it once, to the Service that ``request`` names."""
+        ...
+
+    def search(self, prefix: str, places: Collection[DataPlace]) -> Counts:
+        """Raises SimError, too, unless all these places were searched to their end."""
+        ...
+
+    def search_everywhere(self, prefix: str) -> Counts:
+        """Leaves out what cannot be searched."""
+        ...
+
+    def backlogs(self) -> Backlogs:
+        """Leaves out a broker that does not answer."""
+        ...
+
+    def pause(self, duration_s: float) -> float:
+        """Sleeps between two polls. Returns the factor by which a busy machine stretches each wait."""
+        ...
+
+
+@dataclass(slots=True)
+class ClusterSite:
+    """Implements :class:`Site`. ``interrupted`` ends the waits of a thread that Ctrl-C does not reach."""
+
+    platform: Deployed
+    path: JourneyPath
+    sender: HttpSender
+    interrupted: threading.Event
+    search_failures: dict[str, str] = field(default_factory=dict)
+    _destinations: dict[str, Target] = field(default_factory=dict)
+
+    @property
+    def clock(self) -> Clock:
+        return self.platform.recorder.clock
+
+    def move_to(self, platform: Deployed, path: JourneyPath) -> None:
+        """From now on it has the Services and servers of the new version."""
+        self.platform, self.path, self._destinations = platform, path, {}
+
+    def send(self, request: Request, encoded: Encoded, timeout_s: float) -> HttpResponse:
+        self._raise_if_stopped()
+        address, port = self._address_of(request)
+        if not address:
+            return HttpResponse(failure="refused", was_sent=False)
+        return self.sender.send(
+            HttpRequest(
+                address=address,
+                port=port,
+                method=request.method,
+                target=encoded.target,
+                headers=encoded.headers,
+                body=encoded.body,
+                timeout_s=timeout_s,
+            )
+        )
+
+    def _address_of(self, request: Request) -> tuple[str, int]:
+        """The Service's cluster IP and port, or those of a headless one's first endpoint. Empty while there is none."""
+        origin, view = origin_of(request), self.platform.view
+        if origin not in self._destinations:
+            try:
+                self._destinations[origin] = destination_of(request, self.platform.inventory)
+            except BadInput as error:
+                raise RigError(error.what) from error
+        destination = self._destinations[origin]
+        if address := view.address_of(destination.service):
+            return address, destination.port.number
+        backends = view.backends(destination.service, destination.port)
+        return (backends[0].address, backends[0].port) if backends else ("", 0)
+
+    def search(self, prefix: str, places: Collection[DataPlace]) -> Counts:
+        locations: dict[str, list[Location]] = defaultdict(list)
+        for place in places:
+            locations[place.workload].append(place.location)
+        counts: dict[DataPlace, Counter[str]] = {place: Counter() for place in places}
+        for workload in self.platform.workloads:
+            if only := locations.get(str(workload.id)):
+                for result in self._search_in(workload, IdSearch(prefix=prefix, only=only)):
+                    if not result.is_complete:
+                        raise RigError(f"the search in {workload.name} did not get to the end")
+                    counts |= _by_place(workload, result)
+        return counts
+
+    def search_everywhere(self, prefix: str) -> Counts:
+        counts: dict[DataPlace, Counter[str]] = {}
+        self.search_failures = {}
+        for workload in self._workloads():
+            self._raise_if_stopped()
+            try:
+                for result in self._search_in(workload, IdSearch(prefix=prefix)):
+                    counts |= _by_place(workload, result)
+                    if not result.is_complete:
+                        self.search_failures[workload.name] = "the search did not get to the end"
+            except SimError as error:
+                self.search_failures[workload.name] = f"{error.what} {error.evidence}".strip()
+        return counts
+
+    def _search_in(self, workload: Workload, search: IdSearch) -> Iterator[SearchResult]:
+        for server in self._servers_in(workload):
+            yield search_server(self.platform, server, search)
+        if not self.platform.servers_in(workload) and not self.platform.has_stand_in(workload):
+            yield search_files(self.platform, workload, search)
+
+    def backlogs(self) -> Backlogs:
+        backlogs = {}
+        for workload in self._workloads():
+            for server in self._servers_in(workload):
+                with suppress(SimError):
+                    for backlog in backlogs_of(self.platform, server):
+                        backlogs[str(workload.id), backlog.queue] = backlog
+        return backlogs
+
+    def _workloads(self) -> list[Workload]:
+        return [workload for workload in self.platform.workloads if workload.id in self.path.workloads]
+
+    def _servers_in(self, workload: Workload) -> list[Server]:
+        """Its servers that sim may and can log in to. Replicas are left out: they only copy their primary."""
+        platform = self.platform
+        is_protected = not platform.cluster.capabilities.may_change_workloads and why_spared(platform.view, workload)
+        if is_protected or Activity.LEDGERS in platform.cluster.left_out:
+            return []
+        return [server for server in platform.servers_in(workload) if not why_not_written(platform, server)]
+
+    def pause(self, duration_s: float) -> float:
+        self.interrupted.wait(duration_s)
+        self._raise_if_stopped()
+        return self.platform.patience()
+
+    def _raise_if_stopped(self) -> None:
+        self.platform.cluster.raise_if_stopped()
+        if self.interrupted.is_set():
+            raise RigError("Interrupted.")
+
+
+def _by_place(workload: Workload, result: SearchResult) -> Counts:
+    return {DataPlace(str(workload.id), location): counts for location, counts in result.counts.items()}

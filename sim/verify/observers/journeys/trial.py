@@ -1,0 +1,226 @@
+"""Tries a journey before any fault: how its writes are acknowledged, where they arrive, and that a loss would show."""
+
+from __future__ import annotations
+
+import statistics
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import pairwise
+
+from sim.errors import RigError, SimError
+from sim.servers.usage import Location, Role
+from sim.support.wording import counted
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.events.journeys import DataPlace
+from sim.verify.observers.journeys.answers import Acknowledgement, Answer
+from sim.verify.observers.journeys.counters import ReadCounter, Source, StoreCounter, WriteCounter
+from sim.verify.observers.journeys.site import Backlogs, Site
+from sim.verify.observers.journeys.writer import MAX_RATE_PER_S, Writer
+
+_FIRST_WRITES = 4
+_FIRST_WRITE_TIMEOUT_S = 20.0
+"""kube-proxy follows a Ready pod with a delay, and a program may connect to its servers only then."""
+_POLL_S = 0.4
+_QUIET_S, _QUIET_WITH_WORKERS_S, _QUIET_WHILE_BUSY_S = 2.0, 6.0, 20.0
+"""For how long nothing must have changed before the writes count as at rest."""
+_ARRIVAL_TIMEOUT_S = 60.0
+_MAX_WAIT_S = 300.0
+_UTILISATION = 0.8
+_MIN_RATE_PER_S = 0.05
+_CHECK_REQUESTS = "Correct that request in sim.toml. --keep leaves the cluster running, so that you can try it there."
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Baseline:
+    """What a journey's writes do when all is well.
+
+    ``usual``: how often each source has one. ``queues``: the places that they passed. ``idle``: the brokers' queues
+    that had consumers or no messages. ``latency_s``: the longest time that one took to arrive.
+    """
+
+    counter: WriteCounter
+    usual: Mapping[Source, int]
+    stores: Sequence[DataPlace]
+    queues: Sequence[DataPlace]
+    idle: Backlogs
+    latency_s: float
+    rate_per_s: float
+
+
+def try_journey(writer: Writer, recorder: Recorder, *, has_workers: bool, caches: Collection[str]) -> Baseline:
+    """Raises SimError, which says what keeps sim from counting. ``caches``: the servers that keep nothing on disk."""
+    session = writer.session
+    site, journey = session.browser.site, session.browser.journey
+    acknowledged_as = _send_first_writes(writer, recorder)
+    reader = ReadCounter(session, journey.read) if journey.read else None
+    arrivals = _Arrivals(site, writer.prefix, tuple(writer.acknowledged), reader)
+    if reader:
+        _require_absence(reader, writer)
+    arrivals.wait(_QUIET_WITH_WORKERS_S if has_workers else _QUIET_S)
+    stores = _without_caches(arrivals.resting_places(), caches)
+    sources: Sequence[Source] = [None] if reader else stores
+    if not arrivals.have_arrived():
+        raise arrivals.failure(acknowledged_as)
+    if reader:
+        reader.is_learning = False
+    return Baseline(
+        counter=reader or StoreCounter(site, writer.prefix, stores),
+        usual={source: arrivals.usual(source) for source in sources},
+        stores=stores,
+        queues=arrivals.queues(),
+        idle={key: backlog for key, backlog in arrivals.backlogs.items() if backlog.consumers or not backlog.waiting},
+        latency_s=max(arrivals.changed_s.values()) - arrivals.began_s,
+        rate_per_s=arrivals.rate_per_s(),
+    )
+
+
+def _send_first_writes(writer: Writer, recorder: Recorder) -> str:
+    """Sets the session up, and learns its acknowledgement. Returns that in words."""
+    session = writer.session
+    site, journey = session.browser.site, session.browser.journey
+    setup_failures = session.set_up()
+    ends_s = site.clock.now_s() + _FIRST_WRITE_TIMEOUT_S
+    answers: list[Answer] = []
+    while len(answers) < _FIRST_WRITES:
+        if writer.write(recorder) and session.last_answer:
+            answers.append(session.last_answer)
+        elif site.clock.now_s() < ends_s and (session.has_failed_for_now or setup_failures):
+            site.pause(2.0)
+            setup_failures = session.set_up() if setup_failures else []
+        else:
+            raise RigError(session.last_failure, evidence="\n".join(setup_failures), next_step=_CHECK_REQUESTS)
+    session.acknowledgement = Acknowledgement.shared_by(answers)
+    descriptions = list(dict.fromkeys(session.browser.describe(journey.write, answer) for answer in answers))
+    if session.acknowledgement is None:
+        raise RigError("its writes are not answered alike", evidence="\n".join(descriptions), next_step=_CHECK_REQUESTS)
+    return "\n".join([*setup_failures, descriptions[0]])
+
+
+def _require_absence(reader: ReadCounter, writer: Writer) -> None:
+    try:
+        occurrences = reader.count_never_written(writer.acknowledged[0], writer.never_written_id)
+    except SimError as error:
+        what = f"for an id that was never written, {error.what}"
+        raise RigError(what, next_step="Use a read that answers 404 or an empty result for it, or none.") from error
+    if occurrences:
+        raise RigError(
+            "its read also finds an id that was never written, so sim would not notice a loss",
+            evidence=reader.last_answer,
+            next_step="Set contains to a text that only an answer with the write has, or leave read out.",
+        )
+
+
+def _without_caches(places: Sequence[DataPlace], caches: Collection[str]) -> Sequence[DataPlace]:
+    """A copy in a cache may go. But if there is no other, the cache is where the application keeps its writes."""
+    return [place for place in places if place.workload not in caches] or places
+
+
+@dataclass(slots=True)
+class _Arrivals:
+    """Follows the first writes. ``changed_s``: when each id last appeared somewhere that it may stay."""
+
+    site: Site
+    prefix: str
+    ids: Sequence[str]
+    reader: ReadCounter | None
+    counts: dict[Source, tuple[int, ...]] = field(default_factory=dict)
+    backlogs: Backlogs = field(default_factory=dict)
+    changed_s: dict[str, float] = field(default_factory=dict)
+    began_s: float = 0.0
+    _left: set[DataPlace] = field(default_factory=set)
+    _read_error: str = ""
+
+    def wait(self, quiet_s: float) -> None:
+        """Returns once the writes are at rest, or nothing has moved for too long."""
+        clock = self.site.clock
+        self.began_s = moved_s = clock.now_s()
+        while clock.now_s() - self.began_s < _MAX_WAIT_S:
+            before = self.counts, self._work_in_brokers()
+            self._look()
+            if (self.counts, self._work_in_brokers()) != before:
+                moved_s = clock.now_s()
+            if self.have_arrived():
+                allowed_s = _QUIET_WHILE_BUSY_S if self._is_busy() else quiet_s
+            else:
+                allowed_s = _ARRIVAL_TIMEOUT_S
+            if clock.now_s() - moved_s > allowed_s * self.site.pause(_POLL_S):
+                return
+
+    def _look(self) -> None:
+        found: dict[Source, Mapping[str, int]] = {}
+        if self.reader:
+            try:
+                found |= self.reader.count(self.ids)
+            except SimError as error:
+                self._read_error = error.what
+        now_s = self.site.clock.now_s()
+        for place, counts in self.site.search_everywhere(self.prefix).items():
+            if place.location.role is not Role.TRANSIENT:
+                found[place] = counts
+        self.backlogs = self.site.backlogs()
+        current = {source: tuple(found[source].get(entry_id, 0) for entry_id in self.ids) for source in found}
+        for source in {*current, *self.counts}:
+            self._compare(source, current.get(source), now_s)
+        self.counts = {source: counts for source, counts in current.items() if any(counts)}
+
+    def _compare(self, source: Source, current: Sequence[int] | None, now_s: float) -> None:
+        nothing = [0] * len(self.ids)
+        for entry_id, was, is_now in zip(self.ids, self.counts.get(source, nothing), current or nothing, strict=True):
+            if is_now > was and (source is None or source.location.role is Role.STORED):
+                self.changed_s[entry_id] = now_s
+            elif is_now < was and source:
+                self._left.add(source)
+
+    def usual(self, source: Source) -> int:
+        """How often the source has each of the writes; 0 unless it has all equally often."""
+        counts = set(self.counts.get(source, ()))
+        return counts.pop() if len(counts) == 1 else 0
+
+    def resting_places(self) -> list[DataPlace]:
+        return sorted(place for place in self._places() if place.location.role is Role.STORED and self.usual(place))
+
+    def have_arrived(self) -> bool:
+        return bool(self.usual(None) if self.reader else self.resting_places())
+
+    def _places(self) -> list[DataPlace]:
+        return [source for source in self.counts if source]
+
+    def _work_in_brokers(self) -> list[int]:
+        return [backlog.waiting + backlog.in_flight for backlog in self.backlogs.values() if backlog.consumers]
+
+    def _is_busy(self) -> bool:
+        """Whether some of the writes are still on their way to a further place."""
+        return any(self._work_in_brokers()) or len(self._places()) > len(self.resting_places())
+
+    def queues(self) -> list[DataPlace]:
+        """The places that the writes were seen to pass, and the brokers' queues that have consumers."""
+        passed = (self._left | {*self._places()}) - {*self.resting_places()}
+        seen = {place for place in passed if place in self._left or place.location.role is not Role.STORED}
+        consumed = (key for key, backlog in self.backlogs.items() if backlog.consumers)
+        return sorted(seen | {DataPlace(broker, Location("queue", name, Role.QUEUED)) for broker, name in consumed})
+
+    def rate_per_s(self) -> float:
+        """The rate that the application keeps up with. Writes that arrive in a batch are no sign of a slow worker."""
+        gap_s = statistics.median(later - earlier for earlier, later in pairwise(sorted(self.changed_s.values())))
+        return max(_MIN_RATE_PER_S, min(MAX_RATE_PER_S, _UTILISATION / gap_s)) if gap_s else MAX_RATE_PER_S
+
+    def failure(self, acknowledged_as: str) -> RigError:
+        """Says that the writes did not arrive, and where they were seen."""
+        evidence = [acknowledged_as]
+        if self.reader:
+            evidence.append(self._read_error or self.reader.last_answer)
+        evidence += (f"{sum(map(bool, self.counts[place]))} of them are in {place}" for place in self._places())
+        for (broker, name), backlog in self.backlogs.items():
+            if backlog.waiting:
+                evidence.append(f"queue {name} of {broker} has {backlog.waiting}, for {backlog.consumers} consumers")
+        evidence += (f"not searched: {name}: {why}" for name, why in self.site.search_failures.items())
+        first_writes = f"its first {counted(len(self.ids), 'write')}"
+        if self.reader is None:
+            what = f"sim found no table, key, object or file in which {first_writes} came to rest"
+            return RigError(what, evidence="\n".join(evidence), next_step="Check its worker, or give it a read.")
+        what = f"its read shows {first_writes} {_times(self.counts.get(None, ()))}"
+        return RigError(what, evidence="\n".join(evidence), next_step=_CHECK_REQUESTS)
+
+
+def _times(counts: Sequence[int]) -> str:
+    return f"{', '.join(map(str, counts))} times, and not equally often" if any(counts) else "not at all"

@@ -1,0 +1,93 @@
+"""Gives each write of a journey its id, records it, and keeps a pace that the application can follow."""
+
+from __future__ import annotations
+
+import secrets
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+
+from sim.actions.load.writing import Entries, put
+from sim.servers.usage import ID_DIGITS
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.events import operations as ops
+from sim.verify.events.journeys import journey_target
+from sim.verify.observers.journeys.session import Session
+from sim.verify.observers.own_names import as_letters
+
+MAX_RATE_PER_S = 4.0
+_SURGE_FACTOR = 3.0
+_SURGE_DURATION_S = 6.0
+"""From before a fault until its signal has reached the worker, which takes a kill a few seconds."""
+_FULL_RATE_DURATION_S = 30.0
+_LATE_FACTOR = 0.25
+"""In a long fault, the full rate would only pile up work to wait for."""
+_TICK_S = 0.02
+_LAST_NUMBER = 10**ID_DIGITS - 1
+
+
+def new_prefix() -> str:
+    """Not from the seed: a kept cluster has the writes of earlier runs."""
+    return f"sim{as_letters(secrets.token_bytes())}"
+
+
+@dataclass(slots=True)
+class Writer:
+    """Sends one write at a time, so a slow application gets fewer. ``acknowledged`` are in their order."""
+
+    session: Session
+    prefix: str = field(default_factory=new_prefix)
+    rate_per_s: float = MAX_RATE_PER_S
+    acknowledged: list[str] = field(default_factory=list)
+    _sent: int = 0
+    _surge_ends_s: float = 0.0
+
+    @property
+    def never_written_id(self) -> str:
+        return f"{self.prefix}{_LAST_NUMBER}"
+
+    def write(self, recorder: Recorder) -> bool:
+        """Sends and records a write with a new id. Returns whether it was acknowledged."""
+        if self._sent + 1 >= _LAST_NUMBER:
+            return False
+        self._sent += 1
+        entry_id = f"{self.prefix}{self._sent:0{ID_DIGITS}d}"
+        entries = Entries(ops.JOURNEY_WRITE, journey_target(self.session.browser.journey.name), self.prefix, 0.0)
+        is_acknowledged = put(recorder, entries, self.session, entry_id, recorder.clock.now_s())
+        if is_acknowledged:
+            self.acknowledged.append(entry_id)
+        return is_acknowledged
+
+    def surge(self) -> None:
+        """Writes faster than the workers keep up with for a moment, so that they hold jobs when they are hit."""
+        self._surge_ends_s = self.session.browser.site.clock.now_s() + _SURGE_DURATION_S
+
+    @contextmanager
+    def writing(self, recorder: Recorder) -> Iterator[None]:
+        """Writes in the background. The last write is awaited, unless the block ends with an error or Ctrl-C."""
+        stop = threading.Event()
+        thread = threading.Thread(target=self._keep_writing, args=(recorder, stop), name="journey", daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            stop.set()
+        thread.join()
+
+    def _keep_writing(self, recorder: Recorder, stop: threading.Event) -> None:
+        clock = recorder.clock
+        began_s = clock.now_s()
+        sent_s = float("-inf")
+        while not stop.wait(_TICK_S):
+            now_s = clock.now_s()
+            if now_s - sent_s >= 1 / self._current_rate_per_s(now_s, began_s):
+                sent_s = now_s
+                self.write(recorder)
+
+    def _current_rate_per_s(self, now_s: float, began_s: float) -> float:
+        if now_s < self._surge_ends_s:
+            return self.rate_per_s * _SURGE_FACTOR
+        if now_s - began_s > _FULL_RATE_DURATION_S:
+            return self.rate_per_s * _LATE_FACTOR
+        return self.rate_per_s

@@ -1,0 +1,165 @@
+"""A shop in simulated time: a web server, a queue, a worker and a table. The waits of a journey take minutes."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from sim.backends.kubernetes.probing.http_sender import HttpResponse
+from sim.errors import SimError
+from sim.history import History, Outcome
+from sim.result import Result
+from sim.servers.usage import Backlog, Location, Role
+from sim.support.journey_parsing import parse_journeys
+from sim.verify.checks.survives.journeys.judge import judge_journeys
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.events import operations as ops
+from sim.verify.events.journeys import DataPlace
+from sim.verify.observers.journeys.browser import Browser
+from sim.verify.observers.journeys.session import Session
+from sim.verify.observers.journeys.settling import Settler
+from sim.verify.observers.journeys.trial import try_journey
+from sim.verify.observers.journeys.writer import Writer
+from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, service
+
+WEB, WORKER, STORE = (f"Deployment shop/{name}" for name in ("web", "worker", "store"))
+INVENTORY = inventory_of(
+    deployment("web", env=env(REDIS_HOST="store")),
+    service("web", 80),
+    deployment("worker", env=env(REDIS_HOST="store")),
+    deployment("store", "redis:7"),
+    service("store", 6379),
+)
+WRITE = {"url": "http://web.shop/orders", "json": {"note": "{id}"}}
+READ = {"url": "http://web.shop/orders?note={id}"}
+JOBS = DataPlace(STORE, Location("list", "jobs", Role.QUEUED))
+TAKEN = DataPlace(STORE, Location("hash", "unacked", Role.IN_FLIGHT))
+ORDERS = DataPlace(STORE, Location("list", "orders", Role.STORED))
+LOG = DataPlace(WEB, Location("file", "/var/log/web.log", Role.TRANSIENT))
+
+
+@dataclass
+class Shop:
+    """It is the journey's site and its clock. ``listed``: how many of the latest orders a read shows; 0 for all."""
+
+    job_s: float = 0.01
+    is_broker: bool = False
+    listed: int = 0
+    echoes: bool = False
+    has_worker: bool = True
+    sessions: set[str] | None = None
+    """None if it has no login."""
+    time_s: float = 0.0
+    jobs: list[str] = field(default_factory=list)
+    taken: list[str] = field(default_factory=list)
+    orders: list[str] = field(default_factory=list)
+    posted: list[str] = field(default_factory=list)
+    search_failures: dict[str, str] = field(default_factory=dict)
+    _idle_s: float = 0.0
+
+    @property
+    def clock(self) -> Shop:
+        return self
+
+    def now_s(self) -> float:
+        return self.time_s
+
+    def sleep_s(self, seconds: float) -> None:
+        self.time_s += seconds
+        while self.has_worker and self.jobs and self._idle_s + self.job_s <= self.time_s:
+            self._idle_s += self.job_s
+            self.orders.append(self.jobs.pop(0))
+        if not (self.has_worker and self.jobs):
+            self._idle_s = self.time_s
+
+    def pause(self, duration_s: float) -> float:
+        self.sleep_s(duration_s)
+        return 1.0
+
+    def send(self, _request: Any, encoded: Any, _timeout_s: float) -> HttpResponse:
+        self.sleep_s(0.002)
+        if encoded.target == "/login":
+            self.sessions.add(cookie := f"session=cookie-number-{self.time_s:.3f}")
+            return HttpResponse(status=200, headers=[("Set-Cookie", f"{cookie}; Secure")])
+        if self.sessions is not None and encoded.headers.get("Cookie") not in self.sessions:
+            return HttpResponse(status=302, headers=[("Location", "https://login.example/")])
+        if encoded.body:
+            self.posted.append(note := json.loads(encoded.body)["note"])
+            self.jobs.append(note)
+            return HttpResponse(status=202, body=json.dumps({"number": len(self.posted)}).encode())
+        note = encoded.target.partition("?note=")[2]
+        shown = [order for order in self.orders[-self.listed :] if note in order]
+        return HttpResponse(status=200, body=" ".join([*shown, note if self.echoes else ""]).encode())
+
+    def search(self, prefix: str, places: Any) -> Any:
+        return {place: self.search_everywhere(prefix).get(place, Counter()) for place in places}
+
+    def search_everywhere(self, _prefix: str) -> Any:
+        lists = {ORDERS: self.orders[-self.listed :], LOG: self.posted}
+        if not self.is_broker:
+            lists |= {JOBS: self.jobs, TAKEN: self.taken}
+        return {place: Counter(entries) for place, entries in lists.items() if entries}
+
+    def backlogs(self) -> Any:
+        return {(STORE, "jobs"): Backlog("jobs", len(self.jobs), len(self.taken), 1)} if self.is_broker else {}
+
+
+class Drilled:
+    """A journey through the shop that has passed its trial, with the history that the observer would write."""
+
+    def __init__(self, shop: Shop, **settings: Any) -> None:
+        (journey,) = parse_journeys([{"name": "order", "write": WRITE, **settings}], Path("sim.toml"))
+        self.shop, self.secrets = shop, set()
+        self.recorder = Recorder(History(), shop, 0.0, self.secrets, ops.SURVIVES)
+        self.writer = Writer(Session(Browser(shop, journey, self.secrets)))
+        self.baseline = try_journey(self.writer, self.recorder, has_workers=True, caches=())
+        self.settler = Settler(self.writer, self.baseline)
+        self.settler.accept_first_writes()
+        self.recorder.record(
+            ops.JOURNEY,
+            "Journey order",
+            Outcome.OK,
+            request=str(journey.write),
+            entries=[WEB],
+            workers=[WORKER],
+            path=[STORE, WEB, WORKER],
+            allows_repeats=journey.allows_repeats,
+            **msgspec.to_builtins({"queues": self.baseline.queues, "stores": self.baseline.stores}),
+        )
+
+    def drill(self, name: str, hit: list[str], fault: Any = lambda _shop: None) -> None:
+        """Ten writes arrive, five wait in the queue when the fault comes, and five follow it."""
+        recorder, shop = self.recorder.of(name), self.shop
+        for number in range(20):
+            shop.has_worker = shop.has_worker and number != 10
+            if number == 15:
+                shop.has_worker = True
+                fault(shop)
+            self.writer.write(recorder)
+            shop.sleep_s(1 / self.baseline.rate_per_s)
+        try:
+            outcome, detail = Outcome.OK, msgspec.to_builtins(self.settler.count(recorder))
+        except SimError as error:
+            self.settler.forget()
+            outcome, detail = Outcome.FAILED, {"message": error.what}
+        recorder.record(ops.JOURNEY_COUNT, "Journey order", outcome, hit=hit, when="its pod was deleted", **detail)
+
+    def results(self) -> list[Result]:
+        return list(judge_journeys(list(self.recorder.history), INVENTORY))
+
+    def not_passed(self) -> list[tuple[str, str, str]]:
+        """The rule, the workload's name, and the severity of a failure or else the status."""
+        return [
+            (
+                result.rule.name,
+                result.subject.rpartition("/")[2],
+                result.severity if result.status == "FAIL" else "UNKNOWN",
+            )
+            for result in self.results()
+            if result.status != "PASS"
+        ]
