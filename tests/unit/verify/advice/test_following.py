@@ -51,11 +51,12 @@ _REPOSITORY_CASES = [
     ("namespace-renamed", _RENAMED, "a label of your own", "base/web.yaml", "kubernetes.io/metadata.name => team"),
 ]
 _NOT_FOLLOWED = {
-    "it changes the application": "blast-radius does-not-reconnect upgrade-breaks-requests",
+    "it changes the application": "blast-radius does-not-reconnect upgrade-breaks-requests journey-loses-writes "
+    "journey-repeats-writes journey-writes-stuck upgrade-repeats-writes upgrade-leaves-writes-stuck",
     "it changes a running server or the cluster": "queue-under-replicated policies-in-force",
     "the edit depends on what a cluster has said": "server-warning not-applied does-not-start",
     "it is an option of the command": "source-unavailable",
-    "it changes a chart, and only Helm renders one": "value-ignored helm-value-without-effect",
+    "it changes a chart, and only Helm renders one": "value-ignored helm-value-without-effect rendering-restarts-pods",
 }
 """By the reason for which their advice is not followed here."""
 

@@ -39,7 +39,7 @@ STUCK_WRITES = Rule(
     promise="Accepted writes are carried out after a drill",
     finds="A write of a journey is still in a queue when nothing has moved for 60 s, or neither it nor later writes "
     "arrive. It is a warning if a worker had taken it, so that the broker may still redeliver it.",
-    reason="Nothing is lost yet, but the customer waits until somebody notices, or for an hour's visibility time-out.",
+    reason="Nothing is lost yet, but the customer waits until somebody notices, or for an hour's visibility timeout.",
     mend="Have the worker consume again after a connection error, and retry the jobs that have failed.",
 )
 NOT_TESTED = Rule(
@@ -60,6 +60,9 @@ UPGRADE_REPEATS_WRITES = replace(
     title="The upgrade makes the application carry out a write twice",
     promise="Each write takes effect once in the upgrade",
     finds="With `--against`: as `journey-repeats-writes`, for the writes before and during the upgrade.",
+    reason="A job that an old worker has begun, or that a migration replays, is carried out again by the new version.",
+    mend="Let old workers finish their jobs after SIGTERM, and store each job's id under a unique key that both "
+    "versions use.",
 )
 UPGRADE_STUCK_WRITES = replace(
     STUCK_WRITES,
@@ -67,6 +70,7 @@ UPGRADE_STUCK_WRITES = replace(
     title="Accepted writes stay in a queue after the upgrade",
     promise="Accepted writes are carried out after the upgrade",
     finds="With `--against`: as `journey-writes-stuck`, for the writes before and during the upgrade.",
+    reason="The jobs that the old version has queued wait for a worker that no longer exists.",
     mend="Let the new version consume the queues and the message format of the old one until they are empty.",
 )
 
