@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import tomllib
 from dataclasses import asdict
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -13,6 +14,7 @@ from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.services.catalogue import SERVICE_MODULES
 from sim.services.gateway.openapi import document
 from sim.services.gateway.published import published_routes
+from sim.support.journey_parsing import parse_journeys
 from sim.verify.events import operations as ops
 from sim.verify.observers.journey_drafts.site import Site
 from sim.verify.report.journey_drafts import drafts_in
@@ -32,7 +34,9 @@ def _draft(pages: dict[str, str]) -> tuple[Any, list[str]]:
         return None, asked
     text = drafts_in([seen(ops.JOURNEY_DRAFT, "Service shop/web", draft=asdict(draft))])
     assert text.replace("\n", "").isprintable()
-    return tomllib.loads(text)["journeys"][0], asked
+    journeys = tomllib.loads(text)["journeys"]
+    assert [journey.name for journey in parse_journeys(journeys, Path("sim.toml"))] == [draft.name]
+    return journeys[0], asked
 
 
 def test_the_gateways_document_gives_a_login_a_write_and_a_read() -> None:
@@ -54,6 +58,13 @@ def test_forms_are_read_only_on_the_site_and_their_text_stays_text() -> None:
     assert journey["setup"][1]["form"] == {"csrf": "{answer.csrf}", "user": "CHANGE-ME", "pw": "CHANGE-ME"}
     assert journey["write"] == {"url": "http://web.shop/notes%20%7Ba%7D", "form": {'a"b': "{id}"}}
     assert asked[asked.index("/") :] == ["/", "/login"]
+
+
+def test_an_upload_and_a_login_that_hides_all_forms_are_valid_settings() -> None:
+    upload, _ = _draft({"/": "<form method=post action=/upload><input type=file name=invoice></form>"})
+    assert upload["write"]["files"] == {"invoice": {"name": "{id}.txt", "content": "{id}"}}
+    hidden, _ = _draft({"/": "<form method=post action=/login><input name=user><input type=password name=pw></form>"})
+    assert hidden["write"] == {"url": "http://web.shop/CHANGE-ME", "form": {"CHANGE-ME": "{id}"}}
 
 
 _ENDLESS = {"post": {"parameters": [{"in": "body", "schema": {"$ref": "#/loop"}}]}}
