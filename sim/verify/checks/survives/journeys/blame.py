@@ -41,10 +41,11 @@ class Suspects:
     def blame_for_loss(self, balance: TurnBalance) -> Blame:
         """What had arrived can vanish only where it was stored. What had not was in a queue, or in a program."""
         stores = [store.workload for store in balance.lost_from or self.journey.stores]
+        lossy = [server for server in self._servers() if server in self.lossy and self._may_hold_writes(server)]
         if balance.vanished:
-            workload = self._first_of(stores, self.lossy, self._servers(), self.journey.entries)
+            workload = self._first_of(stores, lossy, self._servers(), self.journey.entries)
             return Blame(workload, _KEEP_DATA, Problem.STORED_DATA_LOST)
-        if lossy := [server for server in self._servers() if server in self.lossy]:
+        if lossy:
             return Blame(lossy[0], _KEEP_DATA, Problem.STORED_DATA_LOST)
         workload = self.busiest_program()
         if workload in self.journey.workers:
@@ -58,6 +59,15 @@ class Suspects:
         """The one most likely to have held the writes; a server if no program was hit."""
         programs = [workload for workload in self.journey.path if workload not in self.subjects.servers]
         return self._first_of(self.journey.workers, self.journey.entries, programs)
+
+    def _may_hold_writes(self, server: str) -> bool:
+        """A cache beside the writes' way loses its keys in the same drain, and is not to blame."""
+        journey = self.journey
+        if any(place.workload == server for place in (*journey.queues, *journey.stores)):
+            return True
+        may_be_their_queue = bool(journey.workers) and not journey.queues
+        may_be_their_store = not journey.stores and not self.subjects.servers[server].durability.is_cache
+        return may_be_their_queue or may_be_their_store
 
     def _servers(self) -> list[str]:
         return [

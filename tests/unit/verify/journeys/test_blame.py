@@ -1,0 +1,49 @@
+"""Which of the workloads that one drain hits is blamed for writes that have never arrived."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from sim.servers.usage import Location, Role
+from sim.verify.checks.subjects import Subjects
+from sim.verify.checks.survives.journeys.accounting import TurnBalance
+from sim.verify.checks.survives.journeys.blame import Suspects
+from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyTried
+from tests.unit.samples.verify_live_sample import deployment, inventory_of
+from tests.unit.verify.journeys.shop import JOBS, STORE, WEB, WORKER, Drilled, Shop
+
+_CACHE, _DATABASE = "Deployment shop/cache", "Deployment shop/db"
+_ALL = (_CACHE, _DATABASE, STORE, WEB, WORKER)
+_TABLE = DataPlace(_DATABASE, Location("table", "orders", Role.STORED))
+_SUBJECTS = Subjects(
+    inventory_of(
+        deployment("web"),
+        deployment("worker"),
+        deployment("store", "redis:7"),
+        deployment("cache", "redis:7"),
+        deployment("db", "mysql:8.0"),
+    )
+)
+
+
+@pytest.mark.parametrize(
+    ("queues", "stores", "lossy", "blamed"),
+    [
+        ([JOBS], [_TABLE], [_CACHE], WORKER),
+        ([JOBS], [], [_CACHE], WORKER),
+        ([JOBS], [_TABLE], [_CACHE, STORE], STORE),
+        ([JOBS], [], [_CACHE, _DATABASE], _DATABASE),
+        ([], [_TABLE], [_CACHE], _CACHE),
+    ],
+    ids=["a cache", "a cache and a read", "the queue", "a database and a read", "a queue that was not seen"],
+)
+def test_a_server_that_has_lost_data_is_blamed_only_if_it_may_hold_the_writes(queues, stores, lossy, blamed):
+    drilled = Drilled(Shop())
+    drilled.drill("node drained", list(_ALL))
+    history = list(drilled.recorder.history)
+    (journey,), (count,) = JourneyTried.all_in(history), JourneyCounted.all_in(history)
+    suspects = Suspects(replace(journey, path=_ALL, queues=queues, stores=stores), _ALL, lossy, _SUBJECTS)
+
+    assert suspects.blame_for_loss(TurnBalance(count=count, writes=(), lost=("an id",))).workload == blamed
