@@ -31,6 +31,7 @@ from sim.verify.fixes.trial import (
     error_keys,
     live_fault,
     measured_findings,
+    removed_consequences,
     revived_subjects,
     static_fault,
 )
@@ -111,6 +112,8 @@ class Prover:
             candidate.upgrade = outcome.own_results()
             candidate.measured_costs = list(outcome.measured_costs())
             conclude(candidate, trial.results, outcome.doubt(revived))
+            if candidate.state is FixState.PROVED:
+                candidate.findings += removed_consequences(candidate, before, trial.results)
 
     def leave_risks_to_user(self) -> None:
         """Turns each candidate that is not proved into advice, unless it cannot break what works today."""

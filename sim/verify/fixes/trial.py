@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
+from sim.facts import Problem
 from sim.manifests.read.objects import Objects
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Severity, Step, unfinished
@@ -110,6 +111,14 @@ def conclude(candidate: Candidate, results: Sequence[Result], upgrade_doubt: str
     candidate.doubt = upgrade_doubt
     if not upgrade_doubt:
         candidate.state = FixState.PROVED
+
+
+def removed_consequences(candidate: Candidate, before: Sequence[Result], after: Sequence[Result]) -> list[Result]:
+    """The journeys' losses on a server whose own loss the candidate has fixed, as far as they are a PASS now."""
+    repaired = {finding.subject for finding in candidate.findings if finding.numbers.get("lost")}
+    passed = {result.key for result in after if result.status is Status.PASS}
+    losses = (result for result in before if result.facts.problem is Problem.STORED_DATA_LOST)
+    return [loss for loss in losses if loss.subject in repaired and loss.key in passed]
 
 
 def _doubts(finding: Result, results: Sequence[Result]) -> list[Result]:
