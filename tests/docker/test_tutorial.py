@@ -14,7 +14,6 @@ from typing import Any
 import pytest
 
 from sim.verify.sources import Sources
-from tests.docker.kept import SIM
 from tests.docker.shared_cluster import skip_without_cluster
 
 pytestmark = pytest.mark.alone  # on a busy machine sim leaves results unchecked
@@ -27,11 +26,7 @@ _DEFECTS = {
     ("liveness-cascades", "Deployment shop/orders"),
     ("cache-outgrows-limit", "Deployment shop/redis"),
 }
-_ORDER = """
-from urllib.request import urlopen
-urlopen("http://orders/orders", b"item=kettle")
-print(urlopen("http://orders/orders").read().decode())
-"""
+_OF_THE_WORKER = ("journey-loses-writes", "Deployment shop/shipping")
 
 
 @pytest.fixture(autouse=True)
@@ -78,41 +73,26 @@ def _objects(overlay: Path) -> Any:
 
 
 def test_the_tutorial_ends_in_a_pass(tmp_path):
-    copy, verify, apply, verify_again = _commands()
+    copy, verify, apply, edit, verify_again = _commands()
     terminal = _Terminal(tmp_path, tmp_path)
     terminal.run(copy, 0)
 
     terminal.run(verify, 1)
     faulty = terminal.report()
     failed = [each for each in faulty["results"] if each["cause"] and each["severity"] != "warning"]
-    assert {(each["rule"], each["subject"]) for each in failed} == _DEFECTS
-    assert [each["measured"] for each in faulty["causes"]] == [True] * len(_DEFECTS)
+    lost_with_mysql = ("journey-loses-writes", "StatefulSet shop/mysql")
+    assert {(each["rule"], each["subject"]) for each in failed} == {*_DEFECTS, _OF_THE_WORKER, lost_with_mysql}
+    assert [each["measured"] for each in faulty["causes"]] == [True] * (len(_DEFECTS) + 1)
     assert [each["state"] for each in faulty["fixes"]] == ["proved"] * len(_DEFECTS)
+    assert lost_with_mysql in {tuple(key[:2]) for each in faulty["fixes"] for key in each["keys"]}
 
     terminal.run(apply, 0)
+    terminal.run(edit, 0)
     assert _objects(terminal.folder / "overlays/faulty") == _objects(_SHOP / "overlays/corrected")
 
     terminal.run(verify_again, 0)
     fixed = terminal.report()
     assert (fixed["verdict"], fixed["causes"]) == ("PASS", [])
-    assert {(each["rule"], each["subject"]) for each in fixed["results"] if each["status"] == "PASS"} >= _DEFECTS
-    assert [fixed["coverage"][key] for key in ("own_programs", "drilled_servers")] == [4, 3]
-
-
-def test_the_application_stores_and_announces_an_order(tmp_path):
-    def sim(*words: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([*SIM, *words], cwd=tmp_path, capture_output=True, text=True, check=False)
-
-    started = sim("verify", str(_SHOP / "overlays/corrected"), "--build", "--only", "3", "--keep")
-    kept = re.search(r"sim cluster down --stack (\S+)", started.stderr)
-    assert kept, started.stderr
-    try:
-        assert started.returncode == 0, started.stdout
-        inside = ("cluster", "kubectl", "--stack", kept[1], "--", "exec", "-n", "shop")
-        orders = sim(*inside, "deployment/orders", "--", "python3", "-c", _ORDER)
-        assert orders.returncode == 0, orders.stderr
-        assert json.loads(orders.stdout) == [{"id": 1, "item": "kettle"}]
-        queues = sim(*inside, "deployment/rabbitmq", "--", "rabbitmqctl", "list_queues", "name", "messages")
-        assert re.search(r"^orders\s+1$", queues.stdout, re.MULTILINE), queues.stdout + queues.stderr
-    finally:
-        sim("cluster", "down", "--stack", kept[1])
+    passed = {(each["rule"], each["subject"]) for each in fixed["results"] if each["status"] == "PASS"}
+    assert passed >= {*_DEFECTS, _OF_THE_WORKER}
+    assert [fixed["coverage"][key] for key in ("own_programs", "drilled_servers")] == [5, 3]

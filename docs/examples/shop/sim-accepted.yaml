@@ -4,5 +4,4 @@
 - rule: single-point-of-failure
   reason: A shop of this size can wait while a server restarts.
 - rule: client-is-administrator
-  subject: Deployment shop/orders
-  reason: The application is the broker's only client.
+  reason: The shop's own two programs are the broker's only clients.

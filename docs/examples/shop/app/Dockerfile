@@ -7,8 +7,8 @@ RUN apt-get update -q \
  && rm -rf /var/lib/apt/lists/*
 
 WORKDIR /srv
-COPY orders.py .
-RUN chmod a+r orders.py
+COPY orders.py shipping.py ./
+RUN chmod a+r orders.py shipping.py
 # nobody, by number: Kubernetes can then tell that it is not root.
 USER 65534
 EXPOSE 8000

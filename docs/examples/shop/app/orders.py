@@ -2,6 +2,7 @@
 
 import json
 import os
+import uuid
 from contextlib import suppress
 
 import pika
@@ -38,11 +39,12 @@ def publish(order: dict) -> None:
     """Returns once the broker has confirmed the message."""
     login = pika.PlainCredentials(os.environ["RABBITMQ_USER"], os.environ["RABBITMQ_PASSWORD"])
     broker = pika.ConnectionParameters(os.environ["RABBITMQ_HOST"], credentials=login, socket_timeout=TIMEOUT_S)
+    properties = pika.BasicProperties(delivery_mode=2, message_id=str(uuid.uuid4()))
     with pika.BlockingConnection(broker) as connection:
         channel = connection.channel()
         channel.confirm_delivery()
         channel.queue_declare("orders", durable=True)
-        channel.basic_publish("", "orders", json.dumps(order), pika.BasicProperties(delivery_mode=2))
+        channel.basic_publish("", "orders", json.dumps(order), properties)
 
 
 @app.post("/orders")

@@ -5,6 +5,7 @@ resources:
   - namespace.yaml
   - secrets.yaml
   - orders.yaml
+  - shipping.yaml
   - mysql.yaml
   - rabbitmq.yaml
   - redis.yaml

@@ -68,5 +68,7 @@ spec:
     - from:
         - podSelector:
             matchLabels: {app: orders}
+        - podSelector:
+            matchLabels: {app: shipping}
       ports:
         - port: 3306

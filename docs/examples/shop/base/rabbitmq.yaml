@@ -63,5 +63,7 @@ spec:
     - from:
         - podSelector:
             matchLabels: {app: orders}
+        - podSelector:
+            matchLabels: {app: shipping}
       ports:
         - port: 5672

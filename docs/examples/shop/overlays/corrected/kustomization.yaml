@@ -1,4 +1,4 @@
-# The shop with the four changes that "sim verify --fix" makes.
+# The shop with the four changes that "sim verify --fix" makes, and the one that is yours.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -28,3 +28,8 @@ patches:
       - op: replace
         path: /spec/template/spec/containers/0/args
         value: [--requirepass, $(REDIS_PASSWORD), --save, "", --maxmemory-policy, allkeys-lru, --maxmemory, 76mb]
+  # The broker forgets an order as soon as it has sent it, and the worker has it only in its memory.
+  - target: {kind: Deployment, name: shipping}
+    patch: |
+      - op: remove
+        path: /spec/template/spec/containers/0/env/0
