@@ -133,7 +133,7 @@ class Upgrade:
         return as_released(old, new, generated)
 
     def _try_on_empty_volumes(self, old: Verification) -> None:
-        from sim.verify.upgrade.drill import try_logins_on_empty_volumes  # noqa: PLC0415 - slow to load, as the live steps are
+        from sim.verify.upgrade.servers import try_logins_on_empty_volumes  # noqa: PLC0415 - slow to load, as the live steps are
 
         try_logins_on_empty_volumes(old, self.new)
 

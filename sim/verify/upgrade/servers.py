@@ -1,0 +1,191 @@
+"""The logins and the data of each server that the upgrade reaches, before it and after."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import TypeVar
+
+from sim.errors import SimError
+from sim.history import History, Outcome
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Server
+from sim.manifests.discover.successors import Succession, successions
+from sim.topology.object_id import ObjectId
+from sim.verify.checks.predicted.upgrade import data_move
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.context import Verification
+from sim.verify.deployment.deploy import deployed
+from sim.verify.events import operations as ops
+from sim.verify.events.servers import Write
+from sim.verify.observers.ledgers import try_ledger, why_not_written
+from sim.verify.upgrade import data
+from sim.verify.upgrade.logins import accounts_in_use, accounts_of, try_accounts
+from sim.verify.upgrade.transition import Transition
+
+_MAX_PARALLEL_TASKS = 16
+_T = TypeVar("_T")
+
+
+def try_logins_on_empty_volumes(old: Verification, new: Verification) -> None:
+    """Tries the accounts of the changed servers on the new side's own cluster.
+
+    An account that does not work there, either, is not the upgrade's fault.
+    """
+    platform = new.once(deployed)
+    recorder = platform.recorder.of(ops.UPGRADE)
+    touched = touched_servers(old.inventory, new.inventory)
+
+    def log_in(server: Server) -> None:
+        _try_all_accounts(platform, recorder, server, subject=server.workload.id, phase=ops.ON_EMPTY_VOLUMES)
+
+    _run_in_parallel(log_in, [server for server in _writable_servers(platform) if server.workload.id in touched])
+
+
+def touched_servers(old: Inventory, new: Inventory) -> set[ObjectId]:
+    """The servers that the change reaches, by their manifests or by a client's account."""
+
+    def definition(server: Server, inventory: Inventory) -> object:
+        accounts = {name: account.texts for name, account in accounts_of(server, inventory).items()}
+        return inventory.objects[server.workload.id], server.workload.containers, accounts
+
+    return {
+        succession.new.workload.id
+        for succession in successions(old, new)
+        if definition(succession.old, old) != definition(succession.new, new)
+    }
+
+
+@dataclass(slots=True)
+class UpgradedServers:
+    """``with_test_writes``: the servers whose ledger has passed its control."""
+
+    transition: Transition
+    writes_to_every_server: bool
+    """Also to one that loses its data with any pod."""
+    with_test_writes: list[ObjectId] = field(default_factory=list)
+
+    def prepare(self, touched: Collection[ObjectId]) -> list[Succession]:
+        """Prepares and returns the servers that the change reaches and sim can log in to."""
+        transition = self.transition
+        usable = {server.workload.id for server in _writable_servers(transition.before)}
+        real = {server.workload.id for server in transition.after.real_servers()}
+        servers = []
+        for succession in successions(transition.before.inventory, transition.after.inventory):
+            if succession.new.workload.id not in touched:
+                continue
+            if succession.old.workload.id in usable and succession.new.workload.id in real:
+                servers.append(succession)
+            elif self._reads_data_of(succession):
+                why = (
+                    why_not_written(transition.before, succession.old) or "its real image did not run in both versions"
+                )
+                self._record_not_read(succession, why)
+        _run_in_parallel(self._prepare_server, servers)
+        return servers
+
+    def _prepare_server(self, succession: Succession) -> None:
+        """Tries the old version's accounts, and its ledger. One that passes the control gets test writes."""
+        transition = self.transition
+        subject = succession.new.workload.id
+        _try_all_accounts(transition.before, transition.recorder, succession.old, subject=subject, phase=ops.BEFORE)
+        if succession.gets_filled_volume:
+            self._record_not_read(
+                succession, "its new PVC is filled from a volume or a snapshot that sim does not have"
+            )
+        elif self._reads_data_of(succession):
+            if try_ledger(transition.before, replace(transition.recorder, history=History()), succession.old):
+                self.with_test_writes.append(subject)
+            else:
+                self._record_not_read(succession, "the old version accepted no write that reached all its pods")
+
+    def _reads_data_of(self, succession: Succession) -> bool:
+        return self.writes_to_every_server or succession.had_lasting_data
+
+    def _record_not_read(self, succession: Succession, why: str) -> None:
+        self.transition.recorder.record(
+            ops.DATA_READ, str(succession.new.workload.id), Outcome.INDETERMINATE, message=why
+        )
+
+    def check(self, servers: Sequence[Succession], ready: Collection[ObjectId]) -> None:
+        _run_in_parallel(self._check_server, self._as_they_run(servers, ready))
+
+    def _as_they_run(self, servers: Sequence[Succession], ready: Collection[ObjectId]) -> list[Succession]:
+        """The ready servers, with the Secrets that the cluster has now."""
+        current = {(server.workload.id, server.kind): server for server in self.transition.after.inventory.servers}
+        return [
+            replace(succession, new=current.get((succession.new.workload.id, succession.new.kind), succession.new))
+            for succession in servers
+            if succession.new.workload.id in ready
+        ]
+
+    def _check_server(self, succession: Succession) -> None:
+        """Tries the new version's accounts, and reads the test writes back if its pods are new."""
+        subject = succession.new.workload.id
+        replaced = {
+            workload.id for workload in self.transition.after.workloads if self.transition.is_replaced(workload)
+        }
+        self._try_accounts_in_force(succession, replaced)
+        if subject in self.with_test_writes and subject in replaced:
+            self._read_back(succession)
+
+    def _try_accounts_in_force(self, succession: Succession, replaced: Collection[ObjectId]) -> None:
+        transition = self.transition
+        subject = succession.new.workload.id
+        old_accounts = accounts_of(succession.old, transition.before.inventory)
+        new_accounts = accounts_of(succession.new, transition.after.inventory)
+        tries = []
+        for name, account in accounts_in_use(old_accounts, new_accounts, replaced):
+            has_changed = name not in old_accounts or old_accounts[name].texts != account.texts
+            detail = {
+                "replaced": subject in replaced,
+                "in_use": account.client in replaced,
+                "is_stale": account.is_stale,
+                "is_new": account.client is None and has_changed,
+            }
+            tries.append((name, account, detail))
+        try_accounts(transition.after, transition.recorder, succession.new, tries, subject=subject, phase=ops.AFTER)
+
+    def _read_back(self, succession: Succession) -> None:
+        """Records which test writes the new version has."""
+        transition = self.transition
+        workload = succession.new.workload
+        record = partial(transition.recorder.record, ops.DATA_READ, str(workload.id))
+        writes = Write.all_in(transition.recorder.observations(ops.UPGRADE))
+        acknowledged = {write.id for write in writes if write.target == str(workload.id) and write.is_ok}
+        try:
+            whole = data.read_back(transition.after, succession, acknowledged)
+        except SimError as error:
+            record(Outcome.FAILED, message=f"{error.what} {error.evidence}")
+            return
+        record(
+            Outcome.OK,
+            whole=whole,
+            moved=data_move(succession),
+            fidelity=transition.after.fidelity(workload).value,
+            recreated=workload.id in transition.update.recreated,
+        )
+
+
+def _try_all_accounts(platform: Deployed, recorder: Recorder, server: Server, *, subject: ObjectId, phase: str) -> None:
+    accounts = accounts_of(server, platform.inventory)
+    tries = [(name, account, dict[str, object]()) for name, account in accounts.items()]
+    try_accounts(platform, recorder, server, tries, subject=subject, phase=phase)
+
+
+def _run_in_parallel(work: Callable[[_T], object], items: Sequence[_T]) -> None:
+    pool = ThreadPoolExecutor(_MAX_PARALLEL_TASKS, thread_name_prefix="upgrade")
+    try:
+        list(pool.map(work, items))
+    finally:
+        pool.shutdown(wait=False, cancel_futures=True)  # Ctrl-C waits for no server
+
+
+def _writable_servers(platform: Deployed) -> list[Server]:
+    """The running servers that sim can log in to and write to."""
+    running = {workload.id for workload in platform.running()}
+    servers = (server for server in platform.real_servers() if server.workload.id in running)
+    return [server for server in servers if not why_not_written(platform, server)]
