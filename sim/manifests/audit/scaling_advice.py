@@ -41,6 +41,11 @@ def second_pod_fix(inventory: Inventory, workload: Workload) -> str:
     return fix
 
 
+def database_file_fix(path: str) -> str:
+    """The same for an application with a database such as SQLite, which no kind of volume lets two pods share."""
+    return f"Two pods cannot share the database {path}: move its data to a database server, or accept the downtime."
+
+
 def _without_second_pod(obstacle: Obstacle) -> str:
     if obstacle.limit is Limit.SERVER:
         return f"A second {obstacle.what} pod would have other data: {_REPLICATE}, or accept the downtime."

@@ -9,7 +9,7 @@ from sim.checks import operations as ledger_ops
 from sim.checks.recovery import lasted
 from sim.facts import Facts, Problem
 from sim.history import only
-from sim.manifests.audit.scaling_advice import rolling_update_fix, second_pod_fix
+from sim.manifests.audit.scaling_advice import database_file_fix, rolling_update_fix, second_pod_fix
 from sim.manifests.discover.scaling import volume_obstacle
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.verdict import Fidelity
@@ -18,6 +18,7 @@ from sim.verify.checks.subjects import NOT_CHECKED, Subjects
 from sim.verify.checks.survives.drill_runs import DrillRun
 from sim.verify.events.drill_names import ROLLOUT
 from sim.verify.events.drills import DrillSubject
+from sim.verify.events.files import DATABASE, DataFiles, FilesCompared
 from sim.verify.events.servers import LedgerOpened
 
 SINGLE_POINT = Rule(
@@ -71,11 +72,20 @@ def _single_point(workload: DrillSubject, drills: Sequence[DrillRun], subjects: 
         "numbers": {"outage_s": round(longest_s, 2)},
         "facts": Facts(drills=tuple(outages_s)),
     }
-    if subject in subjects.workloads:
+    if database := _database_file(drills):
+        details["mend"] = database_file_fix(database.name)
+        details["facts"] = Facts(drills=tuple(outages_s), data_directory=database.directory)
+    elif subject in subjects.workloads:
         details["mend"] = second_pod_fix(subjects.inventory, subjects.workloads[subject])
     by_drill = "; ".join(f"{name}: {_describe_downtime(outage_s)}" for name, outage_s in outages_s.items())
     evidence = [by_drill, _measured_by(workload, drills[0]), *_delay_included(drills)]
     return SINGLE_POINT.failed(subject, message, *evidence, **details)
+
+
+def _database_file(drills: Sequence[DrillRun]) -> DataFiles | None:
+    """A database that the application was seen to keep among its own files."""
+    seen = (files for drill in drills for turn in FilesCompared.all_in(drill.history) for files in turn.data)
+    return next((files for files in seen if files.kind == DATABASE), None)
 
 
 def _delay_included(drills: Sequence[DrillRun]) -> list[str]:

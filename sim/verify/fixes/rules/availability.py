@@ -148,7 +148,8 @@ def keep_a_pod(finding: Finding) -> Change:
 
 def second_replica(finding: Finding) -> Change | None:
     """Only advises: whether two copies of an application can run at once is not in its manifests."""
-    if replica_obstacle(finding.inventory, finding.workload):
+    has_database_file = bool(finding.result.facts.data_directory)
+    if has_database_file or replica_obstacle(finding.inventory, finding.workload):
         return None
     raise NoPatchError(
         "If two copies of the application can run at once: set replicas to 2, add a PodDisruptionBudget with"

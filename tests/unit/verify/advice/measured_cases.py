@@ -41,7 +41,7 @@ from tests.unit.verify.advice.workloads import (
     policy,
     uploads,
 )
-from tests.unit.verify.checks.test_survives import DATABASE, WEB, drill, with_ledger
+from tests.unit.verify.checks.test_survives import DATABASE, DRAINED, WEB, drill, with_ledger
 
 _ONE_WEB = deployment("web")
 _WEB, _TWO = service("web") + workload("web"), service("web") + workload("web", spec="replicas: 2")
@@ -109,6 +109,17 @@ DRILLED_CASES = (
             _WEB + hpa(1),
             {"minReplicas to 2 … maxUnavailable: 1": ("minReplicas: 1 => minReplicas: 2", _ADD_PDB)},
             ("set replicas",),
+        ),
+    ),
+    (
+        [*_DOWN_ALONE, *(replace(event, scenario=DRAINED) for event in _lost_file("database"))],
+        Case(
+            "single-point-of-failure",
+            "a database file",
+            _WEB,
+            {},
+            (*MORE_PODS, "ReadWriteMany"),
+            says="cannot share the database /data/shop … a database server",
         ),
     ),
     (
