@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from enum import StrEnum
 
 from sim.servers.clustering import Command
 from sim.servers.endpoint import Endpoint
 from sim.servers.login import Login
-from sim.servers.usage import Backlog, IdSearch, SearchResult
+from sim.servers.usage import Backlog, IdSearch, Location, SearchResult
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,6 +97,8 @@ class UsageAccess:
     sessions: Callable[[PodAccess], Sequence[Session]] = lambda _pod: ()
     overhear: Callable[[Login, float], Collection[str]] | None = None
     """The addresses whose commands it runs in the next so many seconds. That slows the server down."""
+    watch_pushes: Callable[[Login, IdSearch], AbstractContextManager[set[Location]]] | None = None
+    """After its block, the set has the locations to which the ids were added in it. That slows it down, too."""
     rejections: Callable[[PodAccess], Rejections]
     rejection_text: str
     """A regular expression for the error that a rejected client gets, and is likely to log."""

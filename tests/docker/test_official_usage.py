@@ -142,6 +142,11 @@ def test_redis_tells_its_consumers_from_its_rejected_clients():
         server.exec_run(["redis-cli", "-a", _PASSWORD, "-r", "100", "-i", "0.1", "get", "a"], detach=True)
         assert usage.overhear(login, 2.0) == {"127.0.0.1"}
 
+        with usage.watch_pushes(login, _SEARCH) as pushed_to:
+            for command in (f"-n 2 rpush jobs {_id(1)}", "-n 2 lpop jobs", "rpush others 1", f"set kept {_id(1)}"):
+                server.exec_run(["redis-cli", "-a", _PASSWORD, *command.split()])
+        assert pushed_to == {Location("list", "jobs in db 2", Role.QUEUED)}
+
 
 def test_each_shard_of_a_redis_cluster_is_searched():
     ports = (7000, 7001, 7002)

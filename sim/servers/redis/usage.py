@@ -6,13 +6,12 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
-from typing import Any
 
 from sim.errors import Refused
-from sim.servers.login import Login
 from sim.servers.redis.connection import Connection
 from sim.servers.redis.key_roles import is_registry, pattern_of, role_of
 from sim.servers.redis.keyspace import Database, Key, as_mapping, databases_of
+from sim.servers.redis.monitor import overhear, watch_pushes
 from sim.servers.redis.search import NOUNS, search_keys
 from sim.servers.usage import Role
 from sim.servers.usage_access import Contents, PodAccess, Rejection, Rejections, Session, UsageAccess, Waits
@@ -25,7 +24,6 @@ _WAITS_FOR_OTHERS = frozenset({"bzpopmin", "bzpopmax", "bzmpop", "xread"})
 """Job queues use these, and so do chats for as long as a visitor stays."""
 _BEFORE_A_LOGIN = frozenset({"NULL", "auth", "hello"})
 _COMMAND_STATISTICS = re.compile(r"^cmdstat_(\S+?):calls=(\d+)(?:.*rejected_calls=(\d+))?", re.MULTILINE)
-_MONITORED_PEER = re.compile(r"\S+ \[\d+ \[?(\S+?)\]?:\d+\]")
 
 
 def _texts(connection: Connection, *commands: Sequence[str]) -> list[str]:
@@ -65,24 +63,6 @@ def _session(client: Mapping[str, str]) -> Session:
     elif "P" in client["flags"] or (client["cmd"] in _WAITS_FOR_OTHERS and "b" in client["flags"]):
         waits = Waits.NOTIFICATIONS
     return Session(address=address, port=port, waits=waits, age_s=float(client["age"]), idle_s=float(client["idle"]))
-
-
-def _overhear(login: Login, duration_s: float) -> set[str]:
-    """MONITOR also shows the clients whose connections are too short to be listed."""
-    ends_s = login.clock.now_s() + duration_s
-
-    def listen(client: Any) -> set[str]:
-        addresses = set()
-        with client.monitor() as monitor:
-            while (left_s := ends_s - login.clock.now_s()) > 0 and monitor.connection.can_read(left_s):
-                line = monitor.connection.read_response()
-                if (peer := _MONITORED_PEER.match(line)) and not re.search(r'\] "(?i:auth|hello)"', line):
-                    addresses.add(peer[1])
-        return addresses
-
-    with closing(Connection(login)) as connection:
-        heard: set[str] = connection.ask(listen)
-    return heard
 
 
 def _rejections(pod: PodAccess) -> Rejections:
@@ -140,7 +120,8 @@ USAGE = UsageAccess(
     contents=_contents,
     search=search_keys,
     sessions=_sessions,
-    overhear=_overhear,
+    overhear=overhear,
+    watch_pushes=watch_pushes,
     rejections=_rejections,
     rejection_text=r"WRONGPASS|NOAUTH|invalid username-password pair|ERR invalid password|Authentication required\.",
 )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from itertools import groupby
 
 from sim.facts import Facts
 from sim.history import Observation
@@ -71,8 +72,8 @@ def container_named(workload: Workload, name: str) -> Container | None:
 
 
 def log_lines(log: str) -> list[str]:
-    """The end of a log, as lines of evidence."""
-    return [f"log: {line}" for line in end_of_log(log)]
+    """The end of a log, as lines of evidence. A line that repeats itself is quoted once."""
+    return [f"log: {line}" for line, _ in groupby(end_of_log(log))]
 
 
 def end_of_log(log: str) -> tuple[str, ...]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping
-from contextlib import suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Protocol
 
@@ -17,6 +17,7 @@ from sim.manifests.discover.model import Server, Workload
 from sim.servers.usage import Backlog, IdSearch, Location, SearchResult
 from sim.support.journeys import Request
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.server_access import login_to
 from sim.verify.events.journeys import DataPlace
 from sim.verify.observers.files import search_files
 from sim.verify.observers.http_load import Target
@@ -24,7 +25,7 @@ from sim.verify.observers.journeys.path import JourneyPath, destination_of, orig
 from sim.verify.observers.journeys.templates import Encoded
 from sim.verify.observers.ledgers import why_not_written
 from sim.verify.observers.safeguards import why_spared
-from sim.verify.observers.server_data import backlogs_of, search_server
+from sim.verify.observers.server_data import backlogs_of, search_server, usage_of
 
 Counts = Mapping[DataPlace, Counter[str]]
 """How often each place has each id."""
@@ -57,6 +58,10 @@ class Site(Protocol):
 
     def backlogs(self) -> Backlogs:
         """Leaves out a broker that does not answer."""
+        ...
+
+    def watching_pushes(self, prefix: str) -> AbstractContextManager[set[DataPlace]]:
+        """After its block, the set has the places to which ids were added in it, as far as the servers tell."""
         ...
 
     def pause(self, duration_s: float) -> float:
@@ -155,6 +160,24 @@ class ClusterSite:
                     for backlog in backlogs_of(self.platform, server):
                         backlogs[str(workload.id), backlog.queue] = backlog
         return backlogs
+
+    @contextmanager
+    def watching_pushes(self, prefix: str) -> Iterator[set[DataPlace]]:
+        """A worker that keeps up empties its queue before any search. The user's own servers are spared this load."""
+        may_watch = self.path.workers and self.platform.cluster.capabilities.deploys_workloads
+        servers = [server for workload in self._workloads() for server in self._servers_in(workload) if may_watch]
+        by_workload: dict[str, set[Location]] = {}
+        pushed_to: set[DataPlace] = set()
+        with ExitStack() as watches:
+            for server in servers:
+                with suppress(SimError):
+                    if watch_pushes := usage_of(server).watch_pushes:
+                        watch = watch_pushes(login_to(self.platform, server), IdSearch(prefix=prefix))
+                        by_workload[str(server.workload.id)] = watches.enter_context(watch)
+            yield pushed_to
+            with suppress(SimError):
+                watches.close()
+        pushed_to.update(DataPlace(name, location) for name, found in by_workload.items() for location in found)
 
     def _workloads(self) -> list[Workload]:
         return [workload for workload in self.platform.workloads if workload.id in self.path.workloads]

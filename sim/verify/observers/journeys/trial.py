@@ -51,7 +51,9 @@ def try_journey(writer: Writer, recorder: Recorder, *, has_workers: bool, caches
     """Raises SimError, which says what keeps sim from counting. ``caches``: the servers that keep nothing on disk."""
     session = writer.session
     site, journey = session.browser.site, session.browser.journey
-    acknowledged_as = _send_first_writes(writer, recorder)
+    setup_failures = session.set_up()
+    with site.watching_pushes(writer.prefix) as pushed_to:
+        acknowledged_as = _send_first_writes(writer, recorder, setup_failures)
     reader = ReadCounter(session, journey.read) if journey.read else None
     arrivals = _Arrivals(site, writer.prefix, tuple(writer.acknowledged), reader)
     if reader:
@@ -67,18 +69,17 @@ def try_journey(writer: Writer, recorder: Recorder, *, has_workers: bool, caches
         counter=reader or StoreCounter(site, writer.prefix, stores),
         usual={source: arrivals.usual(source) for source in sources},
         stores=stores,
-        queues=arrivals.queues(),
+        queues=arrivals.queues(pushed_to),
         idle={key: backlog for key, backlog in arrivals.backlogs.items() if backlog.consumers or not backlog.waiting},
         latency_s=max(arrivals.changed_s.values()) - arrivals.began_s,
         rate_per_s=arrivals.rate_per_s(),
     )
 
 
-def _send_first_writes(writer: Writer, recorder: Recorder) -> str:
-    """Sets the session up, and learns its acknowledgement. Returns that in words."""
+def _send_first_writes(writer: Writer, recorder: Recorder, setup_failures: Sequence[str]) -> str:
+    """Learns the session's acknowledgement. Returns that in words."""
     session = writer.session
     site, journey = session.browser.site, session.browser.journey
-    setup_failures = session.set_up()
     ends_s = site.clock.now_s() + _FIRST_WRITE_TIMEOUT_S
     answers: list[Answer] = []
     while len(answers) < _FIRST_WRITES:
@@ -192,10 +193,13 @@ class _Arrivals:
         """Whether some of the writes are still on their way to a further place."""
         return any(self._work_in_brokers()) or len(self._places()) > len(self.resting_places())
 
-    def queues(self) -> list[DataPlace]:
+    def queues(self, pushed_to: Collection[DataPlace]) -> list[DataPlace]:
         """The places that the writes were seen to pass, and the brokers' queues that have consumers."""
         passed = (self._left | {*self._places()}) - {*self.resting_places()}
         seen = {place for place in passed if place in self._left or place.location.role is not Role.STORED}
+        found = {(place.workload, place.location.name) for place in (*self._left, *self._places())}
+        emptied = (place for place in pushed_to if (place.workload, place.location.name) not in found)
+        seen.update(place for place in emptied if place.location.role is not Role.TRANSIENT)
         consumed = (key for key, backlog in self.backlogs.items() if backlog.consumers)
         return sorted(seen | {DataPlace(broker, Location("queue", name, Role.QUEUED)) for broker, name in consumed})
 

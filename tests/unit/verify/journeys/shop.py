@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -91,6 +92,7 @@ class Shop:
         if encoded.body:
             self.posted.append(note := json.loads(encoded.body)["note"])
             self.jobs.append(note)
+            self.sleep_s(0.0)
             return HttpResponse(status=202, body=json.dumps({"number": len(self.posted)}).encode())
         note = encoded.target.partition("?note=")[2]
         shown = [order for order in self.orders[-self.listed :] if note in order]
@@ -104,6 +106,9 @@ class Shop:
         if not self.is_broker:
             lists |= {JOBS: self.jobs, TAKEN: self.taken}
         return {place: Counter(entries) for place, entries in lists.items() if entries}
+
+    def watching_pushes(self, _prefix: str) -> Any:
+        return nullcontext(set() if self.is_broker else {JOBS, ORDERS, LOG})
 
     def backlogs(self) -> Any:
         return {(STORE, "jobs"): Backlog("jobs", len(self.jobs), len(self.taken), 1)} if self.is_broker else {}

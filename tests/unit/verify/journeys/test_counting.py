@@ -191,3 +191,8 @@ def test_a_worker_that_drops_jobs_when_it_is_killed_also_explains_a_loss_in_an_o
     drilled.drill("pod killed", [WORKER], _drop_jobs)
     (lost,) = (result for result in drilled.results() if result.status == "FAIL")
     assert (lost.subject, lost.facts.drills, lost.facts.faulted) == (WORKER, ("outage", "pod killed"), (STORE,))
+
+
+def test_a_queue_that_is_empty_at_each_search_is_on_the_path_all_the_same():
+    baseline = Drilled(Shop(job_s=0.0)).baseline
+    assert (baseline.stores, baseline.queues) == ([ORDERS], [JOBS])
