@@ -99,7 +99,9 @@ class _Staging:
             str(self.folder / "reports"),
             *options,
         ]
-        return subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        return subprocess.Popen(
+            command, cwd=self.folder, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+        )
 
     def verify(self, *options: str) -> tuple[int, str]:
         with self.start("--context", "staging", *options) as process:

@@ -23,6 +23,7 @@ from sim.clock import SystemClock
 from sim.support.waiting import poll
 from tests.docker.client_manifests import LIVE, PAUSE, READY, REDIS, Object, job, redis, web, write_manifests
 from tests.docker.deadlines import DEADLINE_S
+from tests.docker.journey_manifests import journey_in, shop_with_worker
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
 from tests.recordings.kept_runs import keep_run
@@ -256,6 +257,22 @@ def test_it_finds_outages_and_its_jobs_never_reach_production(theirs: _Theirs) -
     for note in ("ClusterRole not applied", "Ingress not applied", "egress narrowed", "hostNetwork dropped"):
         assert note in said
     assert_judged_alike(theirs.folder / "reports/verify/latest", 1, "def wait_for_redis")
+
+
+def test_a_journey_runs_in_the_namespaces_that_it_has_created(theirs: _Theirs, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("SIM_PROJECT", raising=False)
+    (theirs.folder / "sim.toml").write_text("\n".join(journey_in(name, reads=False) for name in ("early", "healthy")))
+    objects = [*shop_with_worker("early", "takes-jobs-early"), *shop_with_worker("healthy", "")]
+
+    code, said = theirs.verify(objects, "--only", "3,5", "--drills", "kill,delete")
+
+    assert code == 1, said
+    results = json.loads((theirs.folder / "reports/verify/latest/verify.json").read_text())["results"]
+    of_journeys = {(each["rule"], each["subject"], each["status"]) for each in results if "journey" in each["rule"]}
+    assert {each for each in of_journeys if each[2] != "PASS"} == {
+        ("journey-loses-writes", "Deployment early/worker", "FAIL")
+    }
+    assert ("journey-loses-writes", "Deployment healthy/worker", "PASS") in of_journeys
 
 
 def test_what_the_cluster_lacks_or_has_already_is_refused_before_anything_is_created(theirs: _Theirs) -> None:

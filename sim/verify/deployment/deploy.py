@@ -72,6 +72,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
             _find_existing(context, platform)
         try_services(platform)
         yield platform
+        context.say("cleaning up")
 
 
 def _deploy(context: Verification, platform: Deployed) -> None:
