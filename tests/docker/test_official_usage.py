@@ -20,7 +20,7 @@ from sim.servers.object_store.ledger import s3_server
 from sim.servers.postgresql.ledger import _session as postgresql_session
 from sim.servers.rabbitmq.amqp import AmqpLogin, dial
 from sim.servers.redis.connection import Connection
-from sim.servers.usage import Backlog, IdSearch, Location, Role
+from sim.servers.usage import IdSearch, Location, Role
 from sim.servers.usage_access import LogLine, PodAccess, Rejections, Waits
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_official_images import _answer, _started
@@ -237,6 +237,14 @@ def test_postgresql_is_searched_in_every_database_and_tells_of_its_clients():
         assert known[0].address == usage.sessions(pod)[0].address
 
 
+def _counts(backlogs):
+    return {backlog.queue: (backlog.waiting, backlog.in_flight, backlog.consumers) for backlog in backlogs}
+
+
+def _positions(backlogs):
+    return {backlog.queue: backlog.position for backlog in backlogs}
+
+
 @pytest.mark.parametrize("reference", ["rabbitmq:3.12-management", "rabbitmq:4.0-management"])
 def test_rabbitmq_tells_its_backlogs_at_once_and_who_consumes_them(reference):
     usage = _usage("rabbitmq")
@@ -255,17 +263,24 @@ def test_rabbitmq_tells_its_backlogs_at_once_and_who_consumes_them(reference):
                 link.consume(queue, prefetch=1, timeout_s=DEADLINE_S)
             assert link.pump(lambda: len(link.received) == 2, DEADLINE_S)
 
-            backlogs = {Backlog(queue, waiting=2, in_flight=1, consumers=1) for queue in ("classic", "quorum")}
-            assert set(usage.backlogs(pod)) == backlogs
+            backlogs = {"classic": (2, 1, 1), "quorum": (2, 1, 1)}
+            assert _counts(usage.backlogs(pod)) == backlogs
             (session,) = usage.sessions(pod)
             assert (session.waits, session.queues, session.heartbeat_s) == (Waits.JOBS, ("classic", "quorum"), 60)
             assert usage.contents(pod).counts == {"queue": 2, "message": 6}
 
             by_api = replace(pod, command=None)
-            assert _soon(lambda: set(usage.backlogs(by_api)) == backlogs)
+            assert _soon(lambda: _counts(usage.backlogs(by_api)) == backlogs)
             assert _soon(
                 lambda: [(one.port, one.queues) for one in usage.sessions(by_api)] == [(session.port, session.queues)]
             )
+
+            for queue in backlogs:
+                before = _positions(usage.backlogs(pod))
+                link.send("", queue, b"", persistent=True, headers=None)
+                assert link.pump(lambda before=before: _positions(usage.backlogs(pod)) != before, DEADLINE_S)
+                assert _positions(usage.backlogs(pod)) == before | {queue: before[queue] + 1}
+            assert _soon(lambda: _positions(usage.backlogs(by_api)) == {"classic": 4, "quorum": 4})
 
         assert not usage.rejections(pod).known
         assert _is_recognised("rabbitmq", _fail_to_log_in("rabbitmq", login))

@@ -26,16 +26,19 @@ _Row = Mapping[str, Any]
 
 _API_TIMEOUT_S = 30.0
 # Each row has the names of the management API. A quorum queue's statistics are as old as there, so its leader is asked.
+# The position is that in its Raft log, or a classic queue's next sequence number.
 _QUEUES = """
 [begin
    {resource, Vhost, queue, Name} = amqqueue:get_name(Q),
    Counts = try
      rabbit_quorum_queue = amqqueue:get_type(Q),
      Leader = amqqueue:get_pid(Q),
-     {ok, {_, {Ready, Consumers}}, _} = ra:leader_query(Leader, fun rabbit_fifo:query_stat/1, 2000),
+     {ok, {{Index, _}, {Ready, Consumers}}, _} = ra:leader_query(Leader, fun rabbit_fifo:query_stat/1, 2000),
      {ok, {_, Taken}, _} = ra:leader_query(Leader, fun rabbit_fifo:query_messages_checked_out/1, 2000),
-     [{messages_ready, Ready}, {messages_unacknowledged, Taken}, {consumers, Consumers}]
-   catch _:_ -> rabbit_amqqueue:info(Q, [messages_ready, messages_unacknowledged, consumers])
+     [{messages_ready, Ready}, {messages_unacknowledged, Taken}, {consumers, Consumers}, {position, Index}]
+   catch _:_ ->
+     Next = (catch proplists:get_value(next_seq_id, element(2, hd(rabbit_amqqueue:info(Q, [backing_queue_status]))))),
+     [{position, Next} | rabbit_amqqueue:info(Q, [messages_ready, messages_unacknowledged, consumers])]
    end,
    maps:from_list([{name, Name}, {vhost, Vhost}, {auto_delete, amqqueue:is_auto_delete(Q)},
      {exclusive, is_pid(amqqueue:get_exclusive_owner(Q))},
@@ -88,7 +91,11 @@ def _backlogs(pod: PodAccess) -> list[Backlog]:
     (queues,) = _listed(pod, "queues")
     return [
         Backlog(
-            queue.label, row.get("messages_ready", 0), row.get("messages_unacknowledged", 0), row.get("consumers", 0)
+            queue.label,
+            waiting=row.get("messages_ready", 0),
+            in_flight=row.get("messages_unacknowledged", 0),
+            consumers=row.get("consumers", 0),
+            position=row.get("position", row.get("message_stats", {}).get("publish", 0)),
         )
         for row in queues
         for queue in lasting(row)

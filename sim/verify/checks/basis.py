@@ -59,6 +59,8 @@ class _Work:
     def _has_passed(self, journey: JourneyTried, subject: str) -> bool:
         if subject in journey.entries or any(store.workload == subject for store in journey.stores):
             return True
+        if self._consumes(journey, subject, by_name=True):
+            return True
         takers = [worker for worker in journey.workers if self._may_have_taken(journey, worker)]
         consumers = [worker for worker in takers if self._consumes(journey, worker)]
         return (consumers or takers) == [subject]  # of several, sim cannot tell which one did the work
@@ -70,9 +72,10 @@ class _Work:
         passed |= {store.workload for store in journey.stores} - of_entries
         return not passed.isdisjoint(self._servers_of(worker)) and not self._rejected_by(worker)
 
-    def _consumes(self, journey: JourneyTried, worker: str) -> bool:
+    def _consumes(self, journey: JourneyTried, worker: str, *, by_name: bool = False) -> bool:
+        """Whether it waits at one of the journey's queues. Unless ``by_name``, the server need not tell at which."""
         return any(
-            session.is_consumer and (not session.queues or queue.location.name in session.queues)
+            session.is_consumer and (queue.location.name in session.queues or not (session.queues or by_name))
             for session in self._sessions
             for queue in journey.queues
             if (session.target, session.server) == (worker, queue.workload)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import statistics
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 
@@ -52,6 +52,7 @@ def try_journey(writer: Writer, recorder: Recorder, *, has_workers: bool, caches
     session = writer.session
     site, journey = session.browser.site, session.browser.journey
     setup_failures = session.set_up()
+    backlogs_before = site.backlogs()
     with site.watching_pushes(writer.prefix) as pushed_to:
         acknowledged_as = _send_first_writes(writer, recorder, setup_failures)
     reader = ReadCounter(session, journey.read) if journey.read else None
@@ -69,7 +70,7 @@ def try_journey(writer: Writer, recorder: Recorder, *, has_workers: bool, caches
         counter=reader or StoreCounter(site, writer.prefix, stores),
         usual={source: arrivals.usual(source) for source in sources},
         stores=stores,
-        queues=arrivals.queues(pushed_to),
+        queues=sorted([*arrivals.queues(pushed_to), *arrivals.queues_of_brokers(backlogs_before)]),
         idle={key: backlog for key, backlog in arrivals.backlogs.items() if backlog.consumers or not backlog.waiting},
         latency_s=max(arrivals.changed_s.values()) - arrivals.began_s,
         rate_per_s=arrivals.rate_per_s(),
@@ -193,15 +194,21 @@ class _Arrivals:
         """Whether some of the writes are still on their way to a further place."""
         return any(self._work_in_brokers()) or len(self._places()) > len(self.resting_places())
 
-    def queues(self, pushed_to: Collection[DataPlace]) -> list[DataPlace]:
-        """The places that the writes were seen to pass, and the brokers' queues that have consumers."""
+    def queues(self, pushed_to: Collection[DataPlace]) -> set[DataPlace]:
+        """The places that the writes were seen to pass."""
         passed = (self._left | {*self._places()}) - {*self.resting_places()}
         seen = {place for place in passed if place in self._left or place.location.role is not Role.STORED}
         found = {(place.workload, place.location.name) for place in (*self._left, *self._places())}
         emptied = (place for place in pushed_to if (place.workload, place.location.name) not in found)
         seen.update(place for place in emptied if place.location.role is not Role.TRANSIENT)
-        consumed = (key for key, backlog in self.backlogs.items() if backlog.consumers)
-        return sorted(seen | {DataPlace(broker, Location("queue", name, Role.QUEUED)) for broker, name in consumed})
+        return seen
+
+    def queues_of_brokers(self, before: Backlogs) -> Iterator[DataPlace]:
+        """Those with consumers that have got a message for each write. A broker's messages cannot be searched."""
+        for (broker, name), backlog in self.backlogs.items():
+            earlier = before[broker, name].position if (broker, name) in before else 0
+            if backlog.consumers and backlog.position - earlier >= len(self.ids):
+                yield DataPlace(broker, Location("queue", name, Role.QUEUED))
 
     def rate_per_s(self) -> float:
         """The rate that the application keeps up with. Writes that arrive in a batch are no sign of a slow worker."""

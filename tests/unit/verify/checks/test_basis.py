@@ -56,6 +56,7 @@ def connected(workload, **detail):
     return seen(ops.CONNECTED, workload, server=subject(REDIS), **detail)
 
 
+AT_JOBS = {"is_consumer": True, "queues": ["jobs"]}
 PROBE = get("/healthz", 200, probe=True)
 REJECTED = seen(ops.LOGIN_REJECTED, WEB, ok=False, server=subject(REDIS), count=9)
 
@@ -88,6 +89,10 @@ def test_the_basis_is_the_most_that_was_seen(history, basis, words) -> None:
         ([journey(WORKER, queues=[JOBS])], {"web", "worker"}),
         ([journey(WORKER, CLOCK, queues=[JOBS])], {"web"}),
         ([journey(WORKER, CLOCK, queues=[JOBS]), connected(WORKER, is_consumer=True)], {"web", "worker"}),
+        (
+            [journey(WORKER, CLOCK, queues=[JOBS]), *(connected(each, **AT_JOBS) for each in (WORKER, CLOCK))],
+            {"web", "worker", "clock"},
+        ),
     ],
 )
 def test_a_worker_is_credited_only_with_writes_that_it_must_have_taken(history, written_through) -> None:
