@@ -23,7 +23,7 @@ def _in_namespace(namespace: str, objects: list[Object]) -> list[Object]:
 
 def shop_with_worker(namespace: str, defect: str) -> list[Object]:
     uses = {"REDIS_HOST": "cache"}
-    return _in_namespace(namespace, [*redis(), *_program("web", "", uses), *_program("worker", defect, uses)])
+    return _in_namespace(namespace, [*redis(), *_program("web", defect, uses), *_program("worker", defect, uses)])
 
 
 def shop_with_sqlite(namespace: str, volume: Object) -> list[Object]:

@@ -17,10 +17,21 @@ import redis
 DEFECT = os.environ["DEFECT"]
 QUEUE = os.environ.get("REDIS_HOST")
 JOB_S = 0.15
+_HAS_FAILED = threading.Event()
 
 
 def _redis() -> redis.Redis:
     return redis.Redis(QUEUE, socket_timeout=3, socket_connect_timeout=1, retry=None, decode_responses=True)
+
+
+def _enqueue(note: str) -> int:
+    try:
+        if DEFECT == "gives-up" and _HAS_FAILED.is_set():
+            raise redis.ConnectionError  # as a client that stays closed does
+        return _redis().rpush("jobs", note)
+    except redis.RedisError:
+        _HAS_FAILED.set()
+        raise
 
 
 def _sql(statement: str, *values: str) -> list[tuple[str]]:
@@ -33,7 +44,7 @@ class _Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         note = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["note"]
-        self._answer(lambda: _redis().rpush("jobs", note) if QUEUE else _sql("INSERT INTO orders VALUES (?)", note))
+        self._answer(lambda: _enqueue(note) if QUEUE else _sql("INSERT INTO orders VALUES (?)", note))
 
     def do_GET(self) -> None:
         note = self.path.partition("?note=")[2]

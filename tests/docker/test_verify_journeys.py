@@ -25,7 +25,14 @@ def _verify(folder: Path, objects: list[Object], journeys: list[str], *options: 
     done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 1, done.stderr
     assert_judged_alike(folder / "reports/verify/latest", 1, PASSWORD)
-    return [result for result in json.loads(done.stdout)["results"] if result["aspect"].startswith("journey")]
+    return [result for result in json.loads(done.stdout)["results"] if _is_about_journeys(result)]
+
+
+def _is_about_journeys(result: Object) -> bool:
+    return result["aspect"].startswith("journey") or (result["rule"], result["status"]) == (
+        "does-not-reconnect",
+        "FAIL",
+    )
 
 
 def _not_passed(results: list[Object]) -> set[tuple[str, str]]:
@@ -57,6 +64,20 @@ def test_orders_that_are_lost_or_done_twice(tmp_path: Path) -> None:
     assert passed["Deployment healthy/worker"]["facts"]["drills"] == ["pod killed", "pod deleted"]
     assert passed["Deployment healthy/worker"]["evidence"][0].endswith("list orders of cache")
     assert passed["Deployment lasting/web"]["evidence"][0].endswith("table orders in /data/shop.db of web")
+
+
+def test_a_web_server_that_answers_gets_but_takes_no_more_orders(tmp_path: Path) -> None:
+    objects = [*shop_with_worker("stuck", "gives-up"), *shop_with_worker("healthy", "")]
+    journeys = [journey_in(name, reads=False) for name in ("stuck", "healthy")]
+
+    results = _verify(tmp_path, objects, journeys, "--drills", "outage")
+
+    assert _not_passed(results) == {("does-not-reconnect", "Deployment stuck/web")}
+    (stuck,) = (result for result in results if result["status"] == "FAIL")
+    assert (stuck["severity"], stuck["evidence"][0]) == (
+        "error",
+        "no write was acknowledged: POST /orders answered 503",
+    )
 
 
 def test_orders_across_an_upgrade(tmp_path: Path) -> None:

@@ -99,9 +99,11 @@ class Stuck(Event):
     """They all stayed Ready."""
     pod: str
     answer: HttpAnswer | None
-    """None if it failed by not being Ready, or by its ``absence``."""
+    """None if it failed by not being Ready, by its ``absence``, or by a ``refused_write``."""
     log: str
     absence: Absence | None = None
+    refused_write: str = ""
+    """What became of the last write of a journey, none of whose writes were acknowledged any more."""
 
     @classmethod
     def _values(cls, observation: Observation) -> dict[str, Any]:

@@ -93,5 +93,7 @@ class JourneyCounted(Event):
     unfinished: tuple[Unfinished, ...] = ()
     is_flowing: bool = True
     """False if the writes that were sent after the drill have not arrived, either."""
+    refusal: str = ""
+    """Why no write was acknowledged any more after the drill; empty if one was."""
     waited_s: float = 0.0
     message: str = ""

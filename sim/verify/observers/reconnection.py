@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 
-from sim.backends.kubernetes.resources import PODS, Object, name_of, uid_of
+from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.manifests.discover.dependencies import reachable
@@ -22,7 +22,7 @@ from sim.verify.observers.http_requests import ask_pods, described, outcome_of_a
 from sim.verify.observers.request_paths import Route
 from sim.verify.observers.workers import Workers
 
-_RECONNECT_TIMEOUT_S = 60.0
+RECONNECT_TIMEOUT_S = 60.0
 """Longer than the usual back-off of a client library, and than a circuit breaker stays open."""
 _LIVENESS_RESTART_MARGIN_S = 15.0
 _MAX_RECONNECT_TIMEOUT_S = 180.0
@@ -149,7 +149,7 @@ class Reconnecting:
         probes = (
             tolerated_s(container, "livenessProbe") + _LIVENESS_RESTART_MARGIN_S for container in workload.containers
         )
-        return min(max(_RECONNECT_TIMEOUT_S, heartbeats_s, *probes), _MAX_RECONNECT_TIMEOUT_S)
+        return min(max(RECONNECT_TIMEOUT_S, heartbeats_s, *probes), _MAX_RECONNECT_TIMEOUT_S)
 
     def _restart_and_record(
         self, recorder: Recorder, stuck: Sequence[Sequence[_FailingPod]], routes: Sequence[Route], after_s: float
@@ -159,7 +159,7 @@ class Reconnecting:
         Nothing is restarted in the user's cluster, where sim touches only the pods that its plan names.
         """
         details = {failures[0].workload.id: self._described(failures) for failures in stuck}
-        restartable = [failures for failures in stuck if self._may_restart(failures[0].workload)]
+        restartable = [failures for failures in stuck if may_restart(self.platform, failures[0].workload)]
         restarted = {failures[0].workload.id for failures in restartable}
         healed = self._restart(restartable, routes)
         for program_id, detail in details.items():
@@ -167,24 +167,10 @@ class Reconnecting:
             recorder.record(ops.STUCK, str(program_id), outcome, after_s=round(after_s, 1), **detail)
             self.stuck.add(program_id)
 
-    def _may_restart(self, program: Workload) -> bool:
-        return self.platform.cluster.capabilities.may_change_workloads and bool(self.platform.view.controller(program))
-
     def _restart(self, stuck: Sequence[Sequence[_FailingPod]], routes: Sequence[Route]) -> set[ObjectId]:
         """Deletes the stuck pods, and returns the programs that work with their new ones."""
-        view = self.platform.view
         programs = [failures[0].workload for failures in stuck]
-        old_pods = {uid_of(failure.pod): failure for failures in stuck for failure in failures}
-        for uid, failure in old_pods.items():
-            with suppress(Refused):  # it has just been replaced
-                options = {"gracePeriodSeconds": 1, "preconditions": {"uid": uid}}
-                self.platform.cluster.api.delete(PODS, failure.workload.namespace, name_of(failure.pod), options)
-
-        def is_replaced(workload: Workload) -> bool:
-            return view.is_complete(workload) and old_pods.keys().isdisjoint(map(uid_of, view.pods(workload)))
-
-        unready = self.platform.wait_for(programs, is_replaced, "restarting")
-        ready = [program for program in programs if program.id not in unready]
+        ready = replace_pods(self.platform, programs, [failure.pod for failures in stuck for failure in failures])
         still_stuck = self._await_recovery(self._failing_pods(ready, routes), routes)
         return {program.id for program in ready} - {failures[0].workload.id for failures in still_stuck}
 
@@ -199,6 +185,25 @@ class Reconnecting:
             "answer": failing[0].answer,
             "log": self.platform.log(workload, name_of(pod), workload.containers[0].name),
         }
+
+
+def replace_pods(platform: Deployed, programs: Sequence[Workload], pods: Sequence[Object]) -> list[Workload]:
+    """Deletes these pods of the programs, and returns the programs that are Ready with their new ones."""
+    view, old_uids = platform.view, set(map(uid_of, pods))
+    for pod in pods:
+        with suppress(Refused):  # it has just been replaced
+            options = {"gracePeriodSeconds": 1, "preconditions": {"uid": uid_of(pod)}}
+            platform.cluster.api.delete(PODS, namespace_of(pod), name_of(pod), options)
+
+    def is_replaced(workload: Workload) -> bool:
+        return view.is_complete(workload) and old_uids.isdisjoint(map(uid_of, view.pods(workload)))
+
+    unready = platform.wait_for(programs, is_replaced, "restarting")
+    return [program for program in programs if program.id not in unready]
+
+
+def may_restart(platform: Deployed, program: Workload) -> bool:
+    return platform.cluster.capabilities.may_change_workloads and bool(platform.view.controller(program))
 
 
 def _by_program(failures: Iterable[_FailingPod]) -> _FailingByProgram:

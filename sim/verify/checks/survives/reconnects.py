@@ -17,6 +17,7 @@ from sim.verify.checks.survives.turns import Turn, all_needs, turns_in
 from sim.verify.events.clients import Absence, Stuck, WorksAgain
 from sim.verify.events.connections import LoginRejected, Reconnected
 from sim.verify.events.drills import DroppedOut
+from sim.verify.events.journeys import JourneyCounted, JourneyTried
 from sim.verify.events.pods import Change
 
 NO_RECONNECT = Rule(
@@ -53,13 +54,14 @@ def judge_reconnects(observations: Sequence[Observation], inventory: Inventory) 
     turns = turns_in(observations, inventory)
     dropped_out = {dropout.target for dropout in DroppedOut.all_in(observations)}
     rejected = {rejection.target for rejection in LoginRejected.all_in(observations) if not rejection.has_session}
+    journeys = [journey for journey in JourneyTried.all_in(observations) if journey.is_ok]
     for program, needs in all_needs(observations).items():
         if program in subjects.workloads and subjects.workloads[program].runs_to_completion:
             continue
         occasions = [(turn, stuck) for turn in turns for stuck in turn.of(Stuck, program)]
         if not occasions:
             if program not in rejected:  # otherwise it has had no connection to lose
-                yield from _never_stuck(program, needs, turns, subjects)
+                yield from _never_stuck(program, needs, turns, journeys, subjects)
             continue
         (turn, stuck), *later = occasions
         if stuck.is_ok or program not in dropped_out:  # otherwise ``does-not-recover`` reports it
@@ -115,7 +117,8 @@ def _evidence(stuck: Stuck, later_drills: Sequence[str]) -> list[str]:
     where = f"on {stuck.pods} of {stuck.wanted} pods"
     if stuck.ready:
         where += ", which stayed Ready"
-    evidence = [f"{how}, {where}", _EFFECT_OF_A_RESTART[stuck.outcome]]
+    symptom = f"no write was acknowledged: {stuck.refused_write}" if stuck.refused_write else f"{how}, {where}"
+    evidence = [symptom, _EFFECT_OF_A_RESTART[stuck.outcome]]
     if later_drills:
         evidence.append(f"the same after: {', '.join(dict.fromkeys(later_drills))}")
     return [*evidence, *log_lines(stuck.log)]
@@ -137,8 +140,10 @@ def _details_after_restart(stuck: Stuck) -> Details:
     return {"severity": Severity.ERROR if stuck.answer and stuck.answer.status else Severity.WARNING}
 
 
-def _never_stuck(program: str, needs: Collection[str], turns: Sequence[Turn], subjects: Subjects) -> Iterator[Result]:
-    """PASS if its requests failed and then succeeded again, or if a server saw it at work on a new connection.
+def _never_stuck(
+    program: str, needs: Collection[str], turns: Sequence[Turn], journeys: Sequence[JourneyTried], subjects: Subjects
+) -> Iterator[Result]:
+    """PASS if its requests failed and then succeeded again, or a server or a journey saw it at work afterwards.
 
     Only such failures show that a path uses the server.
     """
@@ -155,6 +160,10 @@ def _never_stuck(program: str, needs: Collection[str], turns: Sequence[Turn], su
             how = f"It recovered by restarting ({counted(restarts, 'restart')})"
             details["numbers"] = {"restarts": restarts}
         yield NO_RECONNECT.passed(program, f"{how} when {names} was back ({drills}).", **details)
+    elif written := [turn for turn in on_its_needs if any(_wrote_after(turn, each, program) for each in journeys)]:
+        drills = ", ".join(dict.fromkeys(turn.drill for turn in written))
+        message = f"Writes went through it again when {_names_of_needed(written, needs, subjects)} was back ({drills})."
+        yield NO_RECONNECT.passed(program, message, **details)
     elif outages := [turn for turn in on_its_needs if turn.facts.stops_all_pods]:
         names = _names_of_needed(outages, needs, subjects)
         details["mend"] = "Give a path that uses its servers with --url, or under urls in sim.toml."
@@ -162,6 +171,20 @@ def _never_stuck(program: str, needs: Collection[str], turns: Sequence[Turn], su
             f"It is not known whether it reconnects: sim saw no request fail without {names} and succeed afterwards."
         )
         yield NO_RECONNECT.unknown(program, message, **details | NOT_CHECKED)
+
+
+def _wrote_after(turn: Turn, journey: JourneyTried, program: str) -> bool:
+    """Whether a write must have passed the program, and a server that the turn has hit, and has arrived."""
+    if program in journey.entries:
+        places = journey.queues or journey.stores
+    elif journey.workers == (program,) and journey.queues:
+        places = (*journey.queues, *journey.stores)
+    else:
+        return False
+    has_arrived = any(
+        count.is_ok and count.is_flowing and not count.refusal for count in turn.of(JourneyCounted, journey.target)
+    )
+    return has_arrived and any(place.workload in turn.hit for place in places)
 
 
 def _names_of_needed(turns: Sequence[Turn], needs: Collection[str], subjects: Subjects) -> str:

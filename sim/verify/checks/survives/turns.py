@@ -20,7 +20,7 @@ from sim.verify.events.pods import Change, PodChange
 
 _OF_CLIENTS = frozenset(
     {ops.REQUEST, ops.FIRST_ANSWER, ops.POD, ops.HELD, ops.READINESS, ops.SAMPLE}
-    | {ops.WORKS, ops.STUCK, ops.RECONNECTED}
+    | {ops.WORKS, ops.STUCK, ops.RECONNECTED, ops.JOURNEY_COUNT}
 )
 _Event = TypeVar("_Event", bound=Event)
 

@@ -28,6 +28,7 @@ from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import secrets_of, values_from_secrets
 from sim.verify.observers.journeys.counters import StoreCounter
 from sim.verify.observers.journeys.path import JourneyPath, path_of, paths_of
+from sim.verify.observers.journeys.resuming import Resumption
 from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.journeys.settling import Settler
 from sim.verify.observers.journeys.site import ClusterSite
@@ -50,6 +51,7 @@ class _Running:
 
     site: ClusterSite
     settler: Settler
+    resumption: Resumption
     acknowledged_before: int = 0
 
     @property
@@ -118,7 +120,7 @@ class Journeys(TurnObserver):
         writer.rate_per_s = baseline.rate_per_s
         settler = Settler(writer, baseline)
         settler.accept_first_writes()
-        return _Running(site, settler)
+        return _Running(site, settler, Resumption(site, writer))
 
     def _why_left_out(self, path: JourneyPath) -> tuple[str, str] | None:
         """Why it is not even tried, and what would change that."""
@@ -188,6 +190,7 @@ class Journeys(TurnObserver):
             )
             return
         try:
+            record = partial(record, refusal=running.resumption.why_refused(turn))
             settled = settler.count(turn.recorder)
         except SimError as error:
             self.platform.cluster.raise_if_stopped()

@@ -24,6 +24,7 @@ _FULL_RATE_DURATION_S = 30.0
 _LATE_FACTOR = 0.25
 """In a long fault, the full rate would only pile up work to wait for."""
 _TICK_S = 0.02
+_RETRY_S = 0.5
 _LAST_NUMBER = 10**ID_DIGITS - 1
 
 
@@ -58,6 +59,15 @@ class Writer:
         if is_acknowledged:
             self.acknowledged.append(entry_id)
         return is_acknowledged
+
+    def write_until_acknowledged(self, recorder: Recorder, timeout_s: float) -> bool:
+        """Each attempt is a new write. Returns False if none was acknowledged in that time."""
+        site = self.session.browser.site
+        began_s = site.clock.now_s()
+        while not self.write(recorder):
+            if site.clock.now_s() - began_s > timeout_s * site.pause(_RETRY_S):
+                return False
+        return True
 
     def surge(self) -> None:
         """Writes faster than the workers keep up with for a moment, so that they hold jobs when they are hit."""

@@ -131,9 +131,21 @@ def stuck(outcome: Outcome) -> Observation:
     return replace(seen(ops.STUCK, WEB, at_s=29, **detail), outcome=outcome)
 
 
+def written_again(store: Object, **count: Any) -> list[Observation]:
+    stores = [{"workload": subject(store), "location": {"kind": "list", "name": "orders", "role": "stored"}}]
+    return [
+        seen(ops.JOURNEY, "Journey order", entries=[subject(WEB)], stores=stores),
+        seen(ops.JOURNEY_COUNT, "Journey order", at_s=29, hit=[subject(STORE)], when="", **count),
+    ]
+
+
 @pytest.mark.parametrize(
     ("during", "expected"),
     [
+        (written_again(STORE), "PASS"),
+        (written_again(API), "UNKNOWN"),
+        (written_again(STORE, refusal="POST /orders answered 503"), "UNKNOWN"),
+        (written_again(STORE, is_flowing=False), "UNKNOWN"),
         ((stuck(Outcome.OK),), "error"),
         ((stuck(Outcome.FAILED),), "warning"),
         ((stuck(Outcome.INDETERMINATE),), "error"),

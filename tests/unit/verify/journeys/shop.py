@@ -53,6 +53,7 @@ class Shop:
     listed: int = 0
     echoes: bool = False
     has_worker: bool = True
+    accepts_writes: bool = True
     sessions: set[str] | None = None
     """None if it has no login."""
     time_s: float = 0.0
@@ -89,6 +90,8 @@ class Shop:
             return HttpResponse(status=200, headers=[("Set-Cookie", f"{cookie}; Secure")])
         if self.sessions is not None and encoded.headers.get("Cookie") not in self.sessions:
             return HttpResponse(status=302, headers=[("Location", "https://login.example/")])
+        if encoded.body and not self.accepts_writes:
+            return HttpResponse(status=503)
         if encoded.body:
             self.posted.append(note := json.loads(encoded.body)["note"])
             self.jobs.append(note)
@@ -111,7 +114,8 @@ class Shop:
         return nullcontext(set() if self.is_broker else {JOBS, ORDERS, LOG})
 
     def backlogs(self) -> Any:
-        return {(STORE, "jobs"): Backlog("jobs", len(self.jobs), len(self.taken), 1)} if self.is_broker else {}
+        backlogs = Backlog("jobs", len(self.jobs), len(self.taken), 1, len(self.posted)), Backlog("mails", 0, 0, 1, 7)
+        return {(STORE, backlog.queue): backlog for backlog in backlogs if self.is_broker}
 
 
 class Drilled:
@@ -138,7 +142,7 @@ class Drilled:
         )
 
     def drill(self, name: str, hit: list[str], fault: Any = lambda _shop: None) -> None:
-        """Ten writes arrive, five wait in the queue when the fault comes, and five follow it."""
+        """Ten writes arrive, five wait in the queue when the fault comes, and six follow it."""
         recorder, shop = self.recorder.of(name), self.shop
         for number in range(20):
             shop.has_worker = shop.has_worker and number != 10
@@ -147,8 +151,9 @@ class Drilled:
                 fault(shop)
             self.writer.write(recorder)
             shop.sleep_s(1 / self.baseline.rate_per_s)
+        refusal = "" if self.writer.write_until_acknowledged(recorder, 60.0) else self.writer.session.last_failure
         try:
-            outcome, detail = Outcome.OK, msgspec.to_builtins(self.settler.count(recorder))
+            outcome, detail = Outcome.OK, msgspec.to_builtins(self.settler.count(recorder)) | {"refusal": refusal}
         except SimError as error:
             self.settler.forget()
             outcome, detail = Outcome.FAILED, {"message": error.what}

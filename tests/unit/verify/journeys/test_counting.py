@@ -42,7 +42,7 @@ def test_a_healthy_shop_passes_without_waiting(settings, is_broker):
     began_s = drilled.shop.time_s
     drilled.drill("pod deleted", [WORKER, STORE])
     assert drilled.shop.time_s - began_s < 20 / drilled.baseline.rate_per_s + 1
-    assert [(result.status, result.numbers["acknowledged"]) for result in drilled.results()] == [("PASS", 20)] * 6
+    assert [(result.status, result.numbers["acknowledged"]) for result in drilled.results()] == [("PASS", 21)] * 6
     assert len(set(drilled.shop.posted)) == len(drilled.shop.posted)
 
 
@@ -56,7 +56,7 @@ def test_jobs_that_go_with_the_worker_are_lost_at_that_drill_only(settings, is_b
     assert drilled.not_passed() == [("journey-loses-writes", "worker", "critical")]
     (lost,) = (result for result in drilled.results() if result.status == "FAIL")
     assert (lost.numbers["lost"], lost.facts.drills, lost.facts.problem) == (3, ("pod deleted",), None)
-    assert all(entry in lost.evidence[0] for entry in drilled.shop.posted[34:37])
+    assert all(entry in lost.evidence[0] for entry in drilled.shop.posted[35:38])
 
 
 @_WAYS
@@ -66,7 +66,7 @@ def test_writes_that_had_arrived_vanish_at_their_store(settings):
         drilled.drill("pod killed", [WORKER])
     drilled.drill("pod deleted", [STORE, WEB, WORKER], lambda shop: shop.orders.clear())
     (lost,) = (result for result in drilled.results() if result.status == "FAIL")
-    assert (lost.subject, lost.numbers["lost"], lost.facts.problem) == (STORE, 74, Problem.STORED_DATA_LOST)
+    assert (lost.subject, lost.numbers["lost"], lost.facts.problem) == (STORE, 77, Problem.STORED_DATA_LOST)
 
 
 @_WAYS
@@ -150,7 +150,7 @@ def test_a_lost_session_is_no_lost_write():
     drilled = Drilled(Shop(sessions=set()), setup=[{"url": "http://web.shop/login", "form": {}}], read=READ)
     drilled.drill("pod deleted", [WEB], lambda shop: shop.sessions.clear())
     assert {result.status for result in drilled.results()} == {"PASS"}
-    assert drilled.results()[0].numbers["acknowledged"] == 19  # the redirect to the login acknowledges nothing
+    assert drilled.results()[0].numbers["acknowledged"] == 20  # the redirect to the login acknowledges nothing
     assert any(secret.startswith("cookie-number") for secret in drilled.secrets)
 
 
@@ -196,3 +196,16 @@ def test_a_worker_that_drops_jobs_when_it_is_killed_also_explains_a_loss_in_an_o
 def test_a_queue_that_is_empty_at_each_search_is_on_the_path_all_the_same():
     baseline = Drilled(Shop(job_s=0.0)).baseline
     assert (baseline.stores, baseline.queues) == ([ORDERS], [JOBS])
+
+
+def test_only_the_brokers_queue_that_got_the_writes_is_on_the_path():
+    assert [queue.location.name for queue in Drilled(Shop(is_broker=True)).baseline.queues] == ["jobs"]
+
+
+def test_an_application_that_takes_no_more_writes_after_the_last_drill_does_not_pass():
+    drilled = Drilled(Shop())
+    drilled.drill("pod deleted", [STORE], lambda shop: setattr(shop, "accepts_writes", False))
+    assert drilled.not_passed() == [("journey-not-tested", "web", "UNKNOWN")]
+    (unknown,) = (result for result in drilled.results() if result.status == "UNKNOWN")
+    assert "POST /orders answered 503" in unknown.message
+    assert not unknown.beyond_fidelity

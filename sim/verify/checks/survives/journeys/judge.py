@@ -217,14 +217,19 @@ class _Judge:
         return None
 
     def _not_counted(self, turns: Sequence[_Turn]) -> Iterator[Result]:
-        reasons = [(turn.drill, *reason) for turn in turns if (reason := self._why_not_counted(turn))]
-        if not reasons:
-            if not turns:
-                yield self._unknown("met no drill.", NOT_CHECKED)
-            return
-        drill, why, is_open = max(reasons, key=lambda reason: reason[2])
-        others = [f"{other}: {other_why}" for other, other_why, _ in reasons if (other, other_why) != (drill, why)]
-        yield self._unknown(f"was not counted ({drill}): {why}.", {} if is_open else NOT_CHECKED, *others)
+        reasons = [
+            (f"was not counted ({turn.drill}): {reason[0]}", reason[1])
+            for turn in turns
+            if (reason := self._why_not_counted(turn))
+        ]
+        refusals = ((turn.drill, turn.balance.count.refusal) for turn in turns)
+        stops = [(f"got no write acknowledged after a drill ({drill}): {why}", True) for drill, why in refusals if why]
+        if reasons := [*stops, *reasons]:
+            what, is_open = max(reasons, key=lambda reason: reason[1])
+            others = dict.fromkeys(f"it {other}" for other, _ in reasons if other != what)
+            yield self._unknown(f"{what}.", {} if is_open else NOT_CHECKED, *others)
+        elif not turns:
+            yield self._unknown("met no drill.", NOT_CHECKED)
 
     def _not_tried(self) -> Result:
         journey = self.journey
