@@ -52,7 +52,6 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_dropped,
     judge_stopping,
     judge_reconnects,
-    judge_logins,
     judge_cascades,
     judge_readiness,
     judge_cold_start,
@@ -63,9 +62,10 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_replica_writes,
     judge_power_loss,
     judge_memory,
-    judge_journeys,
 )
 """The checks of step 5. Each gets what all drills have recorded, and how the workloads started."""
+_CHECKS_OF_OWN_USE = (judge_logins, judge_journeys)
+"""Their results say nothing of another workload of the same shape, which has other accounts and other writes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,6 +134,7 @@ def _judge_drills(evidence: Evidence) -> Iterator[Result]:
 
 def _judge_drills_and_same_shapes(inventory: Inventory, drilled: Sequence[Observation]) -> list[Result]:
     results = judge_with_same_shapes(partial(_run_drill_checks, drilled), drilled, inventory)
+    results += (result for check in _CHECKS_OF_OWN_USE for result in check(drilled, inventory))
     return ranked_by_contents(results, drilled, inventory)
 
 

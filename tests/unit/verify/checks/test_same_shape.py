@@ -7,8 +7,9 @@ from dataclasses import replace
 import pytest
 
 from sim.history import Observation
-from sim.result import Result
+from sim.result import Result, Step
 from sim.verify.checks.coverage import coverage_of
+from sim.verify.checks.judge import Evidence, judge_step
 from sim.verify.checks.survives.same_shape import judge_with_same_shapes
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
@@ -50,6 +51,16 @@ def test_a_twin_of_a_server_without_evidence_is_unknown() -> None:
     assert [(each.status, each.subject) for each in results] == [
         ("UNKNOWN", subject(each)) for each in (DATABASE, TWIN)
     ]
+
+
+def test_a_twin_gets_no_result_about_the_logins_or_the_journeys_of_the_other() -> None:
+    rejected = seen(ops.LOGIN_REJECTED, DATABASE, ok=False, part=ops.SURVIVES, server=subject(TWIN), count=9)
+    journey = seen(ops.JOURNEY, "Journey order", ok=False, part=ops.SURVIVES, entries=[subject(DATABASE)])
+    evidence = Evidence([*with_ledger(loses=False), stood_for(), rejected, journey], BOTH, None)
+    results = judge_step(Step.SURVIVES, [Step.SURVIVES], evidence, finished=False)
+    assert outcomes(results, "writes-lost") == [("PASS", "db"), ("PASS", "twin")]
+    assert outcomes(results, "login-rejected") == [("error", "db")]
+    assert outcomes(results, "journey-not-tested") == [("UNKNOWN", "db")]
 
 
 def test_a_drill_that_the_twin_had_itself_is_not_copied() -> None:
