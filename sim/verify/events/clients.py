@@ -86,6 +86,14 @@ class Absence(Record):
 
 
 @dataclass(frozen=True, kw_only=True)
+class RefusedWrite(Record):
+    """The last write of a journey whose writes were no longer acknowledged. Without an answer, ``status`` is 0."""
+
+    description: str
+    status: int
+
+
+@dataclass(frozen=True, kw_only=True)
 class Stuck(Event):
     """A program that still failed long after a drill. OK if a restart of its pods helped; UNSURE without one."""
 
@@ -102,8 +110,7 @@ class Stuck(Event):
     """None if it failed by not being Ready, by its ``absence``, or by a ``refused_write``."""
     log: str
     absence: Absence | None = None
-    refused_write: str = ""
-    """What became of the last write of a journey, none of whose writes were acknowledged any more."""
+    refused_write: RefusedWrite | None = None
 
     @classmethod
     def _values(cls, observation: Observation) -> dict[str, Any]:

@@ -96,6 +96,8 @@ def _got_stuck(
         message = f"It worked before {names} was disrupted ({turn.drill}), and {still_failed} {names} was back."
     evidence = _evidence(stuck, later_drills)
     may_be_late = stuck.answer is None or stuck.answer.failure == "timeout"
+    if stuck.refused_write:
+        may_be_late = not stuck.refused_write.status
     if may_be_late and (shortage := shortage_in(turn.end)):
         return NO_RECONNECT.unknown(program, message, *evidence, shortage, **undecided_by(turn.end) | {"place": place})
     return NO_RECONNECT.failed(program, message, *evidence, **details | _details_after_restart(stuck))
@@ -117,7 +119,9 @@ def _evidence(stuck: Stuck, later_drills: Sequence[str]) -> list[str]:
     where = f"on {stuck.pods} of {stuck.wanted} pods"
     if stuck.ready:
         where += ", which stayed Ready"
-    symptom = f"no write was acknowledged: {stuck.refused_write}" if stuck.refused_write else f"{how}, {where}"
+    symptom = f"{how}, {where}"
+    if stuck.refused_write:
+        symptom = f"no write was acknowledged: {stuck.refused_write.description}"
     evidence = [symptom, _EFFECT_OF_A_RESTART[stuck.outcome]]
     if later_drills:
         evidence.append(f"the same after: {', '.join(dict.fromkeys(later_drills))}")

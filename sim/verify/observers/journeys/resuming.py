@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 
 from sim.backends.kubernetes.resources import name_of
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
+from sim.verify.events.clients import RefusedWrite
 from sim.verify.observers.clients import needs_of
 from sim.verify.observers.journeys.site import ClusterSite
 from sim.verify.observers.journeys.writer import Writer
@@ -30,19 +31,20 @@ class Resumption:
 
     def why_refused(self, turn: Disturbance) -> str:
         """Empty once a write is acknowledged. If that takes the restart of a program, it records that one as stuck."""
-        recorder = turn.recorder
+        recorder, session = turn.recorder, self.writer.session
         began_s = recorder.clock.now_s()
         if self.writer.write_until_acknowledged(recorder, _USUAL_TIMEOUT_S):
             return ""
-        self.writer.session.log_in_again()  # what its setup has created may be lost
+        session.log_in_again()  # what its setup has created may be lost
         if self.writer.write_until_acknowledged(recorder, self._timeout_s - _USUAL_TIMEOUT_S):
             return ""
         self._timeout_s = _KNOWN_TIMEOUT_S
-        refusal, after_s = self.writer.session.last_failure, recorder.clock.now_s() - began_s
+        after_s = recorder.clock.now_s() - began_s
+        refusal = RefusedWrite(description=session.last_failure, status=session.last_failure_status)
         for program in self._suspects(turn)[:_MAX_RESTARTED_PROGRAMS]:
             if self._is_healed_by_restart(program, recorder, refusal, after_s):
                 return ""
-        return refusal
+        return refusal.description
 
     def _suspects(self, turn: Disturbance) -> list[Workload]:
         """The clients of what the turn has hit, the entries first. After an upgrade, a restart would hide a defect."""
@@ -54,7 +56,9 @@ class Resumption:
         on_path = [client for client in clients if client.id in path.workloads and may_restart(platform, client)]
         return sorted(on_path, key=lambda program: program.id not in path.entries)
 
-    def _is_healed_by_restart(self, program: Workload, recorder: Recorder, refusal: str, after_s: float) -> bool:
+    def _is_healed_by_restart(
+        self, program: Workload, recorder: Recorder, refusal: RefusedWrite, after_s: float
+    ) -> bool:
         platform = self.site.platform
         pods = platform.view.ready_pods(program)
         if not pods:
@@ -73,7 +77,7 @@ class Resumption:
             ready=True,
             pod=name_of(pods[0]),
             answer={},
-            refused_write=refusal,
+            refused_write=asdict(refusal),
             log=log,
         )
         return True

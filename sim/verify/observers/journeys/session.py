@@ -53,6 +53,8 @@ class Session:
     """That of the latest write which was acknowledged."""
     last_failure: str = ""
     """Why the latest write that was not acknowledged was not."""
+    last_failure_status: int = 0
+    """The status of that failure; 0 if there was no answer."""
     has_failed_for_now: bool = False
     """That failure may pass by itself."""
     _setup_answers: dict[int, Answer] = field(default_factory=dict)
@@ -87,7 +89,9 @@ class Session:
                 self.log_in_again()
             self._write(id)
         except SimError as error:
+            answer = error.answer if isinstance(error, _StepError) else None
             self.last_failure = error.what
+            self.last_failure_status = answer.response.status if answer else 0
             self.has_failed_for_now = not isinstance(error, _StepError) or error.is_transient
             self._may_be_logged_out = not self.has_failed_for_now
             return OperationResult(id, Outcome.INDETERMINATE, error.what)

@@ -167,6 +167,15 @@ def test_on_a_busy_machine_only_an_answer_shows_that_a_program_is_stuck(answer: 
     assert outcomes(judge_reconnects(history, SHOP), "does-not-reconnect") == [(expected, "web")]
 
 
+@pytest.mark.parametrize(("status", "expected"), [(0, "UNKNOWN"), (503, "error")])
+def test_on_a_busy_machine_only_a_status_shows_that_writes_are_refused(status: int, expected: str) -> None:
+    refused = {"answer": {}, "refused_write": {"description": "POST /orders failed", "status": status}}
+    event = replace(stuck(Outcome.OK), detail={**stuck(Outcome.OK).detail, **refused})
+    results = list(judge_reconnects(turn(event, drill="outage", hit=[STORE], busy=BUSY), SHOP))
+    assert outcomes(results, "does-not-reconnect") == [(expected, "web")]
+    assert results[0].evidence[0] == "no write was acknowledged: POST /orders failed"
+
+
 def test_a_program_that_never_reconnects_is_reported_once_with_its_first_drill() -> None:
     history = [each for drill in ("pod killed", "outage") for each in turn(stuck(Outcome.OK), drill=drill, hit=[STORE])]
     (found,) = judge_reconnects(history, SHOP)
