@@ -26,6 +26,7 @@ from sim.verify.events.drill_facts import DrillFacts
 _MAX_LIMIT_BYTES = 2**30
 """It is this machine's memory that is filled."""
 _FILL_TO_LIMIT_RATIO = 1.25
+_CONNECT_TIMEOUT_S = 5.0
 _FILL_TIMEOUT_S = 60.0
 _STATUS_UPDATE_TIMEOUT_S = 30.0
 _SIGKILL = 137
@@ -58,6 +59,9 @@ def _fill(attempt: Attempt, filler: Filler, most_bytes: float) -> _Filling:
     filling = _Filling()
     ends_s = clock.now_s() + _FILL_TIMEOUT_S
     try:
+        # The first connection may fail on its way through the relay, which says nothing about the server.
+        filling.last = poll(filler.add, clock, deadline_s=_CONNECT_TIMEOUT_S, retry=Unreachable)
+        filling.written_bytes = filling.last.added_bytes
         while filling.written_bytes < most_bytes and not filling.last.refused and clock.now_s() < ends_s:
             filling.last = filler.add()
             filling.written_bytes += filling.last.added_bytes

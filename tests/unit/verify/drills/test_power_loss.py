@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from itertools import count
 from types import SimpleNamespace
 
 import pytest
 
 from sim.backends.power_loss import NoDiskError
 from sim.clock import SystemClock
-from sim.errors import RigError
+from sim.errors import RigError, Unreachable
+from sim.servers.ledger_store import Fullness
 from sim.verify.drills import memory, power_loss
 from sim.verify.drills.drill import Attempt, Target
 from tests.unit.samples.stores_sample import on_pvc, server_of
@@ -54,3 +56,17 @@ def test_only_a_host_without_loop_devices_leaves_it_out(error, left_out):
     hit = power_loss.DRILL.inject(attempt)[server.workload.id]
 
     assert (hit.refusal.strip(), hit.left_out, hit.is_over(), closed) == (error.what, left_out, True, [True])
+
+
+@pytest.mark.parametrize(("failing", "written_bytes", "is_silent"), [(1, 30, False), (2, 10, True)])
+def test_only_the_first_connection_of_a_filler_is_tried_again(failing, written_bytes, is_silent):
+    calls = count(1)
+
+    def add():
+        if next(calls) == failing:
+            raise Unreachable("cache gave no answer.")
+        return Fullness(10, 0, 0)
+
+    attempt = SimpleNamespace(recorder=SimpleNamespace(clock=SystemClock()))
+    filling = memory._fill(attempt, SimpleNamespace(add=add, clear=lambda: None), most_bytes=30)
+    assert (filling.written_bytes, bool(filling.silence)) == (written_bytes, is_silent)
