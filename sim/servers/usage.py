@@ -75,5 +75,5 @@ class Backlog:
     waiting: int
     in_flight: int
     consumers: int
-    position: int
-    """Grows by at least one with each message that the queue gets, also if that is consumed at once."""
+    position: int | None
+    """Grows with each message that the queue gets, also if that is consumed at once. None if unknown."""

@@ -281,6 +281,8 @@ def test_rabbitmq_tells_its_backlogs_at_once_and_who_consumes_them(reference):
                 assert link.pump(lambda before=before: _positions(usage.backlogs(pod)) != before, DEADLINE_S)
                 assert _positions(usage.backlogs(pod)) == before | {queue: before[queue] + 1}
             assert _soon(lambda: _positions(usage.backlogs(by_api)) == {"classic": 4, "quorum": 4})
+            link._channel.basic_consume("classic", lambda *_: None, auto_ack=True)
+            assert link.pump(lambda: _positions(usage.backlogs(pod))["classic"] is None, DEADLINE_S)
 
         assert not usage.rejections(pod).known
         assert _is_recognised("rabbitmq", _fail_to_log_in("rabbitmq", login))

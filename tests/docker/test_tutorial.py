@@ -82,6 +82,8 @@ def test_the_tutorial_ends_in_a_pass(tmp_path):
     failed = [each for each in faulty["results"] if each["cause"] and each["severity"] != "warning"]
     lost_with_mysql = ("journey-loses-writes", "StatefulSet shop/mysql")
     assert {(each["rule"], each["subject"]) for each in failed} == {*_DEFECTS, _OF_THE_WORKER, lost_with_mysql}
+    (lost,) = (each for each in failed if (each["rule"], each["subject"]) == _OF_THE_WORKER)
+    assert any("of rabbitmq → shipping → " in line for line in lost["evidence"])
     assert [each["measured"] for each in faulty["causes"]] == [True] * (len(_DEFECTS) + 1)
     assert [each["state"] for each in faulty["fixes"]] == ["proved"] * len(_DEFECTS)
     assert lost_with_mysql in {tuple(key[:2]) for each in faulty["fixes"] for key in each["keys"]}

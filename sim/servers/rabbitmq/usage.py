@@ -26,7 +26,8 @@ _Row = Mapping[str, Any]
 
 _API_TIMEOUT_S = 30.0
 # Each row has the names of the management API. A quorum queue's statistics are as old as there, so its leader is asked.
-# The position is that in its Raft log, or a classic queue's next sequence number.
+# The position is that in its Raft log, or a classic queue's next sequence number. A message that goes straight to a
+# consumer without acknowledgements gets no number.
 _QUEUES = """
 [begin
    {resource, Vhost, queue, Name} = amqqueue:get_name(Q),
@@ -37,13 +38,18 @@ _QUEUES = """
      {ok, {_, Taken}, _} = ra:leader_query(Leader, fun rabbit_fifo:query_messages_checked_out/1, 2000),
      [{messages_ready, Ready}, {messages_unacknowledged, Taken}, {consumers, Consumers}, {position, Index}]
    catch _:_ ->
-     Next = (catch proplists:get_value(next_seq_id, element(2, hd(rabbit_amqqueue:info(Q, [backing_queue_status]))))),
-     [{position, Next} | rabbit_amqqueue:info(Q, [messages_ready, messages_unacknowledged, consumers])]
+     Position = try
+       true = lists:all(fun(Consumer) -> element(3, Consumer) end, rabbit_amqqueue:consumers(Q)),
+       [{_, Status}] = rabbit_amqqueue:info(Q, [backing_queue_status]),
+       proplists:get_value(next_seq_id, Status, null)
+     catch _:_ -> null
+     end,
+     [{position, Position} | rabbit_amqqueue:info(Q, [messages_ready, messages_unacknowledged, consumers])]
    end,
    maps:from_list([{name, Name}, {vhost, Vhost}, {auto_delete, amqqueue:is_auto_delete(Q)},
      {exclusive, is_pid(amqqueue:get_exclusive_owner(Q))},
      {arguments, maps:from_list([{K, V} || {K, _, V} <- amqqueue:get_arguments(Q), is_integer(V)])}
-     | [{K, V} || {K, V} <- Counts, is_integer(V)]])
+     | [{K, V} || {K, V} <- Counts, is_integer(V) orelse K =:= position]])
  end || Q <- rabbit_amqqueue:list()]
 """
 _CONNECTIONS = """

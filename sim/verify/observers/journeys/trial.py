@@ -204,10 +204,11 @@ class _Arrivals:
         return seen
 
     def queues_of_brokers(self, before: Backlogs) -> Iterator[DataPlace]:
-        """Those with consumers that have got a message for each write. A broker's messages cannot be searched."""
+        """Those with consumers that may have got a message for each write. A broker's messages cannot be searched."""
         for (broker, name), backlog in self.backlogs.items():
-            earlier = before[broker, name].position if (broker, name) in before else 0
-            if backlog.consumers and backlog.position - earlier >= len(self.ids):
+            earlier = before[broker, name].position if (broker, name) in before else None
+            has_moved = backlog.position is None or earlier is None or backlog.position - earlier >= len(self.ids)
+            if backlog.consumers and has_moved:
                 yield DataPlace(broker, Location("queue", name, Role.QUEUED))
 
     def rate_per_s(self) -> float:
