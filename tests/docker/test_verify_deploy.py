@@ -17,7 +17,7 @@ import yaml
 from sim.backends.containers.engine import connect
 from sim.backends.kubernetes.ephemeral.egress import CHECK, RUN
 from sim.backends.kubernetes.nodes.containers import Nodes
-from sim.backends.kubernetes.resources import DEPLOYMENTS, NAMESPACES, PODS, name_of
+from sim.backends.kubernetes.resources import CLAIMS, DEPLOYMENTS, NAMESPACES, PODS, VOLUMES, name_of, uid_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
 from sim.support.waiting import poll
@@ -168,6 +168,13 @@ class _Theirs:
     def wait(self, condition: Callable[[], object]) -> None:
         assert poll(condition, SystemClock(), deadline_s=5 * DEADLINE_S, poll_s=0.1)
 
+    def has_settled(self) -> bool:
+        """Whether the namespaces that earlier tests have deleted are gone, with their volumes."""
+        api = self.running.api
+        is_terminating = any(each["status"]["phase"] == "Terminating" for each in api.items(NAMESPACES))
+        claims = {uid_of(claim) for claim in api.items(CLAIMS)}
+        return not is_terminating and all(each["spec"]["claimRef"]["uid"] in claims for each in api.items(VOLUMES))
+
     def sims_namespaces(self) -> list[str]:
         return list(map(name_of, self.running.api.items(NAMESPACES, labelSelector="sim.local/role")))
 
@@ -212,6 +219,7 @@ def theirs(shared_cluster: RunningCluster, tmp_path: Path) -> Iterator[_Theirs]:
     config["users"] = [{"name": "deployer", "user": {"token": token}}]
     config["contexts"] = [{"name": "theirs", "context": {"cluster": config["clusters"][0]["name"], "user": "deployer"}}]
     (tmp_path / "kubeconfig").write_text(yaml.safe_dump(config | {"current-context": ""}))
+    made.wait(made.has_settled)
     before = made.objects()
     yield made
     assert made.objects() == before
