@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from sim.backends.images.reference import REFERENCE, repository_of, short_reference
 from sim.backends.kubernetes.drilled import is_stand_in
+from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.first_topology.compose import compose_files, read_compose
@@ -18,10 +19,13 @@ from sim.manifests.read.repository import Repository
 from sim.servers.container import Container, parse_image
 from sim.servers.kinds import STORES
 from sim.support.image_build import Build
+from sim.topology.problems import near
 
 _SERVERS = frozenset(name for store in STORES.values() for name in store.images)
 _PUBLISHERS = _SERVERS | {"bitnami", "bitnamilegacy", "apache", "confluentinc", "timescale", "eqalpha"}
 """On the default registry. Anybody else may call an image ``redis``, too."""
+_ANY_TAG = ":*"
+_VARIANTS = frozenset({"redis-sentinel", "redis-cluster", "valkey-sentinel", "valkey-cluster"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,9 +50,32 @@ class ImageOptions:
 
 
 def wanted_image(workload: Workload, container: Container, chosen: Mapping[str, str]) -> str:
-    """The image that ``--image`` chooses for the container, or its own. A workload's name means its first container."""
-    by_name = chosen.get(workload.name) if container is workload.containers[0] else None
-    return by_name or chosen.get(container.image) or container.image
+    """The image that ``--image`` chooses for the container, or its own."""
+    return next((chosen[name] for name in _names_for(workload, container) if name in chosen), container.image)
+
+
+def _names_for(workload: Workload, container: Container) -> list[str]:
+    """The most specific first. A workload's name means its first container's image, also in its other containers."""
+    own = [workload.name] if container.image == workload.containers[0].image else []
+    return [*own, container.image, repository_of(container.image) + _ANY_TAG]
+
+
+def with_repositories(inventory: Inventory, given: Mapping[str, str]) -> dict[str, str]:
+    """What ``--image`` chooses. A name without a tag stands for all tags, unless a workload has that name."""
+    workloads = {workload.name for workload in inventory.workloads}
+    repositories = (name for name in given if name == repository_of(name) and name not in workloads)
+    return {**{name + _ANY_TAG: given[name] for name in repositories}, **given}
+
+
+def notes_on_unmatched(inventory: Inventory, chosen: Collection[str]) -> Iterator[str]:
+    """One for each name of ``--image`` that is no workload, image or repository of the manifests."""
+    containers = ((workload, container) for workload in inventory.workloads for container in workload.containers)
+    names = (name for workload, container in containers for name in _names_for(workload, container))
+    known = sorted({name.removesuffix(_ANY_TAG) for name in names})
+    for name in chosen:
+        if name not in known and name != LOCUST_IMAGE and not name.endswith(_ANY_TAG):
+            hint = f"; did you mean {similar}?" if (similar := near(name, known)) else ""
+            yield f"--image {name} matches no workload and no image{hint}"
 
 
 def images_of(inventory: Inventory, chosen: Mapping[str, str]) -> dict[str, list[Workload]]:
@@ -70,7 +97,7 @@ def can_be_pulled(reference: str) -> bool:
 def needs_no_consent(reference: str) -> bool:
     """Whether it is a Docker Official Image, or a recognised server from its makers."""
     *publisher, name = repository_of(short_reference(reference)).split("/")
-    return not publisher or (len(publisher) == 1 and publisher[0] in _PUBLISHERS and name in _SERVERS)
+    return not publisher or (len(publisher) == 1 and publisher[0] in _PUBLISHERS and name in _SERVERS | _VARIANTS)
 
 
 def paired_builds(inventory: Inventory, folder: Path, named: Mapping[str, Build]) -> dict[str, Build]:

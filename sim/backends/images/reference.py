@@ -25,7 +25,8 @@ def repository_of(reference: str) -> str:
 
 def short_reference(reference: str) -> str:
     """Without the parts that are the default, so that all spellings of a reference are equal."""
-    return reference.removeprefix(f"{_DEFAULT_REGISTRY}/").removeprefix("library/").removesuffix(":latest")
+    without_registry = re.sub(rf"^(?:registry-1\.|index\.)?{re.escape(_DEFAULT_REGISTRY)}/", "", reference)
+    return without_registry.removeprefix("library/").removesuffix(":latest")
 
 
 def pinned(reference: str, digest: str | None) -> str:

@@ -19,9 +19,11 @@ from sim.cli.verify.options import COPIES, VerifyOptions, verify_options
 from sim.cli.verify.output import kept_cluster_text, print_report, showing_progress, telling_news
 from sim.cli.verify.plan import Plan, make_plan, with_project_defaults
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN
+from sim.manifests.discover.inventory import Inventory
 from sim.report.write import new_run_directory, point_latest
 from sim.verdict import Status
 from sim.verify.context import Hooks, RunState, Verification
+from sim.verify.images import notes_on_unmatched
 from sim.verify.options import LiveOptions
 from sim.verify.pipeline import Request, verify
 from sim.verify.report import write
@@ -146,16 +148,19 @@ def _verification(options: VerifyOptions, plan: Plan, folder: Path, progress: Pr
         environment=compared.environment,
         documented=compared.documented,
         hooks=Hooks(on_progress=progress),
-        state=RunState(secrets=plan.sources.secrets(plan.units), notes=list(_notes_on(plan.live))),
+        state=RunState(
+            secrets=plan.sources.secrets(plan.units), notes=list(_notes_on(plan.live, plan.units[0].inventory))
+        ),
     )
 
 
-def _notes_on(live: LiveOptions) -> Iterator[str]:
+def _notes_on(live: LiveOptions, inventory: Inventory) -> Iterator[str]:
     """Says where the live steps run, and what they leave out."""
     if live.shared:
         yield f"on {live.shared.consent}"
     if live.deploy:
         yield f"deployed to context {live.deploy.context}"
+    yield from notes_on_unmatched(inventory, live.images)
     if live.drills:
         yield f"step 5 ran only these drills: {', '.join(live.drills)}"
     if live.workloads:

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import click
 
 from sim.backends.images import offline
-from sim.cli.options import named_images
 from sim.cli.spinner import is_animated
 from sim.cli.verify.options import VerifyOptions
 from sim.errors import BadInput, SimError
@@ -22,7 +21,9 @@ from sim.verify.images import ImageOptions, can_be_pulled, images_of, needs_no_c
 _LISTED = 12
 
 
-def image_options(options: VerifyOptions, inventory: Inventory, project: Project) -> ImageOptions:
+def image_options(
+    options: VerifyOptions, inventory: Inventory, project: Project, chosen: Mapping[str, str]
+) -> ImageOptions:
     """What may be pulled and what is built. Raises BadInput if ``--build`` has nothing to build."""
     if options.pull is False:
         os.environ[offline.VARIABLE] = "1"
@@ -30,7 +31,7 @@ def image_options(options: VerifyOptions, inventory: Inventory, project: Project
     builds = buildable if options.build else {}
     pull = options.pull
     if pull is None:
-        images = [image for image in images_of(inventory, named_images(options.images)) if image not in builds]
+        images = [image for image in images_of(inventory, chosen) if image not in builds]
         need_consent = [image for image in images if can_be_pulled(image) and not needs_no_consent(image)]
         pull = not options.as_json and _user_consents(need_consent)
     return ImageOptions(pull, builds, frozenset(buildable))

@@ -25,6 +25,7 @@ from sim.result import Step, has_live_step
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.project import Project, find_project
 from sim.verify.checks import acceptance
+from sim.verify.images import with_repositories
 from sim.verify.options import LiveOptions
 from sim.verify.report.repeat_command import Command
 from sim.verify.sources import Sources
@@ -84,7 +85,8 @@ def make_plan(options: VerifyOptions) -> Plan:
 
     inventory = units[0].inventory
     workloads = chosen_workloads(options, steps, inventory)
-    live = replace(live, workloads=workloads, purpose=f"{sources.base}: {sources.command()}")
+    images = with_repositories(inventory, live.images)
+    live = replace(live, workloads=workloads, images=images, purpose=f"{sources.base}: {sources.command()}")
     command = deploying_command(sources, options)
     kind_advice = ""
     if has_live_step(steps) and not options.is_for_users_cluster:
@@ -92,7 +94,7 @@ def make_plan(options: VerifyOptions) -> Plan:
 
         kind_advice = kind_commands(command.text)
         if not kind_advice:
-            live = replace(live, obtaining=image_options(options, inventory, project))
+            live = replace(live, obtaining=image_options(options, inventory, project, images))
     return Plan(
         sources=sources,
         units=units,
