@@ -46,6 +46,7 @@ _CLASSES = {
 }
 """A field of the pod → the kind that it names, and the fields that must agree with that object."""
 _BUILT_IN_CLASSES = ("system-cluster-critical", "system-node-critical")
+_PHASES_OF_A_SYNC = frozenset({"PreSync", "Sync", "PostSync"})
 _NO_IMAGE = "it is not in the local engine"
 
 
@@ -126,6 +127,9 @@ def _why_not_run(job: Mapping[str, Any]) -> str:
     hooks = at(job, "metadata", "annotations", "helm.sh/hook")
     if hooks and "install" not in str(hooks):
         return "it is a Helm hook that an installation does not run"
+    phases = at(job, "metadata", "annotations", "argocd.argoproj.io/hook")
+    if phases and _PHASES_OF_A_SYNC.isdisjoint(map(str.strip, str(phases).split(","))):
+        return "it is an Argo CD hook that a successful sync does not run"
     return "it is suspended" if at(job, "spec", "suspend") else ""
 
 
