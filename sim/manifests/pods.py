@@ -62,9 +62,13 @@ class Pods:
         """Whether something in the manifests may make such pods without showing them."""
         values = [value for _, value in wanted.match_labels]
         values += [value for each in wanted.match_expressions for value in each.values]
-        return self.named_by_operator(namespace, "") or any(self.named_by_operator(namespace, each) for each in values)
+        return any(self._may_be_made(namespace, value) for value in ("", *values))
 
     def named_by_operator(self, namespace: str, name: str) -> bool:
+        """Whether an object of that name may come from an operator, another unit, or what was not read."""
+        return name in self._beyond.without_pods or self._may_be_made(namespace, name)
+
+    def _may_be_made(self, namespace: str, name: str) -> bool:
         """Operators name what they make after their resource or its kind: ``orders-rw``, ``prometheus-operated``."""
         operated = self._operated[namespace]
         ends = [at for at, character in enumerate(f"{name}-") if character in "-."]

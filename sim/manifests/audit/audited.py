@@ -71,7 +71,8 @@ class Audited:
         )
         is_alone = self.found.assembled and not any(beside)
         siblings = (each for each, _ in self.of(known.kind) if self.found.manifests[each].part == part)
-        is_for_a_known_one = any(each.name in self.found.beyond.names for each in siblings)
+        elsewhere = self.found.beyond.names | self.found.beyond.without_pods
+        is_for_a_known_one = any(each.name in elsewhere for each in siblings)
         return is_alone and not is_for_a_known_one and not near(name, [each.name for each in own])
 
     @cached_property

@@ -9,6 +9,7 @@ from pathlib import Path
 from sim.manifests.read.manifest_set import Cause, Location, Unread
 from sim.manifests.read.values import mapping
 from sim.topology.marked_yaml import MarkedDocument, read_marked_documents
+from sim.topology.plain import at, entries
 from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, read_text
 from sim.topology.problems import spell_path
 
@@ -20,7 +21,11 @@ _WITH_ANCHOR = re.compile(r"^([\w-]+): *&", re.MULTILINE)
 def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
     """Of the chart's own values only switches that are on count: the others may be there as examples."""
     templates = (file for file in (folder / "templates").rglob("*") if file.is_file())
-    named = {"global", *(name for file in templates for name in _NAMED.findall(text_of(file)))}
+    named = {
+        "global",
+        *_keys_of_dependencies(folder),
+        *(name for file in templates for name in _NAMED.findall(text_of(file))),
+    }
     whole = not (folder / "charts").is_dir()  # another chart may read any value
     own = folder / "values.yaml"
     for file in (own, *(each.resolve() for each in given)):
@@ -35,6 +40,14 @@ def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
                 if key not in used and (file != own or mapping(value).get("enabled") is True):
                     line = document.position((key,)).key.line
                     yield Unread(Cause.IGNORED, Location(file, line), f"no template of chart {folder.name} reads {key}")
+
+
+def _keys_of_dependencies(folder: Path) -> Iterator[str]:
+    """Those under which its dependencies have their values, and those that switch them on."""
+    for file in ("Chart.yaml", "requirements.yaml"):
+        for dependency in map(mapping, entries(at(document_of(folder / file).data, "dependencies"))):
+            yield from ("tags", str(dependency.get("alias") or dependency.get("name")))
+            yield from (path.strip().partition(".")[0] for path in str(dependency.get("condition") or "").split(","))
 
 
 def document_of(file: Path) -> MarkedDocument:

@@ -6,8 +6,8 @@ import os
 import re
 import subprocess
 import tempfile
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -17,6 +17,7 @@ from sim.manifests.read.chart_dependencies import Chart, with_dependencies
 from sim.manifests.read.chart_values import ignored_values, text_of
 from sim.manifests.read.documents import Parsed, parse_objects
 from sim.manifests.read.manifest_set import Beyond, Cause, FieldPath, Location, Manifest, ManifestSet, Unread
+from sim.manifests.read.pipeline_values import given_by_pipeline
 from sim.manifests.read.placeholders import made_up
 from sim.manifests.read.renderings import Renderings
 from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
@@ -41,7 +42,8 @@ class ChartOptions:
 
     ``settings`` are those of ``--set``. ``inline``: the values that a GitOps object has, each with helm's flag for a
     setting or else as YAML. ``is_complete``: nobody adds values when it is installed. ``pull``: dependencies may be
-    downloaded. ``application``: the Argo CD Application that renders it.
+    downloaded. ``application``: the Argo CD Application that renders it. Without ``has_defaults``, its
+    ``values.yaml`` is not read.
     """
 
     values: Sequence[Path] = ()
@@ -53,6 +55,7 @@ class ChartOptions:
     pull: bool = False
     application: Manifest | None = None
     is_upgrade: bool = False
+    has_defaults: bool = True
 
 
 def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestSet:
@@ -86,6 +89,7 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
             each.top,
             partial(templates.locate, each),
             changing_fields=partial(renderings.changing_fields, each.id),
+            random_fields=partial(renderings.random_fields, each.id),
             application=options.application,
         )
         for each in parsed.objects
@@ -112,8 +116,13 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     return ManifestSet([folder], manifests, failures, [note], ignored=ignored, entries=entries, around=around)
 
 
-def _supplied(folder: Path, options: ChartOptions) -> AbstractContextManager[Chart]:
-    return with_dependencies(folder, options.values, options.helm if options.pull else None)
+@contextmanager
+def _supplied(folder: Path, options: ChartOptions) -> Iterator[Chart]:
+    helm = options.helm if options.pull else None
+    with with_dependencies(folder, options.values, helm, always_copies=not options.has_defaults) as chart:
+        if not options.has_defaults:
+            (chart.folder / "values.yaml").unlink(missing_ok=True)
+        yield chart
 
 
 def _renderings(source: Path, options: ChartOptions, namespace: str, first: str) -> Renderings:
@@ -138,13 +147,23 @@ def _rendered(
     while True:
         inline = [*options.inline, *(("--set-string", f"{name}={made_up(name)}") for name in demanded)]
         rendered = _run(copy, replace(options, inline=inline), namespace)
-        if not rendered.returncode or options.is_complete or not _DEMANDED.search(rendered.stderr):
+        if not rendered.returncode or options.is_complete or len(demanded) >= _MOST_MADE_UP:
             return rendered, list(demanded.values())
-        name, place = _required(folder, rendered.stderr, _failure(folder, options, rendered.stderr).location)
-        if not name or name in demanded or len(demanded) >= _MOST_MADE_UP:
+        names, place = _demanded(folder, options, rendered.stderr)
+        if demanded.keys() >= set(names):
             return rendered, list(demanded.values())
-        message = f"the value {name} is given when the chart is installed; what depends on it is not checked"
-        demanded[name] = Unread(Cause.UNAVAILABLE, place, message, f"--set {name}=VALUE")
+        for name in names:
+            message = f"the value {name} is given when the chart is installed; what depends on it is not checked"
+            demanded[name] = Unread(Cause.UNAVAILABLE, place, message, f"--set {name}=VALUE")
+
+
+def _demanded(folder: Path, options: ChartOptions, stderr: str) -> tuple[list[str], Location]:
+    """The values for lack of which helm has failed, and the line that reads the first."""
+    place = _failure(folder, options, stderr).location
+    if not _DEMANDED.search(stderr):
+        return given_by_pipeline(folder, options.values, stderr), place
+    name, place = _required(folder, stderr, place)
+    return [name] if name else [], place
 
 
 def _required(folder: Path, stderr: str, named: Location) -> tuple[str, Location]:

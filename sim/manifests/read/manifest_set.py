@@ -70,7 +70,7 @@ class Beyond:
 
     ``anything``: they may be any. ``names``: their names and label values. ``charts``: parts of those.
     ``followed``: the GitOps objects that deploy nothing but what was read. ``guessed``: the objects in which sim has
-    made values up, each with those fields.
+    made values up, each with those fields. ``without_pods``: the names of those that make no pods, such as Secrets.
     """
 
     anything: bool = False
@@ -78,6 +78,7 @@ class Beyond:
     charts: frozenset[str] = frozenset()
     followed: frozenset[ObjectId] = frozenset()
     guessed: Mapping[ObjectId, tuple[FieldPath, ...]] = field(default_factory=dict)
+    without_pods: frozenset[str] = frozenset()
 
     def __or__(self, other: Beyond) -> Beyond:
         return Beyond(
@@ -86,6 +87,7 @@ class Beyond:
             self.charts | other.charts,
             self.followed | other.followed,
             {**self.guessed, **other.guessed},
+            self.without_pods | other.without_pods,
         )
 
 
@@ -106,6 +108,8 @@ class Manifest:
     file: Path | None = None
     changing_fields: Callable[[], Sequence[FieldPath]] = field(default=tuple, repr=False)
     """Returns the fields that its chart fills differently each time. The first call may render the chart again."""
+    random_fields: Callable[[], Sequence[FieldPath]] = field(default=tuple, repr=False)
+    """The same for each installation. It includes those that an upgrade keeps."""
     application: Manifest | None = field(default=None, repr=False)
     """The Argo CD Application that renders its chart."""
 

@@ -12,12 +12,13 @@ from pathlib import Path
 from sim.errors import BadInput
 from sim.manifests.read.builds import read_builds
 from sim.manifests.read.chart_dependencies import local_dependencies
+from sim.manifests.read.chart_values import text_of
 from sim.manifests.read.charts import CHART_FILE, ChartOptions, read_chart
 from sim.manifests.read.documents import Parsed, ParseError, Prepare, parse_objects
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread, joined
 from sim.manifests.read.recognising import is_patch, may_be_manifest
-from sim.topology.policy.files import ManifestErrors, read_text
+from sim.topology.policy.files import ManifestErrors, found_files, read_text
 from sim.topology.policy.kustomizations import BuildInputs, kustomization_in, sources_of
 
 _ACTION = re.compile(r"\{\{-?\s*(?:\.[A-Z]|\$|(?:if|range|with|include|define|template|end|toYaml|tpl)\b)")
@@ -26,6 +27,7 @@ _APPLICATION_SET = re.compile(r"^kind:\s*[\"']?ApplicationSet\b", re.MULTILINE)
 _CONTENT = re.compile(r"^[ \t]*[^#\s-]", re.MULTILINE)
 _WORD = re.compile(r"[\w.-]+")
 _LISTED_FILES = 10
+_TEMPLATE_SUFFIXES = (".tmpl", ".tpl", ".template", ".in", ".j2", ".erb", ".envsubst")
 
 
 def read_paths(
@@ -99,6 +101,19 @@ def search(root: Path, options: ChartOptions, skip: Callable[[Path], bool] = lam
         sources.notes,
         sources.used,
     )
+
+
+def template_files(found: Found, skip: Callable[[Path], bool]) -> list[Path]:
+    """The files outside of charts and kustomizations that look like manifests, and that a pipeline fills in."""
+    if not found.root.is_dir():
+        return []
+    files = found_files(found.root, bounded=False, skip=skip, suffixes=_TEMPLATE_SUFFIXES)
+    own = (file for file in files if file.suffix in _TEMPLATE_SUFFIXES and found.builds.keys().isdisjoint(file.parents))
+    return [file for file in own if not _is_in_chart(file) and may_be_manifest(text_of(file))]
+
+
+def _is_in_chart(file: Path) -> bool:
+    return any((folder / CHART_FILE).is_file() for folder in file.parents)
 
 
 def read_found(found: Found, options: ChartOptions, namespace: str, prepare: Prepare = str) -> list[ManifestSet]:

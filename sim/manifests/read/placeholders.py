@@ -33,6 +33,8 @@ _BY_FIELD: Mapping[str, Plain] = {
     "ip": "192.0.2.1",
     "maxReplicas": 10,
 }
+_SPARED_BY_FLUX = re.compile(r"kustomize\.toolkit\.fluxcd\.io/substitute:\s*[\"']?disabled")
+_COMMENT = re.compile(r"(?:^|\s)#.*", re.MULTILINE)
 _NAMED = 8
 
 
@@ -40,9 +42,13 @@ def made_up(name: str) -> str:
     return f"unset-{re.sub(r'[^a-z0-9]+', '-', name.lower()).strip('-')[:20].rstrip('-')}"
 
 
+def is_made_up(text: str) -> bool:
+    return text.startswith("unset-") and bool(MADE_UP.fullmatch(text))
+
+
 def substituted(variables: Mapping[str, str], text: str, *, as_flux: bool = False) -> str:
     """One document. Flux also takes defaults, reads ``$$`` as ``$``, and leaves a name without braces alone."""
-    if as_flux and re.search(r"kustomize\.toolkit\.fluxcd\.io/substitute:\s*[\"']?disabled", text):
+    if as_flux and _SPARED_BY_FLUX.search(text):
         return text
 
     def value(found: re.Match[str]) -> str:
@@ -53,6 +59,14 @@ def substituted(variables: Mapping[str, str], text: str, *, as_flux: bool = Fals
     if variables and not as_flux:
         text = _IN_OTHER_STYLES.sub(lambda found: variables.get(found[found.lastindex or 0], found[0]), text)
     return text.replace("$${", "${") if as_flux else text
+
+
+def undefined_for_flux(variables: Mapping[str, str], text: str) -> set[str]:
+    """The names in one document that have neither a value nor a default."""
+    if _SPARED_BY_FLUX.search(text):
+        return set()
+    used = PLACEHOLDER.finditer(_COMMENT.sub("", text))
+    return {found[1] for found in used if found[1] and found[2] is None} - variables.keys()
 
 
 def with_made_up_values(found: ManifestSet) -> ManifestSet:

@@ -32,6 +32,7 @@ _CLOCK = re.compile(_IN_AN_ACTION + rb"(?:now|ago)\b")
 _LOOKUP = re.compile(rb"(?<![\w.$\"-])lookup(?=\s+[\"$(.])")
 _KEPT_VALUE = "a2VwdA=="
 """Any text will do that is valid in a Secret: only whether it stays the same is of interest."""
+_UNREADABLE = (BadInput, OSError, EOFError, tarfile.TarError, zlib_error)
 
 _Differences = dict[ObjectId, list[FieldPath]]
 
@@ -61,19 +62,29 @@ class Renderings:
         """Empty, too, if the chart cannot be rendered again."""
         return self._differences.get(object_id, ())
 
+    def random_fields(self, object_id: ObjectId) -> Sequence[FieldPath]:
+        """Those that differ between two installations."""
+        return self._between_installations[0].get(object_id, ())
+
     @cached_property
-    def _differences(self) -> _Differences:
-        with suppress(BadInput, OSError, EOFError, tarfile.TarError, zlib_error), self.supplied() as chart:
+    def _between_installations(self) -> tuple[_Differences, bool]:
+        """And whether the chart reads the clock."""
+        with suppress(*_UNREADABLE), self.supplied() as chart:
             texts = [*_template_texts(chart.folder), *(text.encode(errors="replace") for text in self.values)]
             reads_clock = any(map(_CLOCK.search, texts))
-            if not reads_clock and not any(map(_RANDOM.search, texts)):
-                return {}
             if reads_clock:
                 _await_next_second(self.rendered_epoch_s)
-            differences = _differences(self.first, self.render(chart.folder, is_upgrade=False))
-            if self.can_look_up and _reach_pods(differences):
-                return self._between_upgrades(chart.folder, reads_clock=reads_clock)
+            if reads_clock or any(map(_RANDOM.search, texts)):
+                return _differences(self.first, self.render(chart.folder, is_upgrade=False)), reads_clock
+        return {}, False
+
+    @cached_property
+    def _differences(self) -> _Differences:
+        differences, reads_clock = self._between_installations
+        if not (self.can_look_up and _reach_pods(differences)):
             return differences
+        with suppress(*_UNREADABLE), self.supplied() as chart:
+            return self._between_upgrades(chart.folder, reads_clock=reads_clock)
         return {}
 
     def _between_upgrades(self, folder: Path, *, reads_clock: bool) -> _Differences:

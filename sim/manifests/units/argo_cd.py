@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import glob
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -10,10 +11,12 @@ from fnmatch import fnmatchcase
 from functools import partial
 from pathlib import Path
 
+from sim.manifests.read.chart_values import document_of
 from sim.manifests.read.charts import CHART_FILE, read_chart
 from sim.manifests.read.manifest_set import Cause, FieldPath, Manifest, ManifestSet, Unread
 from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.placeholders import substituted
+from sim.manifests.read.repository import Repository
 from sim.manifests.units.target import Deployer, Scope, Target, as_one_setting, elsewhere, folder_of, read_recipe
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at, entries, mapping, texts
@@ -24,6 +27,7 @@ from sim.topology.policy.kustomize import Recipe
 Source = Mapping[str, Plain]
 _AS_IN_KUSTOMIZE = ("namePrefix", "nameSuffix", "namespace", "commonLabels", "commonAnnotations", "patches", "replicas")
 _IMAGE = re.compile(r"(?:([^=]+)=)?([^@=]+?)(?::([\w.-]+))?(?:@(.+))?")
+_OWN_NAME = re.compile(r"\$ARGOCD_APP_(NAMESPACE|NAME)|\$\{ARGOCD_APP_(NAMESPACE|NAME)\}")
 _THIS_CLUSTER = frozenset({"https://kubernetes.default.svc", "in-cluster"})
 
 
@@ -52,6 +56,7 @@ def _target(application: Manifest, scope: Scope, path: FieldPath, source: Source
     folder = folder_of(application, scope, str(source.get("path") or "."), *path, "path", is_certain=is_certain)
     if isinstance(folder, Unread):
         return folder
+    source = _with_overrides(source, folder, application.id.name)
     if (folder / CHART_FILE).is_file() and not (kustomization_in(folder) and "helm" not in source):
         return _chart(application, scope, folder, path, mapping(source.get("helm")))
     if kustomization_in(folder):
@@ -62,6 +67,16 @@ def _target(application: Manifest, scope: Scope, path: FieldPath, source: Source
         recipe = Recipe(folder, tuple(_files(folder, mapping(source.get("directory")))))
     prepare = partial(substituted, scope.variables)
     return Target(folder, lambda: in_namespace(read_recipe(recipe, prepare), _namespace(application)))
+
+
+def _with_overrides(source: Source, folder: Path, name: str) -> Source:
+    """Files in its folder override its settings. Argo CD's Image Updater writes the deployed images there."""
+    merged = dict(source)
+    for file in (folder / ".argocd-source.yaml", folder / f".argocd-source-{name}.yaml"):
+        for tool, settings in mapping(document_of(file).data).items():
+            if tool in {"helm", "kustomize", "directory"}:
+                merged[tool] = {**mapping(merged.get(tool)), **mapping(settings)}
+    return merged
 
 
 def _not_here(application: Manifest, scope: Scope, path: FieldPath, source: Source) -> Unread | None:
@@ -75,17 +90,17 @@ def _not_here(application: Manifest, scope: Scope, path: FieldPath, source: Sour
 
 
 def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, helm: Source) -> Target | Unread:
-    repository, files = scope.repository, []
+    repository = scope.repository
+    files: list[Path] = []
     referred = {f"${each.get('ref')}": str(each.get("repoURL")) for _, each in _sources(application)}
-    for written in texts(helm.get("valueFiles")):
+    for written in (_with_own_names(application, text) for text in texts(helm.get("valueFiles"))):
         first, _, rest = written.partition("/")
         if "://" in written or (first in referred and repository.is_named_by(referred[first]) is False):
             return elsewhere(application, f"has values that are not in this repository: {written}", *path, "helm")
         base = repository.root if first in {"", *referred} else folder
-        file = repository.inside(base, rest if first in referred else written)
-        if file is not None and file.is_file():
-            files.append(file)
-        elif file is None or not helm.get("ignoreMissingValueFiles"):
+        matching = _matching_files(repository, base, rest if first in referred else written)
+        files += matching or ()
+        if matching is None or not (matching or helm.get("ignoreMissingValueFiles")):
             message = f"Application {application.id.name}: {written} is not a file of this repository"
             return Unread(Cause.NOT_BUILT, application.locate(*path, "helm", "valueFiles"), message, "correct the path")
     values = json.dumps(helm["valuesObject"]) if helm.get("valuesObject") else str(helm.get("values") or "")
@@ -104,6 +119,23 @@ def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, h
     )
     namespace = _namespace(application)
     return Target(folder, lambda: in_namespace(read_chart(folder, options, namespace), namespace))
+
+
+def _with_own_names(application: Manifest, text: str) -> str:
+    values = {"NAME": application.id.name, "NAMESPACE": _namespace(application)}
+    return _OWN_NAME.sub(lambda found: values[found[1] or found[2]], text)
+
+
+def _matching_files(repository: Repository, base: Path, pattern: str) -> list[Path] | None:
+    """The file of that name, or those that match it, in order. None if it leaves the repository."""
+    path = repository.inside(base, pattern)
+    if path is None:
+        return None
+    if path.is_file():
+        return [path]
+    matches = glob.glob(str(path.relative_to(repository.root)), root_dir=repository.root, recursive=True)  # noqa: PTH207 - takes any pattern
+    inside = (repository.inside(repository.root, match) for match in sorted(matches))
+    return [file for file in inside if file and file.is_file()]
 
 
 def _kustomization(scope: Scope, folder: Path, settings: Source) -> Recipe:
@@ -151,6 +183,7 @@ APPLICATION = Deployer(
     kind="Application",
     targets=_targets,
     is_apart=True,
+    last_target_wins=True,
     cluster=_cluster,
     contradictions=_contradictions,
 )

@@ -14,13 +14,14 @@ from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.read.encrypted import with_generated_values
-from sim.manifests.read.manifest_set import Beyond, FieldPath, ManifestSet, joined
-from sim.manifests.read.paths import deployed_together, existing, read_file, read_found, search
+from sim.manifests.read.kinds import is_custom
+from sim.manifests.read.manifest_set import Beyond, FieldPath, Manifest, ManifestSet, joined
+from sim.manifests.read.paths import Found, deployed_together, existing, read_file, read_found, search, template_files
 from sim.manifests.read.placeholders import substituted, with_made_up_values
 from sim.manifests.read.recognising import environment_named, is_never_deployed, is_seldom_deployed
 from sim.manifests.read.repository import Repository
 from sim.manifests.units.following import deployers_in, follow
-from sim.manifests.units.grouping import Group, group_of, grouped, is_workload
+from sim.manifests.units.grouping import Group, defined_words, group_of, grouped, is_workload
 from sim.manifests.units.parts import Part, read_parts, variant_of
 from sim.manifests.units.target import Scope
 from sim.result import NOWHERE, Place
@@ -35,6 +36,7 @@ class Unit:
     """What is deployed together. ``paths`` have its own objects; ``added`` are those that go with its alternatives too.
 
     ``others``: the parts that its name does not cover. Names and places are relative to ``base``.
+    ``is_deployed``: a GitOps object of the repository deploys it.
     """
 
     name: str
@@ -44,6 +46,7 @@ class Unit:
     values: tuple[Path, ...] = ()
     others: tuple[str, ...] = ()
     added: frozenset[ObjectId] = field(default_factory=frozenset)
+    is_deployed: bool = False
 
     @cached_property
     def inventory(self) -> Inventory:
@@ -58,6 +61,11 @@ class Unit:
     @property
     def is_production(self) -> bool:
         return "production" in map(environment_named, re.split(r"[^A-Za-z0-9]+", self.name))
+
+    @property
+    def is_example(self) -> bool:
+        """Whether it is a chart with values for no environment, such as ``values-metrics.yaml``."""
+        return bool(self.values) and not any(environment_named(variant_of(file)) for file in self.values)
 
 
 def find_units(paths: Sequence[Path], charts: ChartOptions, namespace: str, base: Path) -> list[Unit]:
@@ -111,10 +119,15 @@ def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
         return list({each.name: each for each in (known[os.path.normpath(name)] for name in names)}.values())
     most = max(len(each.inventory.workloads) for each in units)
 
-    def rank(unit: Unit) -> tuple[bool, int]:
-        """The production overlay of one small service does not stand for a platform."""
+    most_servers = max((len(unit.inventory.servers) for unit in units if not unit.is_example), default=0)
+
+    def rank(unit: Unit) -> tuple[int, ...]:
+        """One small service does not stand for a platform, whoever deploys it."""
         workloads = len(unit.inventory.workloads)
-        return unit.is_production and workloads > 0 and 4 * workloads >= most, workloads
+        has_more_to_drill = len(unit.inventory.servers) > most_servers
+        preferences = unit.is_deployed, unit.is_production, not unit.is_example or has_more_to_drill
+        is_large = workloads > 0 and 4 * workloads >= most
+        return *(is_large and preference for preference in preferences), workloads
 
     first = max(units, key=rank)
     return [first, *(each for each in units if each is not first)]
@@ -148,12 +161,13 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
         skipped: list[Path] = []
 
         def skip(folder: Path, rules: Sequence[Callable[[Path], bool]] = rules, skipped: list[Path] = skipped) -> bool:
-            is_skipped = any(rule(folder) for rule in rules)
+            is_skipped = _is_skipped(rules, folder)
             if is_skipped:
                 skipped.append(folder)
             return is_skipped
 
-        parts, notes = read_parts(search(root, scope.charts, skip), scope, namespace)
+        found = search(root, scope.charts, skip)
+        parts, notes = _with_templates(found, template_files(found, partial(_is_skipped, rules)), scope, namespace)
         groups = grouped([replace(each, manifests=_completed(each.manifests)) for each in parts], root)
         read = {folder for each in parts for file in each.manifests.entries for folder in file.parents}
         skipped = [each for each in skipped if each not in read and any(each.rglob("*.y*ml"))]
@@ -164,6 +178,24 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
     names = _some([_shown(each, root) for each in skipped])
     note = f"skipped as tests, examples or patches, unless you name them: {names}"
     return groups, replace(notes, notes=[*notes.notes, note])
+
+
+def _is_skipped(rules: Sequence[Callable[[Path], bool]], folder: Path) -> bool:
+    return any(rule(folder) for rule in rules)
+
+
+def _with_templates(
+    found: Found, templates: Sequence[Path], scope: Scope, namespace: str
+) -> tuple[list[Part], ManifestSet]:
+    """Templates are read only where nothing else has a workload, and only those that are YAML as they stand."""
+    parts, notes = read_parts(found, scope, namespace)
+    has_workloads = any(is_workload(manifest) for part in parts for manifest in part.manifests.read)
+    readable = [] if has_workloads else [file for file in templates if not read_file(file).failures]
+    if readable:
+        parts, notes = read_parts(replace(found, files=[*found.files, *readable]), scope, namespace)
+    if left_out := [_shown(file, found.root) for file in templates if file not in readable]:
+        notes = replace(notes, notes=[*notes.notes, f"skipped as templates, unless you name them: {_some(left_out)}"])
+    return parts, notes
 
 
 def _completed(found: ManifestSet) -> ManifestSet:
@@ -182,6 +214,7 @@ def _unit(group: Group, name: str, common: ManifestSet, base: Path) -> Unit:
         tuple(each.values for each in group.parts if each.values),
         tuple(dict.fromkeys(_name_of(each, base) for each in (*group.parts, *group.added) if each not in leading)),
         frozenset(known for each in group.added for known in each.manifests.manifests),
+        is_deployed=any(part.application or part.manifests.around.followed for part in group.parts),
     )
 
 
@@ -200,7 +233,20 @@ def _around(groups: Sequence[Group]) -> Mapping[Group, Beyond]:
             if any(other is not group and not group.excludes(other) for other in defining.get(word, ()))
         )
 
-    return {each: Beyond(names=frozenset(supplied(each))) for each in groups}
+    manifests = (
+        manifest for group in groups for part in (*group.parts, *group.added) for manifest in part.manifests.read
+    )
+    of_pods = {word for manifest in manifests if _may_have_pods(manifest) for word in defined_words(manifest)}
+
+    def beyond(group: Group) -> Beyond:
+        words = frozenset(supplied(group))
+        return Beyond(names=words & of_pods, without_pods=words - of_pods)
+
+    return {group: beyond(group) for group in groups}
+
+
+def _may_have_pods(manifest: Manifest) -> bool:
+    return is_workload(manifest) or is_custom(manifest.id)
 
 
 def _leading(group: Group) -> list[Part]:

@@ -3,29 +3,34 @@
 from __future__ import annotations
 
 import json
-import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
 from sim.manifests.discover.containers import content_of
 from sim.manifests.read.chart_values import document_of
 from sim.manifests.read.charts import CHART_FILE, read_chart
+from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import Cause, Manifest, ManifestSet, Unread
+from sim.manifests.read.objects import generated_keys
 from sim.manifests.read.paths import in_namespace
-from sim.manifests.read.placeholders import substituted
+from sim.manifests.read.placeholders import substituted, undefined_for_flux
 from sim.manifests.units.target import Deployer, Scope, Target, as_one_setting, elsewhere, folder_of, read_recipe
+from sim.manifests.units.version_ranges import is_in_range, numbers_of
+from sim.support.wording import listed
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at, entries, labels, mapping, texts
 from sim.topology.policy.files import found_files
 from sim.topology.policy.kustomizations import NAMES, kustomization_in
 from sim.topology.policy.kustomize import Recipe
+from sim.topology.policy.workloads import WORKLOADS
 
 _AS_IN_KUSTOMIZE = {"targetNamespace": "namespace"} | {
     key: key for key in ("namePrefix", "nameSuffix", "patches", "images")
 }
 _CHART = ("spec", "chart", "spec")
+_WITH_PATHS = ("GitRepository", "Bucket")
+_NAMESPACED = frozenset({*WORKLOADS, "Service", "ConfigMap", "Secret", "PersistentVolumeClaim", "Ingress"})
 _OWN_OBJECTS = "gotk-components.yaml"
 
 
@@ -66,8 +71,32 @@ def _kustomization(by: Manifest, scope: Scope) -> list[Target | Unread]:
     for each in entries(at(spec, "postBuild", "substituteFrom")):
         variables |= _content(by, scope, each)
     variables |= {**labels(at(spec, "postBuild", "substitute")), **scope.variables}
-    prepare = partial(substituted, variables, as_flux=bool(spec.get("postBuild")))
-    return [Target(folder, lambda: without_flux_itself(read_recipe(recipe, prepare)))]
+    references = entries(at(spec, "postBuild", "substituteFrom"))
+    knows_all = bool(spec.get("postBuild")) and all(_is_readable(by, scope, reference) for reference in references)
+
+    def read() -> ManifestSet:
+        undefined: set[str] = set()
+
+        def prepare(text: str) -> str:
+            undefined.update(undefined_for_flux(variables, text) if knows_all else ())
+            return substituted(variables, text, as_flux=bool(spec.get("postBuild")))
+
+        found = without_flux_itself(read_recipe(recipe, prepare))
+        return replace(found, ignored=[*found.ignored, _undefined(by, undefined)]) if undefined else found
+
+    return [Target(folder, read)]
+
+
+def _is_readable(by: Manifest, scope: Scope, reference: Plain) -> bool:
+    found = scope.find(at(reference, "kind"), by.id.namespace, at(reference, "name"))
+    return found is not None and "sops" not in found.data and not any(generated_keys(found.data))
+
+
+def _undefined(by: Manifest, names: set[str]) -> Unread:
+    """It is doubtful, because a variable may be meant to be empty."""
+    message = f"Kustomization {by.id.name} has no value for {listed(names)}: Flux empties such a variable, or fails"
+    next_step = "define it in postBuild, or write $${NAME} for one that a shell is to expand"
+    return Unread(Cause.NOT_BUILT, by.locate("spec", "postBuild"), message, next_step, doubtful=True)
 
 
 def _before_artifact(scope: Scope, source: Mapping[str, Plain], path: str) -> str:
@@ -128,12 +157,15 @@ def _release(by: Manifest, scope: Scope) -> list[Target | Unread]:
         release=str(spec.get("releaseName") or "-".join(filter(None, (target, by.id.name)))),
         inline=[*inline, ("", json.dumps(mapping(spec.get("values"))))],
         is_complete=is_complete,
+        has_defaults=not files,
     )
-    namespace = target or by.id.namespace
+    namespace, note = target or by.id.namespace, _note_on_version(by, folder)
 
     def read() -> ManifestSet:
         found = in_namespace(read_chart(folder, options, namespace), namespace)
-        if is_complete or found.read:
+        if note:
+            found = replace(found, notes=[*found.notes, note])
+        if (is_complete and not note) or found.read:
             return found
         return replace(found, failures=[replace(each, cause=Cause.UNAVAILABLE) for each in found.failures])
 
@@ -145,21 +177,50 @@ def _chart_folder(by: Manifest, scope: Scope) -> Path | Unread:
     """A chart that the team publishes to a chart repository is paired by its name and version."""
     chart = mapping(at(by.data, *_CHART))
     name, source = str(chart.get("chart") or at(by.data, "spec", "chartRef", "name")), mapping(chart.get("sourceRef"))
-    if source.get("kind") in ("GitRepository", "Bucket"):
+    if source.get("kind") in _WITH_PATHS:
         is_ours = _is_ours(by, scope, source)
         if is_ours is False:
             return elsewhere(by, "points to another repository", *_CHART, "sourceRef")
         return folder_of(by, scope, name, *_CHART, "chart", is_certain=bool(is_ours))
     version, folders = str(chart.get("version") or "*"), scope.repository.charts.get(name, ()) if chart else ()
-    is_range = re.search(r"[*xX<>~^]", version)
-    same = [each for each in folders if is_range or at(document_of(each / CHART_FILE).data, "version") == version]
+    same = [folder for folder in folders if is_in_range(_version_of(folder), version)]
+    same = same or [folder for folder in folders if _is_next_release(_version_of(folder), version)]
     return same[0] if len(same) == 1 else elsewhere(by, "installs a chart from a chart repository", *_CHART, "chart")
+
+
+def _version_of(chart: Path) -> str:
+    return str(at(document_of(chart / CHART_FILE).data, "version"))
+
+
+def _is_next_release(version: str, installed: str) -> bool:
+    """Whether it is at most one major version ahead. Any other chart of that name may be somebody else's."""
+    own, released = numbers_of(version), numbers_of(installed)
+    return bool(own and released) and released < own and own[0] <= released[0] + 1
+
+
+def _note_on_version(by: Manifest, chart: Path) -> str:
+    """Empty unless the chart is ahead of the version that the release takes from a chart repository."""
+    wanted, version = str(at(by.data, *_CHART, "version") or "*"), _version_of(chart)
+    if at(by.data, *_CHART, "sourceRef", "kind") in _WITH_PATHS or is_in_range(version, wanted):
+        return ""
+    return f"HelmRelease {by.id.name} installs version {wanted} of its chart; this repository's {version} was verified"
+
+
+def _without_namespace(by: Manifest, deployed: ManifestSet) -> Sequence[Unread]:
+    """Unlike kubectl, Flux has no default namespace. Only its CRD knows whether a custom resource needs one."""
+    built_in = (manifest for manifest in deployed.read if not is_custom(manifest.id))
+    first = next((each for each in built_in if not each.id.namespace and each.id.kind in _NAMESPACED), None)
+    if first is None:
+        return ()
+    message = f"Kustomization {by.id.name} cannot apply {first.id}: it has no namespace"
+    return [Unread(Cause.NOT_BUILT, first.locate("metadata"), message, "give it one, or set targetNamespace")]
 
 
 KUSTOMIZATION = Deployer(
     group="kustomize.toolkit.fluxcd.io",
     kind="Kustomization",
     targets=_kustomization,
+    contradictions=_without_namespace,
     needs=lambda by: _named(
         at(by.data, "spec", "sourceRef"), *entries(at(by.data, "spec", "postBuild", "substituteFrom"))
     ),

@@ -65,6 +65,11 @@ def follow(root: ManifestSet, scope: Scope) -> list[Branch]:
     return _Following(scope).run(root)
 
 
+def _without_overridden(sets: Sequence[ManifestSet]) -> list[ManifestSet]:
+    last_with = {manifest.id: found for found in sets for manifest in found.read}
+    return [replace(found, read=[each for each in found.read if last_with[each.id] is found]) for found in sets]
+
+
 class _Following:
     def __init__(self, scope: Scope) -> None:
         self._scope = scope
@@ -106,7 +111,8 @@ class _Following:
         found = pending.deployer.targets(pending.by, self._scope)
         targets = [each for each in found if isinstance(each, Target)]
         unread = [each for each in found if isinstance(each, Unread)]
-        deployed = joined((), [each.read() for each in targets])
+        sets = [each.read() for each in targets]
+        deployed = joined((), _without_overridden(sets) if pending.deployer.last_target_wins else sets)
         remarks = pending.deployer.contradictions(pending.by, deployed)
         around = Beyond(followed=frozenset(() if unread else {pending.by.id}))
         own = ManifestSet((), (), unread, ignored=remarks, around=around)

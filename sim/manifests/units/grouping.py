@@ -85,8 +85,8 @@ def is_workload(manifest: Manifest) -> bool:
 
 def group_of(part: Part, root: Path) -> Group:
     read = part.manifests.read
-    defines = frozenset((each.id.namespace, word) for each in read for word in _defined(each))
-    own = {word for each in read if each.id.kind != "Service" for word in _defined(each)}
+    defines = frozenset((each.id.namespace, word) for each in read for word in defined_words(each))
+    own = {word for each in read if each.id.kind != "Service" for word in defined_words(each)}
     wants = frozenset((each.id.namespace, word) for each in read for word in _words(each.data) if word not in own)
     return Group(
         (part,),
@@ -140,7 +140,7 @@ def _own_image(workload: Manifest) -> Iterator[str]:
             yield image.name
 
 
-def _defined(manifest: Manifest) -> Iterator[str]:
+def defined_words(manifest: Manifest) -> Iterator[str]:
     if manifest.id.kind not in _NEVER_REFERRED_TO:
         yield manifest.id.name
     if is_workload(manifest):

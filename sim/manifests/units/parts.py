@@ -153,15 +153,27 @@ def _chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) 
 
     default = part(None)
     files = [] if is_named and (default.manifests.read or scope.charts.values) else sorted(_values_files(folder))
-    variants = [
-        each
-        for each in map(part, files)
-        if each.manifests.objects != default.manifests.objects or each.manifests.failures != default.manifests.failures
-    ]
+    parts = list(map(part, files))
+    alike = [each for each in parts if _has_same_result(each.manifests, default.manifests)]
+    variants = [each for each in parts if each not in alike]
     environments = sum(bool(environment_named(variant_of(each))) for each in files)
     is_only_base = len(variants) > 1 and environments > 1
     needs_values = not default.manifests.read and any(each.manifests.read for each in variants)
-    return variants if is_only_base or needs_values else [default, *variants]
+    notes = []
+    if alike:
+        why = "they render the same" if default.manifests.read else "it fails in the same way with them"
+        names = ", ".join(each.values.name for each in alike if each.values)
+        notes.append(f"Helm chart {folder.name}: no unit of their own, because {why} as with its defaults: {names}")
+    if needs_values and default.manifests.failures:
+        failure = default.manifests.failures[0]
+        place = f"{failure.location.relative_to(folder)}:{failure.location.line}"
+        notes.append(f"Helm chart {folder.name}: not verified with its default values alone, which fail at {place}")
+    kept = variants if is_only_base or needs_values else [default, *variants]
+    return [replace(each, manifests=replace(each.manifests, notes=[*each.manifests.notes, *notes])) for each in kept]
+
+
+def _has_same_result(first: ManifestSet, second: ManifestSet) -> bool:
+    return first.objects == second.objects and first.failures == second.failures
 
 
 def _values_files(chart: Path) -> Iterator[Path]:

@@ -45,6 +45,7 @@ class Deployer:
     """A kind of GitOps object. ``is_apart``: what each deploys may be a unit of its own, in the ``cluster`` it names.
 
     ``needs``: the objects, by kind and name, without which its targets cannot be read as they are deployed.
+    ``last_target_wins``: an object that several of its targets have is overridden on purpose.
     """
 
     group: str
@@ -52,6 +53,7 @@ class Deployer:
     targets: Callable[[Manifest, Scope], Sequence[Target | Unread]]
     needs: Callable[[Manifest], Sequence[tuple[str, str]]] = lambda _: ()
     is_apart: bool = False
+    last_target_wins: bool = False
     cluster: Callable[[Manifest], str] = lambda _: ""
     contradictions: Callable[[Manifest, ManifestSet], Sequence[Unread]] = lambda _by, _deployed: ()
 

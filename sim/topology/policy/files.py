@@ -65,7 +65,13 @@ class ManifestErrors:
         )
 
 
-def found_files(root: Path, *, bounded: bool = True, skip: Callable[[Path], bool] = lambda _: False) -> list[Path]:
+def found_files(
+    root: Path,
+    *,
+    bounded: bool = True,
+    skip: Callable[[Path], bool] = lambda _: False,
+    suffixes: tuple[str, ...] = SUFFIXES,
+) -> list[Path]:
     """Every manifest file under ``root``, sorted; hidden folders, ``node_modules`` and ``skip`` are left out.
 
     Raises BadInput. With more than MAX_FILES files it raises if ``bounded``, and otherwise skips the rest.
@@ -81,7 +87,7 @@ def found_files(root: Path, *, bounded: bool = True, skip: Callable[[Path], bool
         names[:] = sorted(
             name for name in names if not (name.startswith(".") or name == "node_modules" or skip(Path(folder, name)))
         )
-        files += (Path(folder, name) for name in sorted(members) if _is_manifest(name))
+        files += (Path(folder, name) for name in sorted(members) if _is_manifest(name, suffixes))
         if len(files) > MAX_FILES and not bounded:
             break
         if len(files) > MAX_FILES:
@@ -137,8 +143,8 @@ def read_text(file: Path, errors: ManifestErrors) -> str | None:
     return None
 
 
-def _is_manifest(name: str) -> bool:
-    return (name.endswith(SUFFIXES) or name == "Kustomization") and not name.startswith(".")
+def _is_manifest(name: str, suffixes: tuple[str, ...]) -> bool:
+    return (name.endswith(suffixes) or name == "Kustomization") and not name.startswith(".")
 
 
 def _unreadable(error: OSError) -> None:

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from tests.unit.samples.repositories import (
     IN_GIT,
+    URL,
     app,
     application,
     chart,
+    deployment,
     flux,
     kustomization,
     made,
@@ -112,3 +116,76 @@ def test_a_helm_release_is_paired_with_the_chart_that_the_team_publishes(target)
     release += made("v1", "ConfigMap", "site", "shop", data={"values.yaml": f"target: {target}"})
     found = verified(chart("charts/web", app("web", target="TARGET")) | {"cluster/web.yaml": release})
     assert (found.units, found.errors) == ({"cluster": 1}, _wrong_port("charts/web/templates/all.yaml", target))
+
+
+def _release(**chart_spec):
+    source = {"chart": "web", "sourceRef": {"kind": "HelmRepository", "name": "own"}} | chart_spec
+    spec = {"chart": {"spec": source}, "values": {"site": {"target": "http"}}}
+    return {"cluster/web.yaml": made("helm.toolkit.fluxcd.io/v2", "HelmRelease", "web", "shop", spec=spec)}
+
+
+@pytest.mark.parametrize(
+    ("version", "is_paired", "is_noted"), [("0.x", True, False), ("0.0.9", True, True), ("20.x", False, False)]
+)
+def test_a_release_gets_the_local_chart_only_in_its_version_or_the_next(version, is_paired, is_noted):
+    found = verified(chart("charts/web", app("web")) | _release(version=version))
+    assert ("from a chart repository" not in found.not_read) is is_paired
+    assert any("this repository's 0.1.0 was verified" in note for note in found.report["notes"]) is is_noted
+
+
+@pytest.mark.parametrize(("listed", "errors"), [(["values.yaml", "prod.yaml"], []), (["prod.yaml"], ["build-failed"])])
+def test_fluxs_values_files_replace_the_charts_own(listed, errors):
+    files = chart("charts/web", app("web") + "# {{ .Values.image.tag }}\n", "image: {tag: a}")
+    files |= {"charts/web/prod.yaml": "other: 1"} | _release(valuesFiles=[f"charts/web/{name}" for name in listed])
+    assert [rule for rule, _ in verified(files).errors] == errors
+    assert Path("charts/web/values.yaml").exists()
+
+
+@pytest.mark.parametrize(
+    ("spec", "errors"), [({"targetNamespace": "shop"}, []), ({}, [("build-failed", "apps/web.yaml")])]
+)
+def test_flux_has_no_default_namespace(spec, errors):
+    files = {"clusters/main/apps.yaml": flux("web", "./apps", **spec), "apps/web.yaml": app("web")}
+    assert verified(IN_GIT | files).errors == errors
+
+
+@pytest.mark.parametrize(
+    ("word", "sources", "is_reported"),
+    [
+        ("${PASSWORD}", [], True),
+        ("$${PASSWORD}", [], False),
+        ("${PASSWORD:=none}", [], False),
+        ("${PASSWORD}", [{"kind": "Secret", "name": "elsewhere"}], False),
+    ],
+)
+def test_flux_empties_a_shells_variable(word, sources, is_reported):
+    after = {"substitute": {"tag": "3"}, "substituteFrom": sources}
+    files = {"clusters/main/apps.yaml": flux("web", "./apps", targetNamespace="shop", postBuild=after)}
+    found = verified(IN_GIT | files | {"apps/web.yaml": deployment("web", command=["sh", "-c", f"exec web {word}"])})
+    assert ("build-failed" in found.warnings, found.errors) == (is_reported, [])
+
+
+@_BOTH
+@pytest.mark.parametrize("written", ["envs/*.yaml", "envs/$ARGOCD_APP_NAME.yaml", "envs/${ARGOCD_APP_NAME}.yaml"])
+def test_an_applications_value_files_may_be_patterns(written, target):
+    files = chart("web", app("web", target="TARGET")) | {"web/envs/site.yaml": f"target: {target}"}
+    found = verified(IN_GIT | files | {"argo/site.yaml": application("site", "web", helm={"valueFiles": [written]})})
+    assert found.errors == _wrong_port("web/templates/all.yaml", target)
+
+
+@_BOTH
+def test_a_file_in_its_folder_overrides_an_applications_parameters(target):
+    files = chart("web", app("web", target="TARGET"), "target: other") | {"argo/site.yaml": application("site", "web")}
+    files["web/.argocd-source-site.yaml"] = f"helm: {{parameters: [{{name: target, value: {target}}}]}}"
+    assert verified(IN_GIT | files).errors == _wrong_port("web/templates/all.yaml", target)
+
+
+@_BOTH
+def test_the_last_of_an_applications_sources_overrides_an_object(target):
+    sources = [{"repoURL": URL, "path": path} for path in ("web", "changed")]
+    spec = {"sources": sources, "destination": {"name": "in-cluster", "namespace": "shop"}}
+    files = {"web/all.yaml": app("web", target="other"), "changed/all.yaml": service("web", target=target)}
+    found = verified(
+        IN_GIT | files | {"argo/site.yaml": made("argoproj.io/v1alpha1", "Application", "site", "argocd", spec=spec)}
+    )
+    assert (found.errors, "object-duplicated" in found.warnings) == (_wrong_port("changed/all.yaml", target), False)
