@@ -14,7 +14,7 @@ import yaml
 _SECRET_NAME = re.compile(r"PASSWORD|PASSWD|(?<![A-Z])PASS$|PWD|SECRET|TOKEN|COOKIE|CREDENTIAL|(?:^|[_.-])KEY$")
 _ABOUT_A_SECRET = re.compile(
     r"[_.-](?:FILE|PATH|DIR|NAME|TTL|URL|URI|LENGTH|ENABLED|LIFETIME|TIMEOUT|HEADER|COMPLEXITY|POLICY|ALGO|ALGORITHM)$"
-    r"|ALLOW|RANDOM"
+    r"|[_.-]MODE$|ALLOW|RANDOM"
 )
 _IN_URL = re.compile(r"://[^/:@\s]*:([^/@\s]+)@")
 _UNESCAPED_IN_URL = re.compile(r"://[^/:@\s]*:([^/\s\"']+)@")

@@ -17,7 +17,7 @@ _HOST_VARIABLE = re.compile(r"(?:^|_)(HOSTS?|HOSTNAME|ADDR|ADDRESS|ENDPOINT|SERV
 _OWN_ADDRESS = re.compile(r"ROOT_HOST|ALLOWED|TRUSTED|BIND|LISTEN|ORIGIN|PUBLIC|^HOST(NAME)?$|^APP_URL$", re.IGNORECASE)
 # Named like hosts, and none: a broker's or a proxy's virtual host, and the choice of a program.
 _OTHER_MEANING = re.compile(r"VIRTUAL_?HOSTS?$|(?:^|_)(?:OCTANE|[AW]SGI|RACK|PHP)_SERVER$", re.IGNORECASE)
-_NO_HOST = re.compile(r"localhost|true|false|null|none|[\d.]+")
+_NO_HOST = re.compile(r"localhost|true|false|yes|no|on|off|null|none|[\d.]+")
 _SCHEME_PORTS = {"http": 80, "https": 443} | {
     name: port for each in STORES.values() for name, port in each.schemes.items()
 }

@@ -209,7 +209,11 @@ MISTAKES = [
         "error",
         "no key b.conf",
         manifest("ConfigMap", "a", "data: {a.conf: x}")
-        + workload("web", pod="volumes: [{name: a, configMap: {name: a, items: [{key: b.conf}]}}]"),
+        + workload(
+            "web",
+            "volumeMounts: [{name: a, mountPath: /a}]",
+            pod="volumes: [{name: a, configMap: {name: a, items: [{key: b.conf}]}}]",
+        ),
     ),
     (
         "reference-missing",

@@ -10,12 +10,14 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.scaling_advice import ALLOW_ONE_EVICTION
 from sim.manifests.discover.model import Workload
 from sim.manifests.pods import names_single_pods
-from sim.manifests.read.values import selector
+from sim.manifests.read.values import mapping, selector
 from sim.topology.object_id import ObjectId
+from sim.topology.plain import at
 
 _SELECTOR = ("spec", "selector")
 ONE_PDB = "Let only one PodDisruptionBudget select its pods."
 _WITHOUT_SCALE = frozenset({"Job", "CronJob", "DaemonSet"})
+_MAX_SHORT_TTL_S = 600
 
 
 def _drain(audited: Audited) -> Iterator[Remark]:
@@ -24,13 +26,16 @@ def _drain(audited: Audited) -> Iterator[Remark]:
     for known, spec, selected in audited.pods.under_budgets():
         key = "minAvailable" if spec.get("maxUnavailable") is None else "maxUnavailable"
         evicted = [each for each in selected if each.id.kind != "DaemonSet" and each.replicas]  # a drain leaves those
-        unscaled = next((each for each in selected if each.id.kind in _WITHOUT_SCALE), None)
+        without_scale = (each for each in selected if each.id.kind in _WITHOUT_SCALE)
+        unscaled = min(without_scale, key=lambda workload: _is_soon_deleted(audited, workload), default=None)
         budget = budgets[known]
         if evicted and unscaled and (key == "maxUnavailable" or isinstance(spec.get(key), str)):
             message = f"{key}: {spec[key]} cannot be computed over the pods of {unscaled.id}: while one exists, "
             facts = Facts.about(key, spec[key], unscaled.id)
             fix = _allow_eviction(selected)
-            yield Remark(known, f"{message}no pod of the PDB may be evicted", ("spec", key), facts=facts, fix=fix)
+            message += "no pod of the PDB may be evicted"
+            is_passing = _is_soon_deleted(audited, unscaled) and bool(budget.evictable)
+            yield Remark(known, message, ("spec", key), doubtful=is_passing, facts=facts, fix=fix)
         elif budget.pods and not budget.evictable and all(each.id.kind != "DaemonSet" for each in selected):
             pods = f"none of its {budget.pods} pods may" if budget.pods > 1 else "its only pod may not"
             facts = Facts.about(budget.pods, replicas_of=[workload.id for workload in selected])
@@ -44,6 +49,18 @@ def _drain(audited: Audited) -> Iterator[Remark]:
             facts = Facts(problem=Problem.TWO_PDBS, referenced=str(first[shared[0].id]), values=(str(shared[0].id),))
             message += ": a pod under two PDBs cannot be evicted"
             yield Remark(known, message, _SELECTOR, facts=facts, fix=ONE_PDB)
+
+
+def _is_soon_deleted(audited: Audited, workload: Workload) -> bool:
+    """Whether it is a Job whose pods go once it has succeeded, so that a drain only has to wait."""
+    job = audited.objects[workload.id]
+    ttl_s = at(job, "spec", "ttlSecondsAfterFinished")
+    annotations = mapping(at(job, "metadata", "annotations"))
+    policies = (
+        f"{annotations.get('helm.sh/hook-delete-policy')} {annotations.get('argocd.argoproj.io/hook-delete-policy')}"
+    )
+    is_deleted = (isinstance(ttl_s, int) and ttl_s <= _MAX_SHORT_TTL_S) or "succeeded" in policies.lower()
+    return workload.id.kind == "Job" and is_deleted
 
 
 def _allow_eviction(selected: Sequence[Workload]) -> str:
@@ -70,7 +87,8 @@ DRAIN_BLOCKED = Rule(
     Severity.ERROR,
     "A PodDisruptionBudget blocks node drains",
     finds="A PodDisruptionBudget never allows an eviction: it requires every pod, a pod is selected by two PDBs, or "
-    "`maxUnavailable` or a percentage covers pods of a Job or a DaemonSet. A topology's PDB that would block is "
+    "`maxUnavailable` or a percentage covers pods of a Job or a DaemonSet. A Job that is deleted within ten "
+    "minutes of its success is only a warning. A topology's PDB that would block is "
     "not rendered; that is a warning if another environment has enough replicas for it."
     " Step 5 of `sim verify` reports it when a real eviction is blocked although all pods are Ready.",
     reason="`kubectl drain` retries the eviction forever, so node upgrades and scale-downs hang, or end by force.",

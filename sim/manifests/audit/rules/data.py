@@ -12,11 +12,13 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.scaling_advice import diverging_fix, single_writer_fix
 from sim.manifests.audit.storage_advice import move_mount_fix, persistence_fix, subdirectory_fix
 from sim.manifests.discover.containers import content_of
+from sim.manifests.discover.embedded import secrets_inside
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import is_declared_cache
 from sim.manifests.discover.secrets import names_a_secret, passwords_in
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import generated_keys
+from sim.manifests.read.placeholders import is_made_up
 from sim.manifests.read.values import mapping
 from sim.servers.container import Mount
 from sim.servers.kinds import STORES
@@ -25,6 +27,9 @@ from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
 
 _NO_SECRET = re.compile(r"true|false|yes|no|none|null|\d{1,3}|/.*|.*\$[({].*|.*\{\{.*|\w+:/.*", re.IGNORECASE)
+_ROUTING_KEY = re.compile(r"(?:ROUTING|BINDING|PARTITION)[_.-]?KEY$", re.IGNORECASE)
+_WORDS = re.compile(r"[A-Za-z*#_.-]+\d?")
+"""A broker's routing key. That of an alerting service is random, and a secret."""
 _PLACEHOLDER = re.compile(
     r"change[-_ ]?(?:me|this|it\b)|replace[-_ ]?(?:me|this)|(?<![a-z])your[-_]?(?:company|domain|org)|(?:^|:)your[-_]"
     r"|^<[\w -]+>$|^(?:todo|fixme|x{3,})$",
@@ -155,11 +160,22 @@ def _without_class(audited: Audited) -> Iterator[Remark]:
 
 def _plain_secret(audited: Audited) -> Iterator[Remark]:
     for secret, data in audited.of("Secret"):
-        unknown = generated_keys(data)
-        values = ((field, *each) for field in ("data", "stringData") for each in mapping(data.get(field)).items())
-        key = next((field for field, name, value in values if value and name not in unknown), None)
-        if key is not None:
-            yield Remark(secret, "anyone who can read this manifest can read the secret's values", (key,))
+        generated = generated_keys(data)
+        keys = [
+            key for key, text in content_of("Secret", data).items() if key not in generated and _is_secret(key, text)
+        ]
+        drawn = {path[-1] for path in audited.found.manifests[secret].random_fields()} if keys else set()
+        if key := next((key for key in keys if key not in drawn), None):
+            field = "stringData" if key in mapping(data.get("stringData")) else "data"
+            yield Remark(secret, "anyone who can read this manifest can read the secret's values", (field,))
+
+
+def _is_secret(key: str, text: str) -> bool:
+    """False for a value that sim has made up, and for a script without a password."""
+    if not text or is_made_up(text):
+        return False
+    is_script = text.startswith("#!") or key.endswith(".sh")
+    return not is_script or bool(secrets_inside(text, is_secret=False))
 
 
 def _settings(audited: Audited, *kinds: str) -> Iterator[tuple[ObjectId, FieldPath, str, str]]:
@@ -184,7 +200,8 @@ def _commands(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, str]]:
 def _literal_password(audited: Audited) -> Iterator[Remark]:
     for known, path, name, text in _settings(audited, "ConfigMap"):
         a_value = text and "\n" not in text and not _NO_SECRET.fullmatch(text) and not audited.named("Secret", text)
-        if (a_value and names_a_secret(name)) or passwords_in(text):
+        is_for_routing = bool(_ROUTING_KEY.search(name) and _WORDS.fullmatch(text))
+        if (a_value and names_a_secret(name) and not is_for_routing) or passwords_in(text):
             yield Remark(known, f"{name} holds a password or key in plain text", path, facts=Facts(variable=name))
     for known, path, text in _commands(audited):
         if passwords_in(text):
@@ -291,7 +308,8 @@ RULES = (
         "secret-in-manifest",
         Severity.WARNING,
         "A Secret's values are in the manifests",
-        finds="A Secret has unencrypted values in `data` or `stringData`.",
+        finds="A Secret has unencrypted values in `data` or `stringData`. Those that a chart draws at random or is "
+        "given at its installation do not count, nor does a script without a password.",
         reason="Base64 is not encryption. Anyone who can read the repository has the values, and the Git history "
         "keeps them.",
         mend="Replace it with an ExternalSecret, a SealedSecret or a SOPS file, and rotate the values.",

@@ -91,8 +91,12 @@ def required_by(workload: Workload) -> Iterator[Reference]:
     for key, kind in (("serviceAccountName", "ServiceAccount"), ("priorityClassName", "PriorityClass")):
         if workload.spec.get(key):
             yield Reference(kind, str(workload.spec[key]), (*workload.path, key))
+    mounts = (mount for container in workload.containers for _, mount in members(container.spec, (), "volumeMounts"))
+    mounted = {str(mount.get("name")) for mount in mounts}
     for path, volume in members(workload.spec, workload.path, "volumes"):
         yield from _required("PersistentVolumeClaim", volume, path, "persistentVolumeClaim")
+        if str(volume.get("name")) not in mounted:
+            continue  # the scheduler waits for any PVC, but the kubelet sets up only what a container mounts
         for where, source in ((path, volume), *members(volume, path, "projected", "sources")):
             yield from _required("ConfigMap", source, where, "configMap")
             yield from _required("Secret", source, where, "secret")

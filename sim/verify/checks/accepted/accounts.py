@@ -18,6 +18,8 @@ from sim.servers.kinds import STORES
 from sim.servers.login import Credentials
 from sim.topology.object_id import ObjectId
 
+_VARIABLE_IN_SCRIPT = re.compile(r"\$\{?(\w+)")
+
 WRONG_PASSWORD = Rule(
     "client-password-differs",
     Step.ACCEPTED,
@@ -312,7 +314,9 @@ def _unknown_account(client: _Client, scripts: str) -> Iterator[Result]:
     server, credentials = client.server, client.server.credentials
     if not (credentials.root_user and server.known_image):
         return
-    created_otherwise = f"{scripts} {' '.join(server.store.built_in_databases)}"
+    variables = server.container.variables
+    read_by_scripts = (text_of(variables[name]) for name in _VARIABLE_IN_SCRIPT.findall(scripts) if name in variables)
+    created_otherwise = " ".join((scripts, *read_by_scripts, *server.store.built_in_databases))
     user = None if client.is_root else client.login.user
     for setting, created in ((user, credentials.user), (client.login.database, credentials.database)):
         if setting is None or created is None or created.text is None:
