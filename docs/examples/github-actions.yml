@@ -7,6 +7,7 @@ on:
 
 permissions:
   contents: read
+  actions: read # the upload needs it in a private repository
   security-events: write # for the findings beside the changed lines
 
 env:
@@ -27,11 +28,13 @@ jobs:
         env:
           SIM_SOURCE: ${{ vars.SIM_SOURCE }}
         run: pip install "$SIM_SOURCE" && sim doctor
+      - name: Unload the AppArmor profile of the runner's MySQL, which would confine the image's too
+        run: '[ ! -e /etc/apparmor.d/usr.sbin.mysqld ] || sudo apparmor_parser -R /etc/apparmor.d/usr.sbin.mysqld'
       - name: Verify
         run: >-
           sim verify "$MANIFESTS" --against "origin/$GITHUB_BASE_REF"
           --sarif sim.sarif --markdown "$GITHUB_STEP_SUMMARY"
-      - uses: github/codeql-action/upload-sarif@v3
+      - uses: github/codeql-action/upload-sarif@v4
         if: ${{ !cancelled() && hashFiles('sim.sarif') != '' }}
         with:
           sarif_file: sim.sarif

@@ -23,8 +23,9 @@ def render_sarif(report: Report) -> str:
     rules = {finding.rule.name: finding.rule for finding in findings}
     fix_of = known_fixes(report)
     entries = [_entry(finding, report, fix_of(finding)) for finding in findings]
+    # GitHub shows no result of a file whose run has an error.
     notifications = [
-        {"level": "error", "message": {"text": printable(with_subject(result))}} for result in report.undecided
+        {"level": "warning", "message": {"text": printable(with_subject(result))}} for result in report.undecided
     ]
     return write_sarif("sim verify", rules.values(), entries, notifications)
 

@@ -143,6 +143,13 @@ def test_a_vague_failure_has_the_fix_and_the_line_of_step_1(audited: list[Result
     assert missing.mend in json.loads(render_sarif(against))["runs"][0]["results"][0]["message"]["text"]
 
 
+def test_an_unknown_leaves_the_sarif_run_successful() -> None:
+    sarif = render_sarif(_report(NOT_STARTED.unknown(_WEB, "The machine was busy.")))
+    (invocation,) = json.loads(sarif)["runs"][0]["invocations"]
+    assert invocation["executionSuccessful"]
+    assert "The machine was busy" in invocation["toolExecutionNotifications"][0]["message"]["text"]
+
+
 def test_one_policy_under_five_rules_is_one_cause() -> None:
     voided = _AUDIT["deny-all-voided"].failed(_POLICY, "voids deny", place=Place("rbac.yaml", 7))
     opened = documented.OPEN.failed(_DB, "port 3306 is open", facts=Facts(policy="shop/open"))
