@@ -13,7 +13,7 @@ from typing import Literal
 from sim.errors import RigError
 from sim.support import conda_forge
 
-Program = Literal["kubectl", "kustomize", "helm", "micromamba"]
+Program = Literal["kubectl", "kustomize", "helm", "docker-buildx", "micromamba"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +49,15 @@ _PACKAGES: Mapping[Program, _Package] = {
         {
             "linux-64/kubernetes-helm-4.2.0-h519d9b9_0.conda": (
                 "3ffe57d53a8e727ac8c896efad0c2cd334bda2aa9d79332a0b63beccbbff693b"
+            ),
+        },
+    ),
+    "docker-buildx": _Package(
+        "docker-buildx",
+        "0.34.1",
+        {
+            "linux-64/docker-buildx-0.34.1-hfc2019e_0.conda": (
+                "513866761c507bf6f74fa658f8b6ac20e4a91d83ac4bd0eb8bec54d217e60dc4"
             ),
         },
     ),

@@ -15,6 +15,7 @@ from requests.exceptions import RequestException
 
 from sim.backends.images.base_image import BaseImage
 from sim.backends.images.building import Builder, elapsed_text
+from sim.backends.images.buildkit import build_with_buildkit, find_buildx, needs_buildkit
 from sim.backends.images.candidate import base_pulls
 from sim.backends.images.custom import component_of
 from sim.backends.images.lock import load_lock
@@ -79,8 +80,11 @@ def build_image(client: docker.DockerClient, name: str, build: Build, say: Calla
     try:
         if DEBIAN_ARGUMENT not in arguments and _ASKS_FOR_DEBIAN.search(text):
             arguments[DEBIAN_ARGUMENT] = _debian(builder)
-        with tar(str(folder), exclude=ignored, dockerfile=(file, None if inside else text)) as context:
-            digest = builder.build(context, "", arguments, dockerfile=file, target=build.target or None)
+        if needs_buildkit(text) and (buildx := find_buildx(say)):
+            digest = build_with_buildkit(buildx, client, build, text, arguments)
+        else:
+            with tar(str(folder), exclude=ignored, dockerfile=(file, None if inside else text)) as context:
+                digest = builder.build(context, "", arguments, dockerfile=file, target=build.target or None)
         version = digest.removeprefix("sha256:")[:12]
         client.api.tag(digest, f"{_REPOSITORY}/{name}", version)
     except (DockerException, RequestException, OSError) as error:

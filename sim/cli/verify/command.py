@@ -160,6 +160,9 @@ def _notes_on(live: LiveOptions, inventory: Inventory) -> Iterator[str]:
         yield f"on {live.shared.consent}"
     if live.deploy:
         yield f"deployed to context {live.deploy.context}"
+    for image, build in live.obtaining.builds.items():
+        if build.target:
+            yield f"--build takes {image} from the target {build.target} of {build.dockerfile}"
     yield from notes_on_unmatched(inventory, live.images)
     if live.drills:
         yield f"step 5 ran only these drills: {', '.join(live.drills)}"
