@@ -44,6 +44,13 @@ class Severity(StrEnum):
     """It does not work, or breaks what the topology promises."""
     WARNING = "warning"
     """It works until something happens. Fails the command only with ``--strict``."""
+    NOTE = "note"
+    """It is true, but expected, such as a demo value or a Secret from outside. Never fails the command."""
+
+    @property
+    def is_error(self) -> bool:
+        """Whether it fails the command even without ``--strict``."""
+        return self in {Severity.CRITICAL, Severity.ERROR}
 
     @property
     def rank(self) -> int:

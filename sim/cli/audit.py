@@ -78,7 +78,7 @@ def audit(
         click.echo(WRITERS["json"](found))
     else:
         echo_text(audit_text(found, whole=whole, columns=text_columns()))
-    failed = found.findings if strict else found.count(Severity.ERROR)
+    failed = found.count(Severity.ERROR) or (strict and found.count(Severity.WARNING))
     if failed:
         return EXIT_PLATFORM_FAILED
     return EXIT_UNKNOWN if not found.objects or (strict and found.unavailable) else EXIT_PASS

@@ -17,7 +17,7 @@ _COLOURS = {
     **dict.fromkeys(("fail", "critical", "error"), "red"),
     **dict.fromkeys(("warning", "unknown"), "yellow"),
     **dict.fromkeys(("pass", "better"), "green"),
-    **dict.fromkeys(("beyond", "accepted"), "cyan"),
+    **dict.fromkeys(("beyond", "accepted", "note"), "cyan"),
 }
 _ROWS = {"critical": 3, "error": 3, "unknown": 3, "better": 3}
 """How many different findings of a rule are printed without ``--all``; of the others, one."""

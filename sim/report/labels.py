@@ -8,6 +8,7 @@ SYMBOLS = {
     **dict.fromkeys(("fail", "critical", "error"), "✗"),
     "pass": "✓",
     "warning": "!",
+    "note": "i",
     "unknown": "?",
     "beyond": "≈",
     "accepted": "=",
@@ -18,6 +19,7 @@ LABELS = {
     **{
         word: word.upper() for word in ("pass", "fail", "critical", "error", "warning", "unknown", "accepted", "better")
     },
+    "note": "NOTE",
     "beyond": "NOT CHECKED",
     "skipped": "NOT RUN",
 }

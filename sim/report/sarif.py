@@ -55,4 +55,4 @@ def _described(rule: Rule) -> Json:
 
 
 def _level(severity: Severity) -> str:
-    return "warning" if severity is Severity.WARNING else "error"
+    return "error" if severity.is_error else severity.value

@@ -148,7 +148,8 @@ def _located(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Resu
 def _severity(rule: Rule, remark: Remark) -> Severity:
     if remark.breaks:
         return Severity.ERROR
-    return Severity.WARNING if remark.doubtful else rule.severity
+    severity = Severity.WARNING if remark.doubtful else rule.severity
+    return Severity.NOTE if remark.expected and not severity.is_error else severity
 
 
 def _in_order(findings: Iterable[Result]) -> list[Result]:

@@ -14,6 +14,7 @@ class Remark:
     """``path`` leads to the field. ``doubtful`` makes it a warning even if its rule finds errors.
 
     ``breaks`` makes it an error even if its rule warns. ``fix`` takes the place of the rule's advice.
+    ``expected`` makes a warning a note; an error stays one.
     ``facts`` have the names and values that are in the message, and no others: findings are told apart by them.
     """
 
@@ -24,3 +25,4 @@ class Remark:
     facts: Facts = NO_FACTS
     fix: str = ""
     breaks: bool = False
+    expected: bool = False

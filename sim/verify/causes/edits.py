@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from sim.facts import Problem
-from sim.result import Result, Severity
+from sim.result import Result
 from sim.verify.checks.isolated.host_names import ASPECTS
 
 Servers = Mapping[str, str]
@@ -74,7 +74,7 @@ def _add_pvc(failure: Result, servers: Servers) -> Edit:
 
 
 def _documented_storage(failure: Result, servers: Servers) -> Edit:
-    is_only_too_small = failure.severity is Severity.WARNING
+    is_only_too_small = not failure.severity.is_error
     return Edit(failure.rule.name) if is_only_too_small else _add_pvc(failure, servers)
 
 

@@ -91,8 +91,8 @@ def is_measurement(result: Result) -> bool:
 def counted_status(result: Result, *, strict: bool) -> Status | None:
     """What a result means for the verdict, if anything. A warning or an accepted failure is evidence of a check."""
     if result.status is Status.FAIL:
-        is_tolerated = result.accepted or (result.severity is Severity.WARNING and not strict)
-        return Status.PASS if is_tolerated else Status.FAIL
+        fails = result.severity.is_error or (strict and result.severity is Severity.WARNING)
+        return Status.FAIL if fails and not result.accepted else Status.PASS
     if is_measurement(result) or (result.beyond_fidelity and not strict):
         return None
     return result.status

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 
 from sim.manifests.read.recognising import environment_named
 from sim.manifests.units.finding import Unit
-from sim.result import Result, Severity, Step
+from sim.result import Result, Step
 from sim.topology.problems import spell_path
 from sim.verdict import Fidelity
 from sim.verify.fixes.change import Change, Edit, Finding, NoPatchError, Verb, value_at
@@ -119,7 +119,7 @@ def _find_twin(candidate: Candidate, earlier: Sequence[Candidate]) -> Candidate 
 def _start_failure(result: Result, findings: Sequence[Result]) -> Result | None:
     """The error of step 3 on the result's subject, where no stand-in ran."""
     for finding in (result, *findings):
-        is_real_error = finding.severity is not Severity.WARNING and finding.fidelity is not Fidelity.STAND_IN
+        is_real_error = finding.severity.is_error and finding.fidelity is not Fidelity.STAND_IN
         if finding.rule.step is Step.STARTS and finding.subject == result.subject and is_real_error:
             return finding
     return None
@@ -151,7 +151,7 @@ def _place(result: Result, change: Change, unit: Unit, tree: Tree) -> Candidate:
     """The candidate with its edits of files, or advice if there are none that make the change."""
     candidate = Candidate(change.title, [result, *change.also_fixes], changes=[(unit, change)])
     try:
-        placement = place_at_source(change, unit, tree, is_error=result.severity is not Severity.WARNING)
+        placement = place_at_source(change, unit, tree, is_error=result.severity.is_error)
     except NoPatchError as obstacle:
         candidate.leave_to_user(str(obstacle))
         return candidate

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from sim.facts import Problem
 from sim.manifests.read.objects import Objects
 from sim.manifests.units.finding import Unit
-from sim.result import Result, Severity, Step, unfinished
+from sim.result import Result, Step, unfinished
 from sim.verdict import Status
 from sim.verify.fixes.candidates import STATIC_STEPS, Candidate
 from sim.verify.fixes.change import Edit, Verb, value_at
@@ -34,7 +34,7 @@ class Trial:
 
 
 def _is_error(result: Result) -> bool:
-    return result.status is Status.FAIL and result.severity is not Severity.WARNING
+    return result.status is Status.FAIL and result.severity.is_error
 
 
 def error_keys(results: Sequence[Result]) -> set[ResultKey]:

@@ -182,10 +182,8 @@ def _is_hygiene_rule(rule: Rule, edit: Edit) -> bool:
 
 def _rank(cause: Cause) -> tuple[bool, bool, bool, int, bool, int, int]:
     """Sorts what fails the verification before warnings, and within each, measured harm before the rest."""
-    is_warning = cause.severity is Severity.WARNING
-    has_harmed = any(
-        result.was_measured and (is_warning or result.severity is not Severity.WARNING) for result in cause.results
-    )
+    is_warning = not cause.severity.is_error
+    has_harmed = any(result.was_measured and (is_warning or result.severity.is_error) for result in cause.results)
     has_lost_writes = any(result.numbers.get("lost") for result in cause.results)
     return (
         is_warning,

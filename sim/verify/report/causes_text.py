@@ -92,6 +92,6 @@ class News:
             text.title(cause)
             if cause.where and not cause.is_hygiene:
                 text.place(cause.where)
-            if cause.is_measured or cause.severity is not Severity.WARNING:
+            if cause.is_measured or cause.severity.is_error:
                 text.worst_consequence(cause)
         return str(text)

@@ -12,7 +12,7 @@ from markupsafe import Markup
 from sim.report.charts.server_boxes import Box
 from sim.report.charts.svg import ticks
 from sim.report.groups import short_name
-from sim.result import Result, Severity, Step
+from sim.result import Result, Step
 from sim.support.wording import counted, some
 from sim.verdict import Fidelity, Status
 from sim.verify.causes.edits import name_of
@@ -197,7 +197,7 @@ def _failed(report: Report, matches: Callable[[Result], bool]) -> set[str]:
 
 
 def _is_error_in_a_drill(failure: Result) -> bool:
-    return failure.rule.step is Step.SURVIVES and failure.severity is not Severity.WARNING
+    return failure.rule.step is Step.SURVIVES and failure.severity.is_error
 
 
 def _effects_on(client: Client) -> str:

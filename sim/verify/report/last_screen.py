@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from enum import IntEnum
 
-from sim.result import Severity
 from sim.verify.report.causes import Cause
 
 _MAX_WARNINGS = 6
@@ -30,7 +29,7 @@ def details_that_fit(causes: Sequence[Cause], fits: Callable[[Details], bool]) -
 
     Every critical cause and every error is named before a warning or a long command takes any room.
     """
-    failing = [rank for rank, cause in enumerate(causes) if cause.severity is not Severity.WARNING]
+    failing = [rank for rank, cause in enumerate(causes) if cause.severity.is_error]
     warnings = list(range(len(failing), len(causes)))[:_MAX_WARNINGS]
     screen = _Screen(fits)
     if not failing:

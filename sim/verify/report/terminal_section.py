@@ -12,7 +12,7 @@ from sim.report.findings_text import styled
 from sim.report.groups import Alike, Group, alike, carried_from, grouped, short_name
 from sim.report.labels import LABELS, with_place
 from sim.report.printable import printable
-from sim.result import Result, Severity, Step
+from sim.result import Result, Step
 from sim.support.wording import counted, some
 from sim.verdict import Status
 from sim.verify.checks.outcome import Application
@@ -153,7 +153,7 @@ def _still_failing(causes: Sequence[Cause], fixes: Sequence[Fix]) -> list[Cause]
     return [
         cause
         for cause in causes
-        if any(result.key not in fixed and result.severity is not Severity.WARNING for result in cause.results)
+        if any(result.key not in fixed and result.severity.is_error for result in cause.results)
     ]
 
 

@@ -9,7 +9,6 @@ from typing import Any
 from sim.manifests.audit.rules.probes import PROBES
 from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.model import Service, Workload
-from sim.result import Severity
 from sim.servers.container import Container, FieldPath
 from sim.verify.checks.starts.service_ports import port_aspect
 from sim.verify.fixes.change import NO_RISK, Change, Edit, Finding, NoPatchError, Verb, listed_at, value_at
@@ -138,7 +137,7 @@ def _backend_edits(finding: Finding, path: FieldPath, written: Any, service: Ser
 def service_selector(finding: Finding) -> Change:
     wanted = value_at(finding.data, _SELECTOR) or {}
     edits = tuple(finding.turn_into(_SELECTOR, labels_of(meant_workload(finding, wanted), finding, wanted)))
-    if finding.result.severity is Severity.WARNING:  # its pods may come from elsewhere
+    if not finding.result.severity.is_error:  # its pods may come from elsewhere
         raise NoPatchError(finding.result.mend)
     if all(edit.verb is Verb.REMOVE for edit in edits):
         raise NoPatchError(f"If a controller labels the pods at run time, accept this finding. {finding.result.mend}")
