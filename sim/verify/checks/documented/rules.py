@@ -9,7 +9,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.topology.model import Topology
 
-_CRITICAL, _ERROR, _WARNING = Severity
+_CRITICAL, _ERROR, _WARNING = Severity.CRITICAL, Severity.ERROR, Severity.WARNING
 KIND_OF_ASPECT = {"autoscaler": "HorizontalPodAutoscaler", "disruption budget": "PodDisruptionBudget"}
 """Users accept findings by these aspects, and read the kinds."""
 
