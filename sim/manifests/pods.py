@@ -68,14 +68,15 @@ class Pods:
         """Whether an object of that name may come from an operator, another unit, or what was not read."""
         return name in self._beyond.without_pods or self._may_be_made(namespace, name)
 
-    def _may_be_made(self, namespace: str, name: str) -> bool:
+    def named_after_custom_resource(self, namespace: str, name: str) -> bool:
         """Operators name what they make after their resource or its kind: ``orders-rw``, ``prometheus-operated``."""
-        operated = self._operated[namespace]
-        ends = [at for at, character in enumerate(f"{name}-") if character in "-."]
+        return not self._operated[namespace].isdisjoint(_beginnings_and_ends(name))
+
+    def _may_be_made(self, namespace: str, name: str) -> bool:
         if namespace in self._filled or self._beyond.anything or name in self._beyond.names:
             return True
-        named = {part for end in ends for part in (name[:end], name[end + 1 :])}
-        return not operated.isdisjoint(named) or not self._beyond.charts.isdisjoint({*named, *name.split("-")})
+        is_of_a_chart = not self._beyond.charts.isdisjoint({*_beginnings_and_ends(name), *name.split("-")})
+        return is_of_a_chart or self.named_after_custom_resource(namespace, name)
 
     def is_operated(self, namespace: str, name: str) -> bool:
         """Whether a custom resource has exactly that name."""
@@ -95,6 +96,11 @@ class Pods:
             known: budget_over(spec, sum(each.replicas for each in selected if not each.runs_to_completion))
             for known, spec, selected in self.under_budgets()
         }
+
+
+def _beginnings_and_ends(name: str) -> set[str]:
+    ends = [at for at, character in enumerate(f"{name}-") if character in "-."]
+    return {part for end in ends for part in (name[:end], name[end + 1 :])}
 
 
 def pod_labels(workload: Workload) -> Mapping[str, str]:

@@ -7,6 +7,7 @@ that gets no answer raises nothing: during a fault that is a result.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -91,3 +92,8 @@ class LedgerAccess:
     """Asks one pod where its data is, and what would lose it. It only reads. Raises Unreachable or Refused."""
     usage: UsageAccess | None = None
     """Asks what the applications do with it."""
+    demote_sessions: Callable[[Login], AbstractContextManager[None]] | None = None
+    """Within the block, the sessions that were open reject writes as on a replica, and new ones accept them.
+
+    Only for a server that sim has supplied, with its administrator's login. Raises SimError unless that is so.
+    """

@@ -18,6 +18,7 @@ from sim.servers.container import Container, Mount, Value, text_of
 from sim.servers.corrections import Corrections
 from sim.servers.ledger_store import LedgerAccess
 from sim.servers.login import Credentials
+from sim.servers.managed import Managed
 from sim.servers.operand import Operand
 from sim.servers.tuning import Tuning
 from sim.topology.resolved_image import ResolvedImage
@@ -204,6 +205,8 @@ class Store:
     ledger: Ledger | None = None
     """None: it is not drilled."""
     image: ImageRecipe | None = None
+    managed: Managed | None = None
+    """None: one outside the cluster is not supplied."""
 
     @property
     def kind(self) -> str:

@@ -19,6 +19,8 @@ from sim.support.journey_parsing import parse_journeys
 from sim.support.journeys import JOURNEYS_SCHEMA, Journey
 from sim.support.keys import TEXT, TEXTS, Key, table_of
 from sim.support.objectives import OBJECTIVE_KEYS, OBJECTIVES_HINT, Objective, are_objectives
+from sim.support.supply_settings import SUPPLY_SCHEMA, SupplySettings, parse_supply
+from sim.support.toml_lines import KeyPath
 
 FILE, PYPROJECT = "sim.toml", "pyproject.toml"
 STACK_VARIABLE = "SIM_STACK"
@@ -94,6 +96,11 @@ SETTINGS: Mapping[str, Key] = {
         '[{name = "order", write = {url = "http://web.shop/orders", json = {note = "{id}"}}}]',
         "Writes that `sim verify` sends through your application during every drill, and counts afterwards.",
     ),
+    "supply": Key(
+        SUPPLY_SCHEMA,
+        '{env_file = ".env.test"}',
+        "The values and servers from outside the manifests, which `sim verify` otherwise guesses.",
+    ),
     "trusted_provisioners": Key(
         TEXTS,
         '["nfs.csi.k8s.io"]',
@@ -105,7 +112,8 @@ SETTINGS: Mapping[str, Key] = {
 _CHECKS: Mapping[str, Callable[[object], bool]] = {
     "objectives": are_objectives,
     "build": image_build.are_builds,
-    "journeys": lambda _value: True,  # its parser says what is wrong, without quoting a password
+    # Their parsers say what is wrong, without quoting a password.
+    **dict.fromkeys(("journeys", "supply"), lambda _value: True),
     **dict.fromkeys(("compare", "pull"), lambda value: isinstance(value, bool)),
 }
 
@@ -128,17 +136,18 @@ class Project:
     urls: tuple[str, ...] = ()
     journeys: tuple[Journey, ...] = ()
     trusted_provisioners: tuple[str, ...] = ()
+    supply: SupplySettings = field(default_factory=SupplySettings)
 
 
 def find_project(start: Path | None = None) -> Project:
     """Empty without settings. The search ends at the root of a Git repository. Raises BadInput for wrong settings."""
     if (named := os.environ.get(FILE_VARIABLE)) is not None:
-        return _project(Path(named), _settings(Path(named)) or {}) if named else Project()
+        return (_read_project(Path(named)) or Project(Path(named))) if named else Project()
     here = (start or Path()).resolve()
     for folder in (here, *here.parents):
         for file in (folder / FILE, folder / PYPROJECT):
-            if os.path.isfile(file) and (settings := _settings(file)) is not None:  # noqa: PTH113 - never raises
-                return _project(file, settings)
+            if os.path.isfile(file) and (project := _read_project(file)):  # noqa: PTH113 - never raises
+                return project
         if os.path.exists(folder / ".git"):  # noqa: PTH110 - likewise
             break
     return Project()
@@ -149,8 +158,8 @@ def default_stack() -> str:
     return os.environ.get(STACK_VARIABLE, "").strip() or find_project().stack
 
 
-def _settings(file: Path) -> Any:
-    """None for a ``pyproject.toml`` that has none."""
+def _read_project(file: Path) -> Project | None:
+    """None for a ``pyproject.toml`` that has no settings."""
     text = ""
     try:
         text = decode_text(file.read_bytes())
@@ -163,19 +172,23 @@ def _settings(file: Path) -> Any:
         raise BadInput(f"{file}: not valid TOML: {getattr(error, 'message', error)}.") from error
     tool = document.get("tool")
     nested = tool.get("sim") if isinstance(tool, dict) else None
-    return nested if file.name == PYPROJECT or nested is not None else document
+    if nested is not None:
+        return _project(KeyPath(file, text, ("tool", "sim")), nested)
+    return None if file.name == PYPROJECT else _project(KeyPath(file, text), document)
 
 
-def _project(file: Path, settings: Any) -> Project:
+def _project(where: KeyPath, settings: Any) -> Project:
+    file = where.file
     if not isinstance(settings, dict):
         raise BadInput(f"{file}: tool.sim is not a table.", next_step="[tool.sim], with the settings below it")
     for key, value in settings.items():
         if key not in SETTINGS:
             near = difflib.get_close_matches(key, SETTINGS, n=1) or SETTINGS
-            raise BadInput(f"{file}: sim has no setting {key!r}.", next_step=", ".join(near))
+            raise BadInput(f"{where.at(key).place}: sim has no setting {key!r}.", next_step=", ".join(near))
         if not _is_valid(key, value):
             hint = OBJECTIVES_HINT if key == "objectives" else ""
-            raise BadInput(f"{file}: {key} cannot be {value!r}.", next_step=f"{key} = {SETTINGS[key].example}{hint}")
+            example = f"{key} = {SETTINGS[key].example}{hint}"
+            raise BadInput(f"{where.at(key).place}: {key} cannot be {value!r}.", next_step=example)
 
     def beside(path: str) -> Path:
         return Path(os.path.relpath(file.parent / path))
@@ -199,6 +212,7 @@ def _project(file: Path, settings: Any) -> Project:
         urls=tuple(settings.get("urls", ())),
         journeys=parse_journeys(settings.get("journeys", []), file),
         trusted_provisioners=tuple(settings.get("trusted_provisioners", ())),
+        supply=parse_supply(settings.get("supply", {}), where.at("supply")),
     )
 
 

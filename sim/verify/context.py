@@ -12,10 +12,11 @@ from sim.errors import SimError
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.units.finding import Unit
-from sim.result import Replacement, Result, Step
+from sim.result import Replacement, Result, Step, has_live_step
 from sim.topology.model import EnvironmentName, Topology
 from sim.verify.options import LiveOptions
 from sim.verify.scope import Scope
+from sim.verify.supplied.model import Supplies
 
 if TYPE_CHECKING:
     from sim.verify.checks.judge import Evidence
@@ -47,6 +48,8 @@ class RunState:
     notes: list[str] = field(default_factory=list)
     replacements: list[Replacement] = field(default_factory=list)
     """What ran in place of something else."""
+    supplies: list[tuple[Unit, Supplies]] = field(default_factory=list, repr=False)
+    """For :attr:`Verification.supplies`: those that have been worked out."""
     evidence: Callable[[], Evidence] | None = None
     """Returns what the live steps have seen so far; None until one of them has a cluster."""
     kept_cluster: str = ""
@@ -87,7 +90,24 @@ class Verification:
 
     @property
     def inventory(self) -> Inventory:
-        return self.units[0].inventory
+        """What the live steps deploy: the first unit's objects, with those that sim supplies."""
+        return self.supplies.inventory or self.units[0].inventory
+
+    @property
+    def supplies(self) -> Supplies:
+        """Nothing without a live step, or in the user's cluster. Raises BadInput at the first call."""
+        unit = self.units[0]
+        if not has_live_step(self.steps) or not self.options.capabilities.controls_nodes:
+            return Supplies()
+        for supplied_unit, supplies in self.state.supplies:
+            if supplied_unit is unit:
+                return supplies
+        from sim.verify.supplied.supplies import supplies_for  # noqa: PLC0415 - slow to load
+
+        supplies = supplies_for(unit, self.options.supply)
+        self.state.supplies.append((unit, supplies))
+        self.state.secrets |= supplies.secrets
+        return supplies
 
     @property
     def manifests(self) -> ManifestSet:

@@ -16,6 +16,7 @@ from sim.backends.kubernetes.drilled import (
 )
 from sim.support.journeys import Journey
 from sim.support.objectives import Objective
+from sim.support.supply_settings import SupplySettings
 from sim.topology.object_id import ObjectId
 from sim.verify.images import ImageOptions
 
@@ -47,6 +48,7 @@ class LiveOptions:
     images: Mapping[str, str] = field(default_factory=dict)
     """The image to run, by workload or by the image that it replaces."""
     obtaining: ImageOptions = field(default_factory=ImageOptions)
+    supply: SupplySettings = field(default_factory=SupplySettings)
     shortens_delays: bool = False
     """Whether the initial delays of servers' readiness probes are shortened."""
 

@@ -166,7 +166,8 @@ def _heading(context: Verification, request: Request) -> Report:
         why_no_topology=request.why_no_topology,
         command=request.command,
         units=unit_rows(context.units),
-        servers=server_rows(context.inventory),
+        servers=server_rows(context.units[0].inventory),
+        supplied=context.supplies.rows,
     )
 
 
@@ -207,6 +208,7 @@ def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, to
     context, saved = prepared.context, prepared.saved
     for unit in context.units:
         yield from unit.manifests.notes
+    yield from context.supplies.notes
     yield from context.state.notes
     ran_everything = len(context.steps) == len(Step) and not outcome.interrupted and not context.options.drills
     runs = saved.joined(outcome.runs, evidence)
@@ -218,13 +220,14 @@ def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, to
 
 def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str]) -> Report:
     """The heading with what the run has added to it, redacted."""
-    heading, inventory, redact = prepared.saved.heading, prepared.context.inventory, outcome.redactor.text
+    heading, inventory, redact = prepared.saved.heading, prepared.context.units[0].inventory, outcome.redactor.text
     replacements = prepared.context.state.replacements
     return replace(
         heading,
         objects=len(inventory.objects),
         workloads=len(inventory.workloads),
-        workload_rows=workload_rows(inventory),
+        workload_rows=workload_rows(prepared.context.inventory),
+        supplied=tuple(replace(row, detail=redact(row.detail)) for row in heading.supplied),
         replacements=tuple(replace(replacement, reason=redact(replacement.reason)) for replacement in replacements),
         notes=tuple(map(redact, dict.fromkeys(notes))),
         interrupted=outcome.interrupted,

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from sim.facts import Facts
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.supplied import MADE_UP_DOMAIN
 from sim.result import Result
 from sim.servers.kinds import STORES
 from sim.support.redaction import MARK, MIN_LENGTH, inside_base64, redact, redact_file, redact_value
@@ -16,6 +17,7 @@ from sim.support.redaction import MARK, MIN_LENGTH, inside_base64, redact, redac
 _EVERYDAY = "root admin guest user password secret token true false default test local production development staging"
 _MIN_SECRET_LINE_LENGTH = 16
 _SETTING = re.compile(r"([\w-]+)[ =]+[\w-]+")
+_MADE_UP_HOST = re.compile(rf"(?:http://)?(?:[a-z]+\.)?{re.escape(MADE_UP_DOMAIN)}")
 _INTRODUCTION = (
     r"""(?:(?i:pass(?:word|wd)?|secret|token|key)["']?\s*[=:]\s*["']?"""
     r"""|pass(?:word)? ["']?|\s-p|\s-a |BY ["']|://[^/:@\s]*:)"""
@@ -105,7 +107,7 @@ def _everyday_words(secrets: set[str], inventories: Sequence[Inventory]) -> set[
     public = "\n".join([_EVERYDAY, *(name for inventory in inventories for name in _public_names(inventory))])
     short_or_public = {secret for secret in secrets if secret and (len(secret) < MIN_LENGTH or secret in public)}
     parts_of_variable_names = secrets.intersection(_EVERYDAY.upper().split())
-    return short_or_public | parts_of_variable_names
+    return short_or_public | parts_of_variable_names | set(filter(_MADE_UP_HOST.fullmatch, secrets))
 
 
 def _public_names(inventory: Inventory) -> set[str]:

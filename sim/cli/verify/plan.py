@@ -138,6 +138,7 @@ def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Projec
         keep=options.keep,
         reuse=options.reuse,
         images=named_images(options.images),
+        supply=project.supply,
         shortens_delays=not needs_real_probes,
         drills=chosen_drills(options, steps),
         complete=options.complete or bool(options.workloads),

@@ -6,9 +6,10 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.hosts import resolve
+from sim.manifests.discover.hosts import by_name, resolve
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.values import texts
 from sim.servers.container import Container, parse_image, text_of
 from sim.servers.kinds import STORES
@@ -94,8 +95,13 @@ def likely_dependencies(inventory: Inventory) -> dict[ObjectId, set[ObjectId]]:
     servers = {server.workload.id for server in inventory.servers} & selected & workloads.keys()
     unnamed = servers.difference(*(named[program] for program in programs))
     for program in programs:
-        named[program] |= {server for server in unnamed if server.created_in == program.created_in} - {program}
+        named[program] |= {server for server in unnamed if may_serve(server, program)} - {program}
     return named
+
+
+def may_serve(unnamed_server: ObjectId, program: ObjectId) -> bool:
+    """Whether a program's image may name a server that the manifests do not: in its namespace, or supplied."""
+    return unnamed_server.created_in == program.created_in or is_supplied(unnamed_server)
 
 
 def awaited_servers(inventory: Inventory, servers: Collection[ObjectId]) -> dict[ObjectId, set[ObjectId]]:
@@ -135,7 +141,14 @@ def _texts(workload: Workload) -> Iterable[str]:
 
 
 def _hosts_in(written: Iterable[str], workload: Workload, inventory: Inventory) -> set[ObjectId]:
-    hosts = {before or after for text in written for before, after in _AS_A_HOST.findall(text)}
-    named = {(each.id.created_in, each.id.name): each for each in inventory.services} if hosts else {}
-    services = (resolve(host, workload.namespace, named) for host in hosts)
+    text = "\n\0".join(written)
+    hosts = {before or after for before, after in _AS_A_HOST.findall(text)}
+    named = by_name(inventory.services) if hosts else {}
+    services = [resolve(host, workload.namespace, named) for host in hosts]
+    # The name of a host outside is no ordinary word, so it counts wherever it stands.
+    services += (each for each in inventory.services if any(_has_name(text, name) for name in each.outside_names))
     return {each.id for service in services if service for each in service.workloads}
+
+
+def _has_name(text: str, host: str) -> bool:
+    return bool(re.search(rf"(?<![\w.-]){re.escape(host)}(?![\w-]|\.\w)", text))

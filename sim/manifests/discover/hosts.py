@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from sim.manifests.discover.model import HostReference, Service, Workload
+from sim.manifests.discover.spelling import misspelling_of
 from sim.manifests.read.values import entries, mapping, texts
 from sim.servers.kinds import STORES
+from sim.topology.object_id import ObjectId
 
 _NAME = r"[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?"
 _URL = re.compile(rf"\b([a-z][a-z0-9+]{{1,15}})://(?:[^/@\s]*@)?({_NAME})(?::(\d{{1,5}}))?(?=[/?,;\s]|$)")
@@ -24,7 +26,15 @@ _SCHEME_PORTS = {"http": 80, "https": 443} | {
 _MOST_ALIASES = 8
 
 Services = Mapping[tuple[str, str], Service]
-"""By namespace and name."""
+"""By namespace and name. A supplied one is also there by each of its outside names, without a namespace."""
+
+
+def by_name(services: Iterable[Service]) -> Services:
+    return {
+        key: service
+        for service in services
+        for key in ((service.id.created_in, service.id.name), *(("", name) for name in service.outside_names))
+    }
 
 
 def hosts_in(variable: str, text: str) -> list[tuple[str, int | None]]:
@@ -49,12 +59,23 @@ def host_references(workload: Workload, services: Services, namespaces: frozense
             beside = container.variables.get(_HOST_VARIABLE.sub("_PORT", name))
             usual = int(beside.text) if beside and beside.text and re.fullmatch(r"[0-9]{1,5}", beside.text) else None
             for host, port in hosts_in(name, value.text or ""):
-                service = None if host in aliases else resolve(host, workload.namespace, services)
-                inside = service is not None or (host not in aliases and _in_cluster(host, namespaces))
-                if service is not None and service.external_name:
-                    inside = _in_cluster(service.external_name, namespaces)
-                    service = None
+                if host in aliases:
+                    service, inside = services.get(("", host)), False
+                else:
+                    service, inside = _destination(host, workload.namespace, services, namespaces)
                 yield HostReference(workload, container.name, name, host, port or usual, inside, service, value.source)
+
+
+def _destination(
+    host: str, namespace: str, services: Services, namespaces: frozenset[str]
+) -> tuple[Service | None, bool]:
+    """The Service that the host leads to, and whether it is meant to be in the cluster."""
+    service = resolve(host, namespace, services)
+    if service is None:
+        return None, is_in_cluster(host, services, namespaces)
+    if service.external_name:
+        return None, is_in_cluster(service.external_name, services, namespaces)
+    return service, not service.outside_names
 
 
 def host_aliases(workload: Workload) -> set[str]:
@@ -75,6 +96,8 @@ def resolve(host: str, namespace: str, services: Services) -> Service | None:
 
 
 def _named(host: str, namespace: str, services: Services) -> Service | None:
+    if supplied := services.get(("", host)):
+        return supplied
     parts = host.removesuffix(".").removesuffix(".cluster.local").removesuffix(".svc").split(".")
     match parts:
         case [name]:
@@ -87,6 +110,18 @@ def _named(host: str, namespace: str, services: Services) -> Service | None:
     return None
 
 
-def _in_cluster(host: str, namespaces: frozenset[str]) -> bool:
-    """For a name that leads to no Service. ``api.acme.shop`` is a public one, even beside a namespace ``shop``."""
-    return "." not in host or host.endswith((".svc", ".cluster.local")) or host.partition(".")[2] in namespaces
+def is_in_cluster(host: str, services: Services, namespaces: frozenset[str]) -> bool:
+    """For a name that leads to no Service. ``api.acme.shop`` is a public one, even beside a namespace ``shop``.
+
+    A Service's name with a misspelt namespace or domain only looks like a public one.
+    """
+    name, _, domain = host.partition(".")
+    if not domain or host.endswith((".svc", ".cluster.local")) or domain in namespaces:
+        return True
+    own = [namespace for namespace in namespaces if (namespace, name) in services]
+    domains = (namespace + suffix for namespace in own for suffix in ("", ".svc", ".svc.cluster.local"))
+    return bool(misspelling_of(domain, domains))
+
+
+def namespaces_of(objects: Iterable[ObjectId]) -> frozenset[str]:
+    return frozenset(known.name if known.kind == "Namespace" else known.created_in for known in objects)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.hosts import host_references
+from sim.manifests.discover.hosts import by_name, host_references, namespaces_of
 from sim.manifests.discover.model import HostReference, Server, Service, Workload
 from sim.manifests.discover.operated import operated_servers
 from sim.manifests.discover.secrets import secret_values
@@ -76,8 +76,7 @@ def discover(objects: Objects, locator: Locator = lambda _known, _path: NOWHERE)
         for workload in service.workloads:
             selecting[workload.id].append(service)
     servers = tuple(server for each in workloads for server in servers_of(each, selecting[each.id]))
-    named = {(service.id.created_in, service.id.name): service for service in services}
-    namespaces = frozenset(known.name if known.kind == "Namespace" else known.created_in for known in objects)
+    named, namespaces = by_name(services), namespaces_of(objects)
     hosts = tuple(host for each in workloads for host in host_references(each, named, namespaces))
     secrets = frozenset(filter(None, secret_values(objects, workloads, servers)))
     return Inventory(objects, workloads, services, servers, hosts, secrets, locator, tuple(operated_servers(objects)))

@@ -80,6 +80,7 @@ class Service:
     """``workloads`` are those that it selects. ``id`` may name a Service that an operator makes.
 
     ``selects_one_pod``: of a StatefulSet with several, so it has no endpoint while that pod is replaced.
+    ``outside_names``: the hosts outside the cluster that it stands for, if sim has supplied it.
     """
 
     id: ObjectId
@@ -89,6 +90,7 @@ class Service:
     external_name: str = ""
     headless: bool = False
     selects_one_pod: bool = False
+    outside_names: tuple[str, ...] = field(default=(), repr=False)
 
     @property
     def host(self) -> str:
@@ -181,7 +183,8 @@ class Server:
 class HostReference:
     """A host name in a container's environment.
 
-    ``in_cluster``: only the cluster's DNS could resolve it. ``service`` is what it resolves to, after any ExternalName.
+    ``in_cluster``: only the cluster's DNS could resolve it. ``service`` is what it resolves to, after any ExternalName;
+    for a host outside the cluster, that of a supplied server.
     """
 
     workload: Workload

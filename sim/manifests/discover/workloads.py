@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from sim.manifests.discover.containers import Sources, at, read_containers
 from sim.manifests.discover.model import Service, ServicePort, Workload
+from sim.manifests.discover.supplied import OUTSIDE_NAMES
 from sim.manifests.discover.traits import shared_pvcs_in, traits_of
 from sim.manifests.read.budgets import fewest_replicas
 from sim.manifests.read.objects import Objects
@@ -68,6 +69,7 @@ def read_services(objects: Objects, workloads: Sequence[Workload]) -> Iterator[S
             str(spec.get("externalName") or ""),
             headless=spec.get("clusterIP") == "None",
             selects_one_pod=bool(of_pod) and any(each.replicas > 1 for each in selected),
+            outside_names=tuple(re.findall("[^,]+", str(at(data, "metadata", "annotations", OUTSIDE_NAMES) or ""))),
         )
 
 

@@ -16,14 +16,17 @@ from sim.topology.plain import at, mapping
 
 _CIPHERTEXT = "ENC["
 _IN_BASE64 = base64.b64encode(b"ENC[AES25").decode()
-_BY_KEY = {".dockerconfigjson": '{"auths":{}}', ".dockercfg": "{}"}
-"""An API server parses these."""
+PARSED_BY_API_SERVER = {".dockerconfigjson": '{"auths":{}}', ".dockercfg": "{}"}
+"""The values for the keys that cannot have a password."""
 
 
 @cache
-def _password() -> str:
-    """One for all keys: a client and its server then agree, in whichever Secrets they have it."""
-    return f"g{secrets.token_hex(10)}"
+def generated_password() -> str:
+    """One for all keys: a client and its server then agree, in whichever Secrets they have it.
+
+    Frameworks want 32 characters for a signing key, and MySQL takes no more for a user's name.
+    """
+    return f"g{secrets.token_hex(16)[1:]}"
 
 
 def with_generated_values(found: ManifestSet) -> ManifestSet:
@@ -61,7 +64,7 @@ def _generate(secret: dict[str, Plain]) -> None:
         values = secret.get(field)
         for key, value in values.items() if isinstance(values, dict) else ():
             if isinstance(values, dict) and isinstance(value, str) and _is_unknown(value):
-                text = _BY_KEY.get(key, _password())
+                text = PARSED_BY_API_SERVER.get(key, generated_password())
                 values[key] = base64.b64encode(text.encode()).decode() if field == "data" else text
                 generated.append(key)
     if generated and isinstance(metadata := secret["metadata"], dict):

@@ -10,6 +10,7 @@ from sim.support.journeys import JOURNEY_KEYS, REQUEST_KEYS
 from sim.support.keys import TEXT, Key, Schema, table_of
 from sim.support.objectives import OBJECTIVE_KEYS
 from sim.support.project import SETTINGS
+from sim.support.supply_settings import SERVER_KEYS, SUPPLY_KEYS
 
 
 def project_page(editor: str) -> str:
@@ -22,8 +23,8 @@ above it within the Git repository. `sim init` writes a first one. This page is 
 All keys are optional, and paths are relative to the file. A command-line option takes precedence over a setting.
 `SIM_PROJECT=FILE` names another file, and an empty `SIM_PROJECT` turns the settings off.
 
-If the current folder has no settings, `sim verify PATH` takes `build`, `objectives`, `urls` and `journeys` from the
-settings in or above PATH. It never takes `pull` or `trusted_provisioners` from there.
+If the current folder has no settings, `sim verify PATH` takes `build`, `objectives`, `urls`, `journeys` and `supply`
+from the settings in or above PATH. It never takes `pull` or `trusted_provisioners` from there.
 
 ## Keys
 {_table(SETTINGS)}
@@ -42,6 +43,14 @@ Its texts may use `{{id}}`, `{{answer}}`, `{{answer.FIELD}}` and `{{secret.NAME/
 see [Journeys](../guides/journeys.md).
 
 {_table(REQUEST_KEYS)}
+
+## The table `supply`
+Its files must be in or below the folder of the settings. See [What comes from outside](../guides/outside.md).
+
+{_table(SUPPLY_KEYS)}
+
+## An entry of `supply.servers`
+{_table(SERVER_KEYS)}
 
 {editor}
 The same line works in `pyproject.toml`, but replaces the schema that your editor would use for the rest of that file.

@@ -9,6 +9,7 @@ from sim.servers.container import Container
 from sim.servers.mariadb import capacity
 from sim.servers.mysql import store as mysql
 from sim.servers.mysql import tuning
+from sim.servers.mysql.managed import MANAGED
 from sim.servers.mysql.plan import DATA_PATH
 from sim.servers.store import DataDirectory, ImageRecipe, Listener, Operator, directory_of, listener_at
 from sim.servers.tuning import SettingValues
@@ -53,4 +54,5 @@ STORE = replace(
         mysql.layout_arguments,
         borrowed=tuple(_OF_MYSQL / name for name in ("docker-entrypoint.sh", "initialise.sh", "my.cnf")),
     ),
+    managed=replace(MANAGED, names="MARIA(?:DB)?", image="mariadb:{version}", version="11.4"),
 )

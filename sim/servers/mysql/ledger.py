@@ -12,6 +12,7 @@ from sim.servers.container import text_of
 from sim.servers.ledger_store import SCRATCH, LedgerAccess
 from sim.servers.login import Credentials, Login
 from sim.servers.mysql import driver
+from sim.servers.mysql.demotion import demoted_sessions
 from sim.servers.mysql.ledger_store import MySqlLedgerStore
 from sim.servers.mysql.persistence import read_persistence
 from sim.servers.mysql.tuning import REPORTED
@@ -136,4 +137,5 @@ LEDGER = LedgerAccess(
     settings=_settings,
     persistence=_persistence,
     usage=usage_over(_connect_as_root_if_possible),
+    demote_sessions=partial(demoted_sessions, _connect),
 )

@@ -12,6 +12,7 @@ from sim.servers.login import Credentials
 from sim.servers.mysql import capacity
 from sim.servers.mysql.clustering import CLUSTERING
 from sim.servers.mysql.corrections import CORRECTIONS
+from sim.servers.mysql.managed import MANAGED
 from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
 from sim.servers.mysql.tuning import FLUSH, TUNING
 from sim.servers.store import (
@@ -111,4 +112,5 @@ STORE = Store(
     corrections=CORRECTIONS,
     ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),
     image=ImageRecipe("mysql", "mysql", ("mysql",), Path(__file__).with_name("official"), layout_arguments),
+    managed=MANAGED,
 )

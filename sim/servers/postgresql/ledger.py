@@ -18,6 +18,7 @@ from sim.servers.ledger_store import SCRATCH, LedgerAccess
 from sim.servers.login import Login
 from sim.servers.messaging_protocol import OperationResult
 from sim.servers.persistence import Persistence, RunningPod
+from sim.servers.postgresql.demotion import demoted_sessions
 from sim.servers.postgresql.persistence import read_persistence
 from sim.servers.postgresql.tuning import REPORTED
 from sim.servers.postgresql.usage import usage_over
@@ -131,7 +132,7 @@ def _settings(login: Login) -> SettingValues:
 
 
 @contextmanager
-def _session(login: Login, database: str) -> Iterator[Fetch]:
+def _session(login: Login, database: str = "") -> Iterator[Fetch]:
     """As the superuser, if sim has its password: other accounts see neither ``data_directory`` nor all tables."""
     account = login.account
     if text_of(account.root_password):
@@ -157,4 +158,5 @@ LEDGER = LedgerAccess(
     settings=_settings,
     persistence=_persistence,
     usage=usage_over(_session),
+    demote_sessions=partial(demoted_sessions, _session),
 )

@@ -14,6 +14,7 @@ from sim.servers.postgresql.capacity import parameter
 from sim.servers.postgresql.clustering import CLUSTERING
 from sim.servers.postgresql.corrections import CORRECTIONS
 from sim.servers.postgresql.layout import HOME, major_version, official_directory, refused_mount
+from sim.servers.postgresql.managed import MANAGED
 from sim.servers.postgresql.tuning import TUNING
 from sim.servers.store import (
     DataDirectory,
@@ -104,4 +105,5 @@ STORE = Store(
     corrections=CORRECTIONS,
     ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),
     image=ImageRecipe("postgresql", "postgres", ("postgres",), Path(__file__).with_name("official"), _arguments),
+    managed=MANAGED,
 )

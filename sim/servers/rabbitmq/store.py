@@ -15,6 +15,7 @@ from sim.servers.rabbitmq import capacity
 from sim.servers.rabbitmq.cluster_operator import OPERAND
 from sim.servers.rabbitmq.clustering import CLUSTERING
 from sim.servers.rabbitmq.corrections import CORRECTIONS
+from sim.servers.rabbitmq.managed import MANAGED
 from sim.servers.store import (
     ONLY_TLS,
     DataDirectory,
@@ -116,4 +117,5 @@ STORE = Store(
     corrections=CORRECTIONS,
     ledger=Ledger(__package__, "messages", "confirms", f"queues {SCRATCH}_*"),
     image=ImageRecipe("rabbitmq", "rabbitmq", ("rabbitmq",), Path(__file__).with_name("official"), _arguments),
+    managed=MANAGED,
 )

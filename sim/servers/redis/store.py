@@ -12,6 +12,7 @@ from sim.servers.redis import capacity
 from sim.servers.redis.clustering import CLUSTERING, PORT, SENTINEL_PORT, is_sentinel
 from sim.servers.redis.corrections import CORRECTIONS
 from sim.servers.redis.directives import APPEND_ONLY_FIX, directives_of, is_official
+from sim.servers.redis.managed import MANAGED
 from sim.servers.redis.tuning import TUNING
 from sim.servers.store import (
     ONLY_TLS,
@@ -129,4 +130,5 @@ STORE = Store(
     corrections=CORRECTIONS,
     ledger=Ledger(__package__, "keys", "SET commands", f"the prefix {SCRATCH}:", EVERYSEC_LOSS_S),
     image=ImageRecipe("redis", "redis", ("redis",), Path(__file__).with_name("official")),
+    managed=MANAGED,
 )

@@ -8,13 +8,16 @@ from dataclasses import dataclass
 
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.supplied import is_supplied
 from sim.result import Origin, Result, Step
 from sim.verify.checks.basis import applications_in
 from sim.verify.checks.outcome import Application, Coverage, no_evidence
+from sim.verify.checks.starts.doubts import failed_on_guesses
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
 from sim.verify.checks.survives.same_shape import stood_for
 from sim.verify.events import operations as ops
+from sim.verify.events.clients import Depends
 from sim.verify.events.start import ImageUnavailable, Start
 from sim.verify.events.upgrade import DataRead, Upgraded
 
@@ -58,7 +61,7 @@ def summed(covered: Mapping[str, Covered]) -> Coverage:
 
 def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dict[str, Covered]:
     """Each workload's part of the coverage. A server counts as drilled once its ledger was read after a drill."""
-    programs = _programs_that_ran(observations)
+    programs = _programs_that_ran(observations) - failed_on_guesses(Start.all_in(observations), inventory)
     drills = _drills_that_took_place(observations)
     disrupted = programs & _disrupted(observations, drills)
     servers = {str(server.workload.id) for server in inventory.stateful if server.workload.replicas}
@@ -80,6 +83,7 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
             application=applications.get(subject),
         )
         for subject in sorted(workloads | servers | options.keys())
+        if not is_supplied(subject)
     }
 
 
@@ -99,7 +103,11 @@ def _drills_that_took_place(observations: Sequence[Observation]) -> list[DrillRu
 
 def _disrupted(observations: Sequence[Observation], drills: Sequence[DrillRun]) -> set[str]:
     upgraded = {rollout.target for rollout in Upgraded.all_in(observations) if rollout.replaced}
-    return upgraded | {drill.subject for drill in drills}
+    hit = {drill.subject for drill in drills}
+    without_their_server = {
+        each.target for each in Depends.all_in(observations) if any(map(is_supplied, hit & {*each.on}))
+    }
+    return upgraded | hit | without_their_server
 
 
 def _read_after_a_drill(observations: Sequence[Observation], drills: Sequence[DrillRun]) -> set[str]:

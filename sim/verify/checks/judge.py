@@ -17,8 +17,10 @@ from sim.verify.checks.isolated.buckets import judge_buckets
 from sim.verify.checks.isolated.connections import judge_isolated
 from sim.verify.checks.isolated.host_names import judge_needs
 from sim.verify.checks.left_out import left_out
+from sim.verify.checks.starts.doubts import failed_on_guesses
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.subjects import is_shared
+from sim.verify.checks.supplied import about_applications
 from sim.verify.checks.survives.attempts import all_attempt_observations, judge_all_attempts
 from sim.verify.checks.survives.cascades import judge_cascades
 from sim.verify.checks.survives.cold_start import judge_cold_start
@@ -42,7 +44,7 @@ from sim.verify.checks.survives.upgrade.judge import judge_upgrade
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
 from sim.verify.events.isolation import Parts
-from sim.verify.events.start import LeftOut
+from sim.verify.events.start import LeftOut, Start
 
 LIVE_STEPS = (Step.STARTS, Step.ISOLATED, Step.SURVIVES, Step.FAST)
 """Each records under its own name."""
@@ -89,7 +91,7 @@ def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finishe
         left_out(step, omission.what, omission.why, on_purpose=omission.is_ok)
         for omission in LeftOut.all_in(evidence.of(step))
     ]
-    judged = _JUDGES[step](evidence)
+    judged = about_applications(_JUDGES[step](evidence), evidence.observations, evidence.inventory)
     if not finished:
         return [*skipped, *(result for result in judged if result.subject or result.status is not Status.UNKNOWN)]
     results = [*skipped, *judged]
@@ -163,12 +165,20 @@ def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, resu
     if coverage := coverage_of(evidence.observations, evidence.inventory):
         if step in _steps_that_need_programs(steps) and not coverage.own_programs:
             return "none of your applications ran"
+        if step in _steps_that_need_programs(steps) and _have_all_failed_on_guesses(evidence):
+            return "none of your applications started with what sim has guessed"
         if step is Step.SURVIVES and not coverage.disrupted:
             return "none of your applications was disrupted"
     is_owed = any(omission.owed for omission in LeftOut.all_in(evidence.of(step)))
     if is_owed and all(result.status is Status.UNKNOWN for result in results):
         return "all of its checks were skipped"
     return ""
+
+
+def _have_all_failed_on_guesses(evidence: Evidence) -> bool:
+    starts = Start.all_in(evidence.observations)
+    has_one_started = any(start.is_application and start.is_ok for start in starts)
+    return not has_one_started and bool(failed_on_guesses(starts, evidence.inventory))
 
 
 def _steps_that_need_programs(steps: Sequence[Step]) -> Sequence[Step]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+from sim.manifests.discover.supplied import is_supplied
 from sim.result import Result, Step
 from sim.topology.object_id import ObjectId
 from sim.verdict import Status
@@ -77,7 +78,13 @@ class _RepeatFinder:
         if result.rule.step is not Step.SURVIVES or not turns:
             return Repeat(result.key, result.rule.step)
         turn = _most_telling(result, turns, workloads)
-        names = tuple(self._names[workload] for workload in turn.hit if workload in concerned)
+        hit = [workload for workload in turn.hit if workload in concerned]
+        if any(map(is_supplied, hit)):  # such a server is drilled with the workloads that need it
+            hit = [
+                *(workload for workload in hit if not is_supplied(workload)),
+                *sorted(workloads & self._names.keys()),
+            ]
+        names = tuple(dict.fromkeys(self._names[workload] for workload in hit))
         return Repeat(result.key, Step.SURVIVES, drill=turn.option or "", workloads=names)
 
 

@@ -19,6 +19,7 @@ from sim.errors import Refused
 from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
+from sim.manifests.discover.supplied import is_supplied
 from sim.support.contention import Contention, Meter, NoMeter
 from sim.support.waiting_text import waiting_text
 from sim.topology.object_id import ObjectId
@@ -32,6 +33,7 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.replication import Replication
 from sim.verify.cluster.shortened_delay import Delay
 from sim.verify.cluster.view import View
+from sim.verify.supplied.model import Supplies
 
 _POLL_S = 0.25
 _PROGRESS_TIMEOUT_S = 120.0
@@ -73,6 +75,7 @@ class Deployed:
     """The readiness delays that sim has shortened."""
     meter: Meter = field(default_factory=NoMeter)
     """Measures contention. Its times are those of the clock."""
+    supplies: Supplies = field(default_factory=Supplies)
     replication: Replication = field(init=False)
     _waiting_since_s: float = 0.0
 
@@ -83,6 +86,12 @@ class Deployed:
     def workloads(self) -> list[Workload]:
         """The workloads that were applied and want a pod."""
         return [workload for workload in self.inventory.workloads if workload.id in self.provided and workload.replicas]
+
+    def without_supplied_servers(self) -> Deployed:
+        """For what is asked of the user's own workloads alone."""
+        if not any(map(is_supplied, self.provided)):
+            return self
+        return replace(self, provided={known: each for known, each in self.provided.items() if not is_supplied(known)})
 
     def running(self) -> list[Workload]:
         """The workloads, other than Jobs, that have all their pods ready."""

@@ -62,6 +62,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
             provided={},
             say=context.say,
             note=context.note,
+            supplies=context.supplies,
             meter=undo.enter_context(cluster.metering()),
         )
         places = Places(context.inventory.locator)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import asdict
 
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.manifests.discover.dependencies import is_program, probe_paths
@@ -25,6 +26,8 @@ def record_start(
         cause = Cause("NotListening", closed, pod=name_of(pods[0]), container=workload.containers[0].name)
     after_s = _start_time_s(platform, workload, applied_s, ready_s)
     detail = _evidence(platform, workload, pods, cause)
+    if withheld := platform.supplies.withheld.get(workload.id):
+        detail["withheld_hosts"] = list(withheld)
     platform.recorder.record(
         ops.START,
         str(workload.id),
@@ -88,6 +91,8 @@ def _evidence(platform: Deployed, workload: Workload, pods: Sequence[Object], ca
         detail = platform.described(workload, cause)
         if not platform.cluster.capabilities.has_operators:
             detail |= made_by_operators(platform.inventory, workload, cause.message)
+        if guesses := platform.supplies.guesses.get(workload.id):
+            detail["guesses"] = list(map(asdict, guesses))
         return detail
     if workload.runs_to_completion and pods:  # a script may succeed although its commands have failed
         return {"log": platform.log(workload, name_of(pods[-1]), workload.containers[0].name)}

@@ -11,6 +11,7 @@ from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.dependencies import dependencies
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.supplied import is_supplied
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
@@ -33,7 +34,8 @@ def _can_start_again(survey: Survey, workload: Workload) -> bool:
         return False
     if survey.server_of(workload):
         return bool(survey.clients_of(workload))
-    return workload.id in survey.needs and bool(survey.needs[workload.id] or survey.clients_of(workload))
+    in_cluster = [needed for needed in survey.needs.get(workload.id, ()) if not is_supplied(needed)]
+    return workload.id in survey.needs and bool(in_cluster or survey.clients_of(workload))
 
 
 def _start_cold(attempt: Attempt) -> Hits:
@@ -42,7 +44,8 @@ def _start_cold(attempt: Attempt) -> Hits:
     needs = needs_of(platform)
     replicas = {workload.id: platform.view.wanted(workload) for workload in workloads}
     programs = [workload for workload in workloads if workload.id in needs]
-    servers = {server.workload.id: server.workload for server in platform.real_servers()}
+    # A provider's server does not stop with the cluster.
+    servers = {server.workload.id: server.workload for server in platform.without_supplied_servers().real_servers()}
     needed = set(chain.from_iterable(needs.values()))
     kept_running = _servers_to_block(platform, servers, needed - replicas.keys())
     away = {*replicas, *(server.id for server in kept_running)} & servers.keys()

@@ -146,6 +146,8 @@ class Drill:
     """Its new pods have the readiness delay of the manifests."""
     writes_per_s: float = 5.0
     """With 0 it has no ledger."""
+    hits_supplied_servers: bool = False
+    """It is something that a provider does to its servers."""
     needs_own_nodes: bool = False
     without_own_nodes: Drill | None = None
     """Runs in its place with ``--deploy``."""

@@ -49,20 +49,14 @@ def _aim(survey: Survey, workloads: Sequence[Workload], replaced: Collection[Obj
 
 def _fail_over(attempt: Attempt) -> Hits:
     platform, clock = attempt.platform, attempt.recorder.clock
-    hits, earlier = {}, {}
-    for server in attempt.workloads:
+    hits = {}
+    for number, server in enumerate(attempt.workloads):
         try:
-            earlier[server.id] = _open_connections(platform, server)
-        except SimError as error:
-            hits[server.id] = _refused(clock.now_s(), error)
-    clock.sleep_s(_MIN_CONNECTION_AGE_S)
-    for number, server in enumerate(server for server in attempt.workloads if server.id in earlier):
-        began_s = clock.now_s()
-        try:
-            lasting = earlier[server.id] & _open_connections(platform, server)
+            lasting = lasting_connections(platform, server)
+            began_s = clock.now_s()
             hits[server.id] = Hit(began_s, _silence(attempt, server, lasting, number), is_over=lambda: True)
         except SimError as error:
-            hits[server.id] = _refused(began_s, error)
+            hits[server.id] = _refused(clock.now_s(), error)
     return hits | _replace_pods(attempt, hits)
 
 
@@ -82,6 +76,13 @@ def _open_connections(platform: Deployed, server: Workload) -> set[Connection]:
     clients = _client_pods(platform)
     connections = connections_to(platform, platform.view.ready_pods(server), tcp_ports(platform, server))
     return {connection for connection in connections if connection.address in clients}
+
+
+def lasting_connections(platform: Deployed, server: Workload) -> set[Connection]:
+    """Those that the programs keep open beyond a single request. Raises SimError."""
+    earlier = _open_connections(platform, server)
+    platform.recorder.clock.sleep_s(_MIN_CONNECTION_AGE_S if earlier else 0.0)
+    return earlier & _open_connections(platform, server)
 
 
 def _silence(attempt: Attempt, server: Workload, connections: set[Connection], number: int) -> str:
@@ -177,5 +178,6 @@ DRILL = Drill(
     aim=_aim,
     inject=_fail_over,
     tests_clients=True,
+    hits_supplied_servers=True,
     needs_own_nodes=True,
 )

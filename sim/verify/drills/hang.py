@@ -75,5 +75,6 @@ DRILL = Drill(
     aim=aim_in_turns,
     inject=_freeze,
     tests_clients=True,
+    hits_supplied_servers=True,
     needs_own_nodes=True,
 )

@@ -69,4 +69,5 @@ DRILL = Drill(
     spares=_shares_processes,
     aim=_aim,
     inject=_kill,
+    hits_supplied_servers=True,
 )

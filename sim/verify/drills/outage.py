@@ -73,6 +73,7 @@ _REFUSAL = Drill(
     aim=aim_in_turns,
     inject=_refuse_clients,
     tests_clients=True,
+    hits_supplied_servers=True,
 )
 _STOP = replace(
     _REFUSAL,

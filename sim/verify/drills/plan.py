@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.manifests.discover.model import Server, Workload
+from sim.manifests.discover.supplied import is_supplied
 from sim.topology.object_id import ObjectId
 from sim.verify.drills.drill import Drill, Target
 from sim.verify.drills.exemptions import reason_to_spare
@@ -40,9 +41,10 @@ def plan(
     named: Collection[ObjectId] = (),
     scope: Scope | None = None,
 ) -> list[Planned]:
-    """Chooses the targets of each drill. If some workloads are ``named``, only those are drilled."""
+    """Chooses the targets of each drill. If some workloads are ``named``, only those and their supplied servers."""
     if named:
-        workloads = [workload for workload in workloads if workload.id in named]
+        supplied = {needed for program in named for needed in survey.needs.get(program, ()) if is_supplied(needed)}
+        workloads = [workload for workload in workloads if workload.id in {*named, *supplied}]
     planned = []
     replaced: set[ObjectId] = set()
     for drill in drills:
@@ -59,6 +61,8 @@ def _plan_drill(drill: Drill, survey: Survey, workloads: Sequence[Workload], rep
     spared = []
     for workload in workloads:
         if not drill.suits(survey, workload):
+            continue
+        if is_supplied(workload.id) and not (drill.hits_supplied_servers and survey.clients_of(workload)):
             continue
         if reason := reason_to_spare(drill, survey, workload):
             spared.append((workload, reason))
@@ -143,7 +147,7 @@ def _must_be_hit_itself(survey: Survey, workload: Workload, drill: Drill, resche
     Their clients may differ. So one that programs use keeps the drills that test them, and all drills unless one of
     those gives its pods new addresses. A journey's writes are in no other workload.
     """
-    if workload.id in survey.on_journeys:
+    if workload.id in survey.on_journeys or is_supplied(workload.id):
         return True
     if survey.clients_of(workload):
         return drill.tests_clients or workload.id not in rescheduled

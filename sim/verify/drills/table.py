@@ -17,6 +17,7 @@ from sim.verify.drills import (
     outage,
     partition,
     power_loss,
+    read_only,
     rollout,
     upgrade,
 )
@@ -30,6 +31,7 @@ DRILLS = (
     outage.DRILL,
     hang.DRILL,
     failover.DRILL,
+    read_only.DRILL,
     partition.DRILL,
     full_stop.DRILL,
     cold_start.DRILL,

@@ -70,6 +70,18 @@ class Crash(Record):
 
 
 @dataclass(frozen=True, kw_only=True)
+class Guess(Record):
+    """What sim has guessed for a workload: the ``keys`` of a Secret or ConfigMap, or the ``kind`` of a server."""
+
+    holder: str = ""
+    """The name of that object. Without ``keys``, not even these are known."""
+    keys: tuple[str, ...] = ()
+    server: str = ""
+    """Its name in ``supply.servers``."""
+    kind: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
 class Start(Awaited):
     """Whether a workload became Ready, or a Job completed."""
 
@@ -93,6 +105,10 @@ class Start(Awaited):
     operators_hosts: tuple[str, ...] = ()
     """Its variables that name a host which an operator would create."""
     has_made_up_values: bool = False
+    guesses: tuple[Guess, ...] = ()
+    """If it did not start: what sim has supplied for it without knowing it."""
+    withheld_hosts: tuple[str, ...] = ()
+    """Its variables with a host outside the cluster that sim has not supplied, because it is probably misspelt."""
     is_application: bool = False
     """It runs a program of the user's for good, and is no recognised server."""
     probe_paths: tuple[str, ...] = ()

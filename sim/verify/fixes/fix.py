@@ -66,7 +66,7 @@ def with_fixes(report: Report, context: Verification, sources: Sources) -> Repor
 
 
 def _suggest_policies(report: Report, context: Verification, output: _Output) -> None:
-    if suggested := suggested_policies(context.inventory, report.failures):
+    if suggested := suggested_policies(context.units[0].inventory, report.failures):
         fix, text = suggested
         output.fixes.append(fix)
         output.files[POLICIES_FILE] = text

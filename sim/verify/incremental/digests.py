@@ -19,6 +19,7 @@ from sim.errors import BadInput
 from sim.manifests.discover.clusters import writers_to
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
+from sim.manifests.read.encrypted import generated_password
 from sim.manifests.read.objects import Objects, generated_keys
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
@@ -69,7 +70,9 @@ class Signer:
         return cls(key)
 
     def __call__(self, *values: object) -> str:
-        return hmac.new(self.key, json.dumps(_ordered(values), default=str).encode(), "sha256").hexdigest()[:32]
+        # Each run has another password in what it supplies.
+        text = json.dumps(_ordered(values), default=str).replace(generated_password(), "")
+        return hmac.new(self.key, text.encode(), "sha256").hexdigest()[:32]
 
 
 def _ordered(value: object) -> object:

@@ -196,10 +196,10 @@ def _settings(context: Verification) -> dict[str, object]:
         "what may be pulled": (options.obtaining.pull, is_offline()),
         "its server versions": chosen_versions(),
     }
-    # The seed chooses nothing that a result depends on, and the images are compared by their ids.
+    # The seed chooses nothing that a result depends on. Images are compared by their ids, and supplies as objects.
     blank = LiveOptions()
     of_drills = ("drills", "workloads", "complete", "urls", "journeys")
     named_above = (*of_drills, "url", "locustfile", "workers", "objectives", "obtaining")
-    harmless = ("seed", "keep", "purpose", "images", "shared", "deploy", "reuse", "shortens_delays")
+    harmless = ("seed", "keep", "purpose", "images", "supply", "shared", "deploy", "reuse", "shortens_delays")
     others = replace(options, **{name: getattr(blank, name) for name in (*named_above, *harmless)})
     return named | {"its options": repr(others)}

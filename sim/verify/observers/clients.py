@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import asdict, dataclass, field
 
 from sim.history import Outcome
-from sim.manifests.discover.dependencies import dependencies, is_program
+from sim.manifests.discover.dependencies import dependencies, is_program, may_serve
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
@@ -51,8 +51,8 @@ def needs_of(platform: Deployed) -> Needs:
     unnamed_servers = {server.workload.id for server in platform.real_servers() if server.services} - named_by_programs
 
     def needed_by(program: Workload) -> list[ObjectId]:
-        in_namespace = {server_id for server_id in unnamed_servers if server_id.created_in == program.namespace}
-        return sorted((named_by[program.id] | in_namespace) & (long_running - {program.id}))
+        likely = {server_id for server_id in unnamed_servers if may_serve(server_id, program.id)}
+        return sorted((named_by[program.id] | likely) & (long_running - {program.id}))
 
     return {program.id: needed_by(program) for program in programs}
 

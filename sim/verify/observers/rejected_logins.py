@@ -14,6 +14,7 @@ from sim.backends.kubernetes.resources import name_of
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Server, Workload
+from sim.manifests.discover.supplied import is_supplied
 from sim.servers.usage_access import LogLine, Rejection, Rejections
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
@@ -190,7 +191,10 @@ def _doubt(platform: Deployed, program: Workload, server: Server) -> str:
     """Why sim's cluster may be the reason; empty if it is not."""
     if not platform.cluster.capabilities.deploys_workloads:
         return ""
-    if any(has_made_up_values(platform.inventory, workload) for workload in (program, server.workload)):
+    if is_supplied(server.workload.id):
+        return "sim has supplied that server, with only the accounts that it found; add others under supply.servers"
+    pair = (program, server.workload)
+    if any(has_made_up_values(platform.inventory, each) or platform.supplies.guesses.get(each.id) for each in pair):
         return "it or its server ran with values that sim generated or does not know"
     namespaces = {program.namespace, server.workload.namespace}
     jobs = [job for job in platform.workloads if job.runs_to_completion and job.namespace in namespaces]

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import json
-import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 
 from sim.history import Observation
 from sim.verify.events.journey_drafts import TO_FILL_IN, DraftRequest, JourneyDrafted
+from sim.verify.report.toml_text import printable_text, toml_value
 
 DRAFTS_FILE = "journeys.toml"
-_BARE_KEY = re.compile(r"[\w-]+", re.ASCII)
 
 
 def drafts_in(observations: Sequence[Observation]) -> str:
@@ -27,14 +25,14 @@ def drafts_in(observations: Sequence[Observation]) -> str:
 
 def _lines(drafted: JourneyDrafted, name: str) -> list[str]:
     draft = drafted.draft
-    lines = ["[[journeys]]", f"name = {_value(name)}"]
+    lines = ["[[journeys]]", f"name = {toml_value(name)}"]
     if draft.setup:
         lines += _list("setup", draft.setup)
     lines += _list("write", draft.write) if len(draft.write) > 1 else [f"write = {_request(draft.write[0])}"]
     if draft.read:
         lines.append(f"read = {_request(draft.read)}")
     to_do = f"Replace each {TO_FILL_IN}." if any(TO_FILL_IN in line for line in lines) else "Check its values."
-    source = _printable(f"{draft.page} of {drafted.target}")
+    source = printable_text(f"{draft.page} of {drafted.target}")
     return [f"# Drafted from {source}; sim has not sent it. {to_do}", *lines]
 
 
@@ -46,21 +44,4 @@ def _list(key: str, requests: Sequence[DraftRequest]) -> Iterator[str]:
 
 def _request(request: DraftRequest) -> str:
     keys = asdict(request).items()
-    return _value({key: value for key, value in keys if value or (key == "form" and request.files)})
-
-
-def _value(value: object) -> str:
-    if isinstance(value, Mapping):
-        by_key = {_printable(key): inner for key, inner in value.items()}
-        return "{" + ", ".join(f"{_key(key)} = {_value(inner)}" for key, inner in by_key.items()) + "}"
-    if isinstance(value, list | tuple):
-        return f"[{', '.join(map(_value, value))}]"
-    return json.dumps(_printable(value) if isinstance(value, str) else value, ensure_ascii=False)
-
-
-def _key(key: str) -> str:
-    return key if _BARE_KEY.fullmatch(key) else _value(key)
-
-
-def _printable(text: str) -> str:
-    return "".join(filter(str.isprintable, text))
+    return toml_value({key: value for key, value in keys if value or (key == "form" and request.files)})

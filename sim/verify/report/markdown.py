@@ -55,6 +55,11 @@ def _blocks(report: Report) -> Iterator[str]:
         yield "### Replaced"
         rows = [tuple(map(_text, row)) for row in replacement_rows(report)]
         yield _table(("In the manifests", "Ran instead", "Why"), rows)
+    if report.supplied:
+        yield "### Supplied"
+        yield _table(
+            ("From outside", "What sim supplied"), [(_text(row.title), _text(row.text)) for row in report.supplied]
+        )
     if report.notes:
         yield "\n".join(f"- Note: {_text(note)}" for note in report.notes)
 

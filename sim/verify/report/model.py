@@ -18,6 +18,7 @@ from sim.verify.report.pictures.measured import Measured
 from sim.verify.report.pictures.workloads import WorkloadRow
 from sim.verify.report.repeat_command import Command
 from sim.verify.report.rows import ServerRow, UnitRow
+from sim.verify.report.supplied import SuppliedRow
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +86,9 @@ class Report:
     since: Since | None = None
     journey_drafts: str = ""
     """Lines for ``sim.toml``, if no journey was given."""
+    supplied: tuple[SuppliedRow, ...] = ()
+    supply_draft: str = ""
+    """Lines for ``sim.toml``, if a workload did not start with what sim has guessed."""
 
     @property
     def carried_note(self) -> str:

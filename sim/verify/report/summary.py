@@ -14,6 +14,7 @@ from sim.verify.checks.outcome import Basis, step_status
 from sim.verify.report.causes import cause_keys
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import short_names
+from sim.verify.report.supplied import supplied_sentence
 
 NOT_RUN = "not run"
 _MAX_NAMES_LENGTH = 24
@@ -36,17 +37,22 @@ def verdict_sentence(report: Report) -> str:
         findings = _changes_sentence(report.against.name, report.against.changes, cause_keys(report))
     else:
         findings = _findings_sentence(report)
-    return f"{findings} {report.coverage}.{_not_tested(report)}" if report.coverage else findings
+    if report.coverage is None:
+        return findings
+    return f"{findings} {report.coverage}.{_not_tested(report)} {supplied_sentence(report.supplied)}".rstrip()
 
 
 def _not_tested(report: Report) -> str:
-    """Names the applications that have shown no work, or counts them. One that did not start has its own finding."""
+    """Names the applications that have shown no work, or counts them. One that did not start may have a finding."""
     names = short_names(application.subject for application in report.applications)
     parts = []
-    for basis in (Basis.REDIRECTED, Basis.STARTED):
+    phrases = {basis: f"only {basis}" for basis in (Basis.REDIRECTED, Basis.STARTED)}
+    if report.supply_draft:
+        phrases[Basis.NOT_STARTED] = "did not start"
+    for basis, phrase in phrases.items():
         if own := [names[application.subject] for application in report.applications if application.basis is basis]:
             who = ", ".join(own) if len(", ".join(own)) <= _MAX_NAMES_LENGTH else counted(len(own), "application")
-            parts.append(f"{who} only {basis}")
+            parts.append(f"{who} {phrase}")
     return f" Not tested: {'; '.join(parts)}." if parts else ""
 
 

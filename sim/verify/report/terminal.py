@@ -31,10 +31,11 @@ class View:
         self._command = command
 
     def text(self, report: Report, page: Path) -> str:
-        """The fixes, if any, and then the last screen. With ``everything``, all findings come first."""
+        """The fixes and the lines for sim.toml, and then the last screen. With ``everything``, all findings first."""
         causes = causes_of(report)
         fixes = self._section()
         fixes.fixes(report.fixes)
+        fixes.supply_draft(report)
         if self._everything:
             return _joined(self._all_findings(report, causes), fixes, self._end(report, causes, page, table=True))
         screen = self._complete_screen(report, causes, page) or self._shortened_screen(report, causes, page)

@@ -12,10 +12,11 @@ from sim.report.findings_text import styled
 from sim.report.groups import Alike, Group, alike, carried_from, grouped, short_name
 from sim.report.labels import LABELS, with_place
 from sim.report.printable import printable
-from sim.result import Result, Step
+from sim.result import Origin, Result, Step
 from sim.support.wording import counted, some
 from sim.verdict import Status
 from sim.verify.checks.outcome import Application
+from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.report.causes import Cause, advice_of
 from sim.verify.report.causes_text import CausesText
 from sim.verify.report.fixes import Fix
@@ -86,6 +87,18 @@ class Section(CausesText):
             self.listing("Not checked", _not_checked_lines(report.unchecked_results))
             self.measurements(report)
         self.listing("Replaced", [f"{wanted} by {used} ({why})" for wanted, used, why in replacement_rows(report)])
+        self.listing("Supplied", [f"{row.title}: {row.text}" for row in report.supplied])
+
+    def supply_draft(self, report: Report) -> None:
+        """Adds the workloads that did not start with sim's guesses, and the lines that replace those, unwrapped."""
+        if not report.supply_draft:
+            return
+        starts = (result for result in report.unchecked_results if result.rule.name == NOT_STARTED.name)
+        for result in (result for result in starts if result.origin is Origin.SIM):
+            self.add(f"{result.subject}: {result.message}", following="  ")
+            self.evidence(result.evidence[-1] if result.evidence else "")
+        self._lines += [click.style("To settle that, complete in sim.toml", bold=True)]
+        self._lines += [*map(printable, report.supply_draft.splitlines()), ""]
 
     def applications(self, report: Report) -> None:
         """Adds what each application was seen to do, and what it was not asked."""

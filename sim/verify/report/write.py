@@ -13,6 +13,7 @@ from sim.verify.report.markdown import render_markdown
 from sim.verify.report.model import Report
 from sim.verify.report.page import render_page
 from sim.verify.report.sarif import render_sarif
+from sim.verify.report.supplied import SUPPLY_FILE
 
 PAGE_FILE = "index.html"
 JSON_FILE = "verify.json"
@@ -33,6 +34,8 @@ def write_report(report: Report, folder: Path) -> dict[str, str]:
     files = {JSON_FILE: render_json(report, folder), **{file: write(report) for file, write in WRITERS.values()}}
     if report.journey_drafts:
         files[DRAFTS_FILE] = report.journey_drafts
+    if report.supply_draft:
+        files[SUPPLY_FILE] = report.supply_draft
     try:
         for name, text in files.items():
             (folder / name).write_text(text, encoding="utf-8", errors="replace", newline="\n")

@@ -30,6 +30,7 @@ from sim.verify.report.causes import cause_keys
 from sim.verify.report.journey_drafts import drafts_in
 from sim.verify.report.model import Against, Report
 from sim.verify.report.pictures.measured import measured_in
+from sim.verify.report.supplied import settling_lines, with_users
 from sim.verify.saved.carried import Carried
 from sim.verify.saved.inputs import Inputs
 from sim.verify.saved.inventory import Places, from_document, to_document
@@ -101,7 +102,7 @@ class Saved:
             measured_in(evidence.observations, evidence.inventory, _without_carried(results)) if evidence else None
         )
         return replace(
-            self.heading,
+            self._with_supplies(evidence),
             steps=steps,
             against=self._compare_with_old(results),
             measured=measured,
@@ -109,6 +110,15 @@ class Saved:
             repeats=self.repeats(evidence, results),
             journey_drafts=drafts_in(evidence.observations) if evidence else "",
         )
+
+    def _with_supplies(self, evidence: Evidence | None) -> Report:
+        """The heading with what the run has shown of them. One that carries results over has not seen every user."""
+        heading = self.heading
+        if evidence is None or not heading.supplied:
+            return heading
+        seen = evidence.observations, evidence.inventory
+        rows = heading.supplied if self.carried else with_users(heading.supplied, *seen)
+        return replace(heading, supplied=rows, supply_draft=settling_lines(*seen))
 
     def _with_acceptances(self, runs: Sequence[StepRun]) -> tuple[StepRun, ...]:
         cause_of = cause_keys(replace(self.heading, steps=tuple(runs)))

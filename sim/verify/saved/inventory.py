@@ -59,7 +59,8 @@ def to_document(inventory: Inventory, places: Places) -> _Document:
     service_index = {service.id: index for index, service in enumerate(inventory.services)}
 
     def write_service(service: Service) -> _Document:
-        return _write_fields(service, workloads=[workload_index[workload.id] for workload in service.workloads])
+        selected = [workload_index[workload.id] for workload in service.workloads]
+        return _write_fields(service, workloads=selected, outside_names=[])  # one may come from a Secret
 
     def write_server(server: Server) -> _Document:
         return _write_fields(

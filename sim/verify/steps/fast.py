@@ -47,7 +47,7 @@ Objectives = Mapping[str, Objective]
 
 def fast_enough(context: Verification) -> None:
     """Measures the servers' write rates, and with ``--url`` a Service under load."""
-    platform = context.once(deployed)
+    platform = context.once(deployed).without_supplied_servers()
     recorder = platform.recorder.of(ops.FAST)
     objectives = _objectives(context)
     _rate_servers(context, platform, recorder, objectives)

@@ -34,7 +34,7 @@ from sim.verify.scope import Scope
 
 def isolated(context: Verification) -> None:
     """Writes to the history who can reach which bucket, port and host name."""
-    platform = context.once(deployed)
+    platform = context.once(deployed).without_supplied_servers()
     recorder, left_out = platform.recorder.of(ops.ISOLATED), platform.cluster.left_out
     if why := left_out.get(Activity.LEDGERS):
         recorder.leave_out("the buckets", why)

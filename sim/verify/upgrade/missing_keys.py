@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.resources import CONFIG_MAPS, SECRETS, Object
-from sim.manifests.audit.rules.references import required_by
+from sim.manifests.audit.pod_references import required_by
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload

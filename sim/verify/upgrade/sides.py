@@ -9,6 +9,8 @@ from functools import cached_property
 
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.supplied import is_supplied
+from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.read.objects import Objects
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Step, StepRun, unfinished
@@ -41,7 +43,7 @@ class Upgrade:
         old_unit = self._old_unit(unit)
         if old_unit is None:
             return ()
-        return upgrade_results(old_unit.inventory, self._released(unit, old_unit))
+        return upgrade_results(old_unit.inventory, self._released(unit.inventory, old_unit.inventory, old_unit.name))
 
     def run_control(self) -> None:
         """Runs the drill's control: which accounts work on empty volumes."""
@@ -51,7 +53,7 @@ class Upgrade:
     def run_upgrade(self) -> None:
         """Applies the new version over the old one and its data."""
         if self.old and self.can_run:
-            released = self._released(self.new.units[0], self.old.units[0])
+            released = self._released(self.new.inventory, self.old.inventory, self.old.units[0].name)
             self._run(lambda old: self._upgrade_over_data(old, released), self.old)
 
     def added_to(self, run: StepRun) -> StepRun:
@@ -99,6 +101,8 @@ class Upgrade:
             return "the old version has no workloads"
         if old.inventory.objects == new.inventory.objects:
             return "both versions have the same objects"
+        if _from_outside(old, new) != _from_outside(new, old):
+            return "the versions need different servers, accounts or Secrets from outside, which you would prepare"
         return ""
 
     def _old_unit(self, unit: Unit) -> Unit | None:
@@ -115,16 +119,14 @@ class Upgrade:
             return {}
         return {unit.name: unit.inventory.objects for unit in self.sources.all_units()}
 
-    def _released(self, unit: Unit, old_unit: Unit) -> Inventory:
-        """The unit as an upgrade would apply it: with the old values of the passwords that a chart generates.
+    def _released(self, new: Inventory, old: Inventory, old_unit: str) -> Inventory:
+        """The new side as an upgrade would apply it: with the old values of the passwords that a chart generates.
 
         Only a second rendering tells such a password from one that somebody has changed.
         """
-        old = old_unit.inventory
-        new = unit.inventory
         generated = list(generated_keys(old.objects, new.objects))
         if generated:
-            generated = list(generated_keys(old.objects, self._rendered_again.get(old_unit.name, {})))
+            generated = list(generated_keys(old.objects, self._rendered_again.get(old_unit, {})))
         if names := sorted({secret.name for secret, _, _ in generated}):
             self.new.note(
                 f"each rendering generates other values for {', '.join(names)}. The upgrade keeps the old ones, as a"
@@ -154,6 +156,14 @@ class Upgrade:
             self._unfinished += results_of(Step.SURVIVES, self.new, as_step)
         finally:
             self._took_s += time.monotonic() - began_s
+
+
+def _from_outside(side: Verification, other: Verification) -> Objects:
+    """The side's supplied servers, and the objects that are supplied for it but written in the other's manifests."""
+    own, others = side.units[0].inventory.objects, other.units[0].inventory.objects
+    written_there = {in_cluster(object_id) for object_id in others.keys() - own.keys()}
+    objects = side.inventory.objects.items()
+    return {known: data for known, data in objects if is_supplied(known) or in_cluster(known) in written_there}
 
 
 def _with_drill_left_out(evidence: Evidence, why: str) -> Evidence:

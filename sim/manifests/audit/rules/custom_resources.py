@@ -10,7 +10,7 @@ from pathlib import PurePosixPath
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
-from sim.manifests.audit.rules.references import contents
+from sim.manifests.audit.pod_references import contents
 from sim.manifests.discover.containers import at
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.manifest_set import FieldPath

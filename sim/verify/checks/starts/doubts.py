@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 
 from sim.manifests.discover.containers import at
+from sim.manifests.discover.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Workload
 from sim.servers.container import parse_image
@@ -28,6 +29,16 @@ NETWORK_ERROR = re.compile(
 _NO_FILE = re.compile(r"no such file|not found|ENOENT|does not exist", re.IGNORECASE)
 """A stand-in for an init container writes none of the files that the real one would."""
 _MAKE_SECRETS = ("ExternalSecret", "SealedSecret", "Certificate")
+
+
+def failed_on_guesses(starts: Iterable[Start], inventory: Inventory) -> set[str]:
+    """The workloads whose program failed with something that sim has guessed, and those that failed without these."""
+    failed = [start for start in starts if start.cause and start.cause.reason in _OF_THE_PROGRAM]
+    guessed = {start.target for start in failed if start.guesses}
+    needs: dict[str, set[str]] = {start.target: set() for start in failed}
+    for host in inventory.hosts if guessed else ():
+        needs.get(str(host.workload.id), set()).update(str(target.id) for target in host.targets)
+    return guessed | {subject for subject in needs if not guessed.isdisjoint(reachable(subject, needs))}
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +98,7 @@ class FailedStart:
                 f"{host.variable} refers to an object that an operator would create, and that operator is not "
                 "installed here"
             )
-        if may_miss_it and not host.in_cluster:
+        if may_miss_it and not host.in_cluster and host.service is None:
             yield f"{host.variable} is a host outside the cluster, which pods cannot reach here"
         if self._has_a_stand_in(host.targets):
             yield f"{host.variable} points to a stand-in"

@@ -9,9 +9,9 @@ from sim.facts import Facts
 from sim.manifests.discover.model import Workload
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.container import FieldPath
-from sim.support.wording import counted
+from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_behind
-from sim.verify.checks.starts.doubts import FailedStart
+from sim.verify.checks.starts.doubts import FailedStart, failed_on_guesses
 from sim.verify.checks.subjects import (
     NOT_CHECKED,
     ONLY_A_STAND_IN,
@@ -47,6 +47,17 @@ CRASHED_FIRST = Rule(
     reason="If an init script fails, the restarted server finds a data directory and skips initialisation. It is "
     "then Ready without the rest of its tables and users.",
     mend="Correct the init script or setting in the quoted log; after exit code 137, raise resources.limits.memory.",
+)
+MISSPELT_HOST = Rule(
+    "host-misspelt",
+    Step.STARTS,
+    Severity.ERROR,
+    "A host outside the cluster may be misspelt",
+    finds="Two servers outside the cluster have host names that differ by one letter, or by two that are swapped. sim "
+    "supplies only the one that is named more often. The result is UNKNOWN.",
+    reason="A server under the wrong name would let the workload pass, and in your cluster that name does not resolve.",
+    mend="Correct the host name. If both hosts exist, list this one under supply.servers in sim.toml.",
+    can_fail=False,
 )
 RESTARTED = Rule(
     "server-restarted",
@@ -110,9 +121,14 @@ _FOR_ANY_OTHER_REASON = _Explanation("does not become Ready", NOT_STARTED.mend)
 
 def judge_workloads(starts: Sequence[Start], subjects: Subjects, *, shared: bool) -> Iterator[Result]:
     stand_ins = {start.target for start in starts if start.stand_ins}
+    on_guesses = failed_on_guesses(starts, subjects.inventory)
     for start in starts:
+        if start.withheld_hosts:
+            yield _host_withheld(start, subjects)
         if start.cause is None:
             yield _started(start, subjects)
+        elif start.target in on_guesses:
+            yield _failed_on_guesses(start, start.cause, subjects)
         else:
             yield _judge_not_started(start, start.cause, subjects, stand_ins, shared=shared)
         if start.crash is not None:
@@ -133,6 +149,28 @@ def _started(start: Start, subjects: Subjects) -> Result:
     if start.restarts:
         message += f", with {counted(start.restarts, 'restart')}"
     return NOT_STARTED.passed(subject, f"{message}.", **details)
+
+
+def _host_withheld(start: Start, subjects: Subjects) -> Result:
+    return MISSPELT_HOST.unknown(
+        start.target,
+        f"{listed(start.withheld_hosts)} nearly names a host that other workloads or variables use, so sim has "
+        "supplied no server for it.",
+        place=subjects.place(start.target),
+        mend=MISSPELT_HOST.mend,
+    )
+
+
+def _failed_on_guesses(start: Start, cause: NotReady, subjects: Subjects) -> Result:
+    meaning = _EXPLANATIONS.get(cause.reason, _FOR_ANY_OTHER_REASON).meaning
+    why = "it ran with values or servers that sim has guessed" if start.guesses else "a workload that it needs did too"
+    details: Details = {
+        "place": subjects.place(start.target),
+        "fidelity": start.fidelity,
+        "mend": "Complete the report's lines for sim.toml, and add them to that file.",
+    }
+    message = f"It {meaning} here ({cause.reason}), but {why}."
+    return NOT_STARTED.unknown(start.target, message, *not_ready_evidence(cause), **details | NOT_CHECKED)
 
 
 def _crashed(start: Start, crash: Crash, subjects: Subjects, *, shared: bool) -> Result:

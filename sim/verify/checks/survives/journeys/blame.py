@@ -6,11 +6,13 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from sim.facts import Problem
+from sim.manifests.discover.supplied import is_supplied
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.journeys.accounting import TurnBalance
 from sim.verify.events.journeys import JourneyTried
 
 _KEEP_DATA = "Keep what it stores on a PVC, and have it sync each write before it is acknowledged."
+_WRITE_DURABLY = "Have it commit each write, or publish it as a persistent message to a durable queue."
 _ACKNOWLEDGE_LATE = (
     "Have it acknowledge a job, or remove it from the queue, only once its result is stored. Celery: task_acks_late"
     " and task_reject_on_worker_lost. AMQP: no auto_ack. Redis: LMOVE to a processing list, or a stream's XACK."
@@ -44,7 +46,7 @@ class Suspects:
         lossy = [server for server in self._servers() if server in self.lossy and self._may_hold_writes(server)]
         if balance.vanished:
             workload = self._first_of(stores, lossy, self._servers(), self.journey.entries)
-            return Blame(workload, _KEEP_DATA, Problem.STORED_DATA_LOST)
+            return Blame(workload, _WRITE_DURABLY if is_supplied(workload) else _KEEP_DATA, Problem.STORED_DATA_LOST)
         if lossy:
             return Blame(lossy[0], _KEEP_DATA, Problem.STORED_DATA_LOST)
         workload = self.busiest_program()

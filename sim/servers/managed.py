@@ -1,0 +1,62 @@
+"""How sim runs a kind of server in place of a provider's: the ``MANAGED`` of its folder's ``managed.py``."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+
+ADMINISTRATOR = "sim_admin"
+"""The account with which sim watches such a server. No application has it."""
+INIT_SCRIPTS = "/docker-entrypoint-initdb.d"
+DUMP_DIRECTORY = "/dump"
+PRINT_DUMP = f"cat {DUMP_DIRECTORY}/part-* | gzip -dc"
+"""A dump is gzipped, and split so that each part fits into a ConfigMap."""
+
+
+@dataclass(frozen=True, slots=True)
+class Account:
+    """``database`` is a schema, a virtual host or a database's number."""
+
+    user: str = ""
+    password: str = field(default="", repr=False)
+    database: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Order:
+    """What the server is to have when it first accepts connections."""
+
+    accounts: Sequence[Account]
+    administrators_password: str = field(repr=False)
+    has_dump: bool = False
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class Setup:
+    """What its official image is given. ``files`` are by their paths."""
+
+    variables: Mapping[str, str] = field(default_factory=dict)
+    arguments: tuple[str, ...] = ()
+    files: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Managed:
+    """``names`` and ``roles`` are regular expressions for a word of a variable, a key or a host, in capitals."""
+
+    names: str
+    """The words that name this software, or a provider's service of it."""
+    roles: str
+    """The words that name only its purpose, and so suit other kinds too."""
+    scheme: str
+    tls_scheme: str = ""
+    url_variable: str
+    """The variable from which applications most often take its URL."""
+    defaults: Account
+    """What clients use where they are given none."""
+    image: str
+    """With ``{version}`` in its tag."""
+    version: str
+    data_path: str
+    setup: Callable[[Order], Setup]
+    loads_sql: bool = False

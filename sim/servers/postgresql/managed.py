@@ -1,0 +1,52 @@
+"""PostgreSQL in place of a provider's. It accepts any password, and TLS with a certificate of its own."""
+
+from __future__ import annotations
+
+import shlex
+
+from sim.servers.managed import ADMINISTRATOR, INIT_SCRIPTS, PRINT_DUMP, Account, Managed, Order, Setup
+
+_DATA_PATH = "/data"
+_BUILT_IN_DATABASES = frozenset({"postgres", "template1", ADMINISTRATOR})
+_PSQL = f"psql -X -q -v ON_ERROR_STOP=1 --username {ADMINISTRATOR}"
+_SETTINGS = """\
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=sim -keyout "$PGDATA/server.key" -out "$PGDATA/server.crt"
+printf '%s\\n' 'ssl = on' 'max_connections = 1000' >>"$PGDATA/postgresql.conf"
+"""
+
+
+def _quoted(name: str) -> str:
+    return '"' + name.replace('"', '""') + '"'
+
+
+def _setup(order: Order) -> Setup:
+    users = dict.fromkeys(account.user for account in order.accounts if account.user != ADMINISTRATOR)
+    databases = dict.fromkeys(account.database or account.user for account in order.accounts)
+    # Superusers, since a provider lets its master account create extensions.
+    statements = [f"CREATE ROLE {_quoted(user)} LOGIN SUPERUSER;" for user in users]
+    statements += (f"CREATE DATABASE {_quoted(name)};" for name in databases if name not in _BUILT_IN_DATABASES)
+    files = {f"{INIT_SCRIPTS}/1-accounts.sql": "\n".join(statements), f"{INIT_SCRIPTS}/2-settings.sh": _SETTINGS}
+    if order.has_dump:
+        loads = (f"{PRINT_DUMP} | PGDATABASE={shlex.quote(name)} {_PSQL} >/dev/null\n" for name in databases)
+        files[f"{INIT_SCRIPTS}/3-load.sh"] = "".join(loads)
+    variables = {
+        "PGDATA": f"{_DATA_PATH}/cluster",
+        "POSTGRES_USER": ADMINISTRATOR,
+        "POSTGRES_PASSWORD": order.administrators_password,
+        "POSTGRES_HOST_AUTH_METHOD": "trust",
+    }
+    return Setup(variables, files=files)
+
+
+MANAGED = Managed(
+    names="POSTGRES(?:QL)?(?:DB)?|POSTGIS|PG|PGSQL|PSQL|PGBOUNCER|ALLOYDB|NEON|SUPABASE",
+    roles="DB|DATABASE|DATASOURCE|JDBC|RDS|SQL",
+    scheme="postgresql",
+    url_variable="DATABASE_URL",
+    defaults=Account("postgres"),
+    image="postgres:{version}",
+    version="17",
+    data_path=_DATA_PATH,
+    setup=_setup,
+    loads_sql=True,
+)

@@ -1,0 +1,160 @@
+"""The connections to servers that a container is configured with."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, replace
+
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Workload
+from sim.servers.container import Container, Value, text_of
+from sim.servers.kinds import STORES
+from sim.servers.managed import Account
+from sim.servers.store import Store
+from sim.support.supply_settings import ServerSettings
+from sim.verify.supplied.addresses import Address, connection_string, plain_address, port_of, urls_in
+from sim.verify.supplied.guessing import Clues, KindGuess, guess_kind, store_named, stores_for_purpose
+from sim.verify.supplied.names import Role, read_name, words_of
+
+_COMMENT = re.compile(r"^[ \t]*(?:#|//|;).*", re.MULTILINE)
+_BESIDE_AN_ADDRESS = (Role.PORT, Role.USER, Role.PASSWORD, Role.DATABASE, Role.DRIVER)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Connection:
+    """``variable`` has its address; it is empty for a URL in a command or a file. ``parts`` are where each is set.
+
+    Without a host in ``address``, that is still to be chosen.
+    """
+
+    workload: Workload
+    container: Container
+    variable: str
+    address: Address
+    parts: Mapping[Role, Value]
+    store: Store
+    kind_is_guess: bool
+
+    @property
+    def source(self) -> Value:
+        """What has its address."""
+        return self.parts.get(Role.URL) or self.parts[Role.HOST]
+
+
+@dataclass(frozen=True, slots=True)
+class ConnectionFinder:
+    """``is_open``: whether a value is made up, and may still be replaced."""
+
+    inventory: Inventory
+    settings: Mapping[str, ServerSettings]
+    is_open: Callable[[Value], bool] = lambda _value: False
+
+    def connections(self) -> Iterator[Connection]:
+        """Of the workloads that sim applies."""
+        for workload in self.inventory.workloads:
+            for container in workload.containers if workload.id.kind != "CronJob" else ():
+                yield from filter(None, self._of_container(workload, container))
+
+    def _of_container(self, workload: Workload, container: Container) -> Iterator[Connection | None]:
+        for name in container.variables:
+            value = container.variable(name.removesuffix("_FILE")) or Value(None)
+            for role, address in self._addresses_in(name, value):
+                yield self._connection(workload, container, name, {role: value}, address)
+        for value in (*container.words, *container.files.values()):
+            for address in urls_in(_COMMENT.sub("", text_of(value))):
+                yield self._connection(workload, container, "", {Role.URL: value}, address)
+
+    def _addresses_in(self, variable: str, value: Value) -> Iterator[tuple[Role, Address]]:
+        name, text = read_name(variable), text_of(value)
+        role = name.role if name.prefix else None  # HOST and URL alone are a program's own
+        if variable in self.settings and role is not Role.URL:
+            role = Role.HOST
+        if self.is_open(value):
+            yield from [(role, Address(""))] if role in {Role.URL, Role.HOST} else ()
+        elif "://" in text:
+            yield from ((Role.URL, address) for address in urls_in(text))
+        elif address := connection_string(text):
+            yield Role.URL, address
+        elif role in {Role.URL, Role.HOST} and (address := plain_address(text)):
+            yield Role.HOST, address
+
+    def _connection(
+        self, workload: Workload, container: Container, variable: str, parts: Mapping[Role, Value], address: Address
+    ) -> Connection | None:
+        (source,) = parts.values()
+        prefix = read_name(variable).prefix
+        beside = {role: value for role in _BESIDE_AN_ADDRESS if (value := _beside(container, prefix, role))}
+        known = {role: text_of(value) for role, value in beside.items() if not self.is_open(value)}
+        port = address.port or (port_of(known.get(Role.PORT, "")) if Role.HOST in parts else 0)
+        clues = Clues(
+            driver=known.get(Role.DRIVER, ""),
+            prefix=prefix if Role.HOST in parts or not address.host else (*prefix, "DB"),
+            port=port,
+            host=address.host,
+            source=f"{source.source.name} {source.key}" if source.source else "",
+            surroundings=self._surroundings(workload),
+        )
+        guess = self._kind_of(variable, address, clues)
+        if guess is None:
+            return None
+        account = Account(
+            address.account.user or text_of(beside.get(Role.USER)),
+            address.account.password or text_of(beside.get(Role.PASSWORD)),
+            address.account.database or text_of(beside.get(Role.DATABASE)),
+        )
+        return Connection(
+            workload=workload,
+            container=container,
+            variable=variable,
+            address=replace(address, port=port, account=account),
+            parts={**beside, **parts},
+            store=guess.store,
+            kind_is_guess=not guess.is_named,
+        )
+
+    def _kind_of(self, variable: str, address: Address, clues: Clues) -> KindGuess | None:
+        settings = self.settings.get(variable) or self.settings.get(address.host)
+        if settings and settings.kind:
+            return KindGuess(STORES[settings.kind])
+        if address.scheme:
+            store = store_named([address.scheme.upper()])
+            return KindGuess(store) if store else None
+        return guess_kind(clues)
+
+    def _surroundings(self, workload: Workload) -> list[str]:
+        own = (text for each in workload.containers for text in (*each.variables, each.image, each.command_line))
+        servers = self.inventory.servers
+        return [*own, *(server.software for server in servers if server.workload.namespace == workload.namespace)]
+
+
+def _beside(container: Container, prefix: tuple[str, ...], role: Role) -> Value | None:
+    """The value in that role that belongs to an address: of the same prefix, or else of a more general one.
+
+    ``DB_USER`` and ``POSTGRES_USER`` belong to ``DB_READ_HOST``, but ``USER`` and ``REDIS_USER`` do not.
+    """
+    if not prefix:
+        return None
+    names = {name: read_name(name).prefix for name in container.variables if read_name(name).role is role}
+    fitting = [name for name, other in names.items() if other == prefix or _is_more_general(other, prefix)]
+    best = min(fitting, key=lambda name: (names[name] != prefix, -len(set(names[name]) & set(prefix))), default="")
+    return container.variable(best.removesuffix("_FILE")) if best else None
+
+
+def _is_more_general(other: tuple[str, ...], prefix: tuple[str, ...]) -> bool:
+    """Whether it speaks of the same kind of server, and has no word of its own beyond that."""
+    kinds = _kinds_meant(other) & _kinds_meant(prefix)
+    return bool(kinds) and all(word in prefix or _kinds_meant((word,)) for word in other)
+
+
+def _kinds_meant(words: tuple[str, ...]) -> set[str]:
+    named = store_named(words)
+    return {store.kind for store in ([named] if named else stores_for_purpose(words))}
+
+
+def mentioned_store(container: Container, secret: str) -> KindGuess | None:
+    """The kind of server that a Secret's name speaks of, or else one of the container's variables."""
+    if guess := guess_kind(Clues(prefix=words_of(secret), surroundings=list(container.variables))):
+        return guess
+    stores = (store_named(words_of(variable)[:1]) for variable in container.variables)
+    return next((KindGuess(store) for store in stores if store and store.is_database), None)

@@ -1,0 +1,215 @@
+"""The Secrets and ConfigMaps whose values only the user's cluster has, while sim fills them in."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from pathlib import PurePosixPath
+
+from sim.backends.kubernetes.operators.external_secrets import target_secret
+from sim.errors import BadInput
+from sim.manifests.audit.absent import Absent
+from sim.manifests.audit.audited import members
+from sim.manifests.audit.pod_references import required_by
+from sim.manifests.discover.containers import at, content_of
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Workload
+from sim.manifests.read.encrypted import generated_password
+from sim.manifests.read.objects import GENERATED, Objects, generated_keys
+from sim.manifests.read.values import mapping
+from sim.servers.container import Container, Value, text_of
+from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
+from sim.verify.supplied.given import Given
+from sim.verify.supplied.made_up import made_up_value
+
+HOLDERS = ("Secret", "ConfigMap")
+_ENV_FROM = {"secretRef": "Secret", "configMapRef": "ConfigMap"}
+
+
+@dataclass(slots=True, repr=False, eq=False)
+class Draft:
+    """``made_up``: the keys whose values nobody has given. ``open``: those of them that may still be replaced.
+
+    ``written`` is a Secret of the manifests whose values are encrypted, and ``is_external`` that of an ExternalSecret.
+    Such a one is supplied only if it ``is_changed``. ``is_incomplete``: pods read all its keys, and none is known.
+    """
+
+    id: ObjectId
+    values: dict[str, str] = field(default_factory=dict)
+    made_up: set[str] = field(default_factory=set)
+    open: set[str] = field(default_factory=set)
+    written: Mapping[str, Plain] = field(default_factory=dict)
+    is_external: bool = False
+    is_changed: bool = True
+    is_incomplete: bool = False
+
+    @property
+    def is_absent(self) -> bool:
+        return not self.written and not self.is_external
+
+    def make_up(self, key: str, value: str) -> None:
+        if key not in self.values:
+            self.values[key] = value
+            self.made_up.add(key)
+            self.open.add(key)
+
+    def settle(self, key: str, value: str) -> None:
+        self.is_changed |= self.values.get(key) != value
+        self.values[key] = value
+        self.open.discard(key)
+
+    def give(self, key: str, value: str) -> None:
+        self.settle(key, value)
+        self.made_up.discard(key)
+
+    def as_object(self) -> dict[str, Plain]:
+        named: dict[str, Plain] = {"name": self.id.name, "namespace": self.id.created_in}
+        values: dict[str, Plain] = dict(self.values)
+        if self.id.kind == "ConfigMap":
+            return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": named, "data": values}
+        metadata = {**named, **mapping(self.written.get("metadata"))}
+        annotations = {key: text for key, text in mapping(metadata.get("annotations")).items() if key != GENERATED}
+        return {
+            "apiVersion": "v1",
+            "kind": "Secret",
+            **self.written,
+            "metadata": {**metadata, "annotations": annotations},
+            "data": {key: text for key, text in mapping(self.written.get("data")).items() if key not in values},
+            "stringData": {**mapping(self.written.get("stringData")), **values},
+        }
+
+
+class Drafts:
+    """All drafts of one deployment, each with the keys that its pods are seen to read."""
+
+    def __init__(self, inventory: Inventory, absent: list[Absent], given: Given) -> None:
+        self._given = given
+        drafts = [
+            *(Draft(each.id) for each in absent if each.id.kind in HOLDERS),
+            *_of_external_secrets(inventory),
+            *_of_encrypted_secrets(inventory),
+        ]
+        self._by_id = {_key_of(draft.id): draft for draft in drafts}
+        for workload in inventory.workloads:
+            if workload.id.kind != "CronJob":
+                self._add_keys_of(workload)
+        for draft in self:
+            for key, value in (given.table_of(draft.id) or {}).items():
+                draft.give(key, value)
+                draft.is_incomplete = False
+
+    def __iter__(self) -> Iterator[Draft]:
+        return iter(self._by_id.values())
+
+    def of(self, value: Value) -> Draft | None:
+        """The draft that has exactly this value. A text that is only composed of it has the same source."""
+        draft = self._by_id.get(_key_of(value.source)) if value.source else None
+        return draft if draft and draft.values.get(value.key) == value.text else None
+
+    def is_open(self, value: Value) -> bool:
+        draft = self.of(value)
+        return draft is not None and value.key in draft.open
+
+    def used_by(self, workload: Workload) -> list[Draft]:
+        keys = dict.fromkeys((workload.namespace, each.kind, each.name) for each in required_by(workload))
+        return [self._by_id[key] for key in keys if key in self._by_id]
+
+    def read_whole(self, workload: Workload, container: Container) -> Iterator[Draft]:
+        """Those of unknown keys that the container takes as its environment."""
+        for _, source in members(container.spec, (), "envFrom"):
+            for reference, kind in _ENV_FROM.items():
+                draft = self._by_id.get((workload.namespace, kind, str(at(source, reference, "name"))))
+                if draft and draft.is_absent and not source.get("prefix"):
+                    yield draft
+
+    def as_objects(self) -> Objects:
+        return {draft.id: draft.as_object() for draft in self}
+
+    def _add_keys_of(self, workload: Workload) -> None:
+        for container in workload.containers:
+            for variable, value in container.variables.items():
+                if value.source and (draft := self._by_id.get(_key_of(value.source))):
+                    self._add_key(draft, value.key, variable)
+            for draft, key in self._mounted_keys(workload, container):
+                self._add_key(draft, key)
+            for draft in self.read_whole(workload, container):
+                draft.is_incomplete = not self._given.for_all
+                for key in self._given.for_all.keys() - container.variables.keys():
+                    draft.give(key, self._given.for_all[key])
+        for reference in required_by(workload):
+            if reference.key and (draft := self._by_id.get((workload.namespace, reference.kind, reference.name))):
+                self._add_key(draft, reference.key)
+
+    def _add_key(self, draft: Draft, key: str, variable: str = "") -> None:
+        """A key that an object in the manifests lacks is a mistake, and is not added."""
+        if draft.is_absent:
+            draft.make_up(key, made_up_value(key, variable))
+        given = self._given.for_all.get(key, self._given.for_all.get(variable))
+        if given is not None and key in draft.made_up:
+            draft.give(key, given)
+
+    def _mounted_keys(self, workload: Workload, container: Container) -> Iterator[tuple[Draft, str]]:
+        """The keys of whole volumes that the container names as files, or those of a certificate."""
+        volumes = {str(volume.get("name")): volume for _, volume in members(workload.spec, (), "volumes")}
+        named = [word for value in (*container.variables.values(), *container.words) for word in _paths_in(value)]
+        for mount in container.mounts:
+            source = mapping(volumes.get(mount.volume, {}).get(mount.kind))
+            kind = {"secret": "Secret", "configMap": "ConfigMap"}.get(mount.kind, "")
+            draft = self._by_id.get((workload.namespace, kind, str(source.get("secretName") or source.get("name"))))
+            if draft is None or not draft.is_absent or source.get("items"):
+                continue
+            keys = [path.name for path in named if str(path.parent) == mount.path]
+            if mount.sub_path:
+                keys = [mount.sub_path] if "/" not in mount.sub_path and "$" not in mount.sub_path else []
+            elif any(word in f"{draft.id.name} {mount.path}" for word in ("tls", "ssl", "cert")):
+                keys += ("tls.crt", "tls.key", "ca.crt")
+            draft.is_incomplete |= not keys
+            yield from ((draft, key) for key in keys)
+
+
+def _paths_in(value: Value) -> list[PurePosixPath]:
+    return [PurePosixPath(path) for path in re.findall(r"(?<![\w.:/-])(?:/[\w.-]+){2,}", text_of(value), re.ASCII)]
+
+
+def _key_of(object_id: ObjectId) -> tuple[str, str, str]:
+    return object_id.created_in, object_id.kind, object_id.name
+
+
+def _of_encrypted_secrets(inventory: Inventory) -> Iterator[Draft]:
+    for object_id, secret in inventory.of("Secret"):
+        content = content_of("Secret", secret)
+        draft = Draft(object_id, written=secret, is_changed=False)
+        for key in content.keys() & generated_keys(secret):
+            draft.make_up(key, content[key])
+        if draft.values:
+            yield draft
+
+
+def _of_external_secrets(inventory: Inventory) -> Iterator[Draft]:
+    """One whose keys or templates sim cannot work out is like a Secret that is absent."""
+    written = {_key_of(object_id) for object_id, _ in inventory.of("Secret")}
+    for object_id, external in inventory.of("ExternalSecret"):
+        name = str(at(external, "spec", "target", "name") or object_id.name)
+        draft = Draft(ObjectId(object_id.namespace, "Secret", name))
+        if _key_of(draft.id) in written:
+            continue
+        for key, value in _rendered(external).items():
+            draft.is_external, draft.is_changed = True, False
+            if value == generated_password():
+                draft.make_up(key, value)
+            draft.values[key] = value
+        yield draft
+
+
+def _rendered(external: Mapping[str, Plain]) -> Mapping[str, str]:
+    """The values of its Secret if the store had one password for everything; empty if they cannot be known."""
+    if at(external, "spec", "dataFrom"):
+        return {}
+    store: Mapping[str, Mapping[str, str]] = defaultdict(lambda: defaultdict(generated_password))
+    try:
+        return content_of("Secret", target_secret(dict(external), store))
+    except (BadInput, LookupError, TypeError, AttributeError):  # no API server has checked its form
+        return {}

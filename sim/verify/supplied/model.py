@@ -1,0 +1,27 @@
+"""What sim adds to a deployment, and what it has guessed for that."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from sim.manifests.discover.inventory import Inventory
+from sim.topology.object_id import ObjectId
+from sim.verify.events.start import Guess
+from sim.verify.report.supplied import SuppliedRow
+
+
+@dataclass(frozen=True, slots=True)
+class Supplies:
+    """``inventory`` has the user's objects together with those that are supplied; None where nothing is.
+
+    ``guesses``: for each workload, what it may fail on. ``withheld``: its variables with a host that is not supplied,
+    because it is probably misspelt. ``secrets``: the values to redact.
+    """
+
+    inventory: Inventory | None = None
+    rows: tuple[SuppliedRow, ...] = ()
+    guesses: Mapping[ObjectId, Sequence[Guess]] = field(default_factory=dict)
+    withheld: Mapping[ObjectId, Sequence[str]] = field(default_factory=dict)
+    notes: tuple[str, ...] = ()
+    secrets: frozenset[str] = field(default=frozenset(), repr=False)

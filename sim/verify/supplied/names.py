@@ -1,0 +1,48 @@
+"""What the name of a variable or a key says about its value."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from enum import StrEnum
+from functools import lru_cache
+
+_RUN_TOGETHER = re.compile(r"^(PG|DB|MYSQL|REDIS)(?=HOST|PORT|USER|PASS|NAME|DATABASE)")
+_CAMEL_CASE = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
+
+
+class Role(StrEnum):
+    """A part of a connection. The value matches the end of a name, and the first that does holds."""
+
+    URL = "URL|URI|DSN|CONNECTION_?STRING"
+    USER = "USER_?NAME|USER|LOGIN"
+    PASSWORD = "PASSWORD|PASSWD|PASS|PWD|AUTH_TOKEN|AUTH"  # noqa: S105 - names
+    VIRTUAL_HOST = "VHOST|VIRTUAL_HOST"
+    HOST = "HOST_?NAME|HOSTS?|ADDR|ADDRESS|ENDPOINT|SERVER"
+    PORT = "PORT|PORT_NUMBER"
+    DATABASE = "DBNAME|DATABASE|DB|NAME"
+    DRIVER = "ENGINE|TYPE|DRIVER|ADAPTER|CONNECTION|CLIENT|DIALECT|VENDOR"
+
+
+@dataclass(frozen=True, slots=True)
+class Name:
+    """``ORDERS_DB_HOST`` has the role ``HOST``, and the ``prefix`` ORDERS and DB."""
+
+    role: Role | None
+    prefix: tuple[str, ...]
+
+
+def words_of(text: str) -> list[str]:
+    """In capitals. ``PGHOST``, ``pgHost`` and ``pg.host`` have the same."""
+    return re.findall("[A-Z0-9]+", _RUN_TOGETHER.sub(r"\1_", _CAMEL_CASE.sub("_", text).upper()))
+
+
+@lru_cache(maxsize=4096)
+def read_name(name: str) -> Name:
+    """A name that ends in ``_FILE`` is read like that of the value in the file."""
+    joined = "_".join(words_of(name)).removesuffix("_FILE")
+    for role in Role:
+        if ending := re.search(f"(?:^|_)(?:{role})$", joined):
+            prefix = tuple(words_of(joined[: ending.start()]))
+            return Name(Role.DATABASE if role is Role.VIRTUAL_HOST else role, prefix)
+    return Name(None, tuple(words_of(joined)))

@@ -1,0 +1,168 @@
+"""Which hosts are outside the cluster, and which server stands for each."""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from sim.backends.kubernetes.cluster import SERVICE_SUBNET
+from sim.errors import BadInput
+from sim.manifests.discover.hosts import by_name, host_aliases, is_in_cluster, namespaces_of, resolve
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.spelling import misspelling_of
+from sim.manifests.read.placeholders import MADE_UP
+from sim.servers.kinds import STORES
+from sim.servers.managed import Account
+from sim.servers.store import Store
+from sim.support.supply_settings import ServerSettings
+from sim.verify.supplied.connections import Connection
+from sim.verify.supplied.guessing import MANAGED, Clues, guess_kind
+from sim.verify.supplied.names import words_of
+
+_TOP_LEVEL_DOMAINS = frozenset({"com", "net", "org", "io", "cloud", "internal", "local", "lan", "corp", "home"})
+"""Any other name of two labels may be a Service in a namespace that the manifests lack."""
+_POD_OF_A_SERVICE = re.compile(r"([a-z0-9-]+)-\d+\.\1[a-z0-9-]*\.[a-z0-9-]+")
+_ANOTHER_ENTRANCE = frozenset({"READ", "READER", "READONLY", "RO", "REPLICA", "SLAVE", "STANDBY", "DIRECT", "POOLER"})
+
+
+@dataclass(slots=True)
+class OutsideServer:
+    """``connections`` lead to it, each by one of its ``hosts``. ``key`` is its name in ``supply.servers``."""
+
+    store: Store
+    key: str
+    settings: ServerSettings | None
+    hosts: list[str] = field(default_factory=list)
+    connections: list[Connection] = field(default_factory=list)
+
+    @property
+    def accounts(self) -> list[Account]:
+        """With the defaults that a client has for what it is not given."""
+        accounts = [connection.address.account for connection in self.connections]
+        if self.settings and (self.settings.user or self.settings.database or not accounts):
+            accounts.append(Account(self.settings.user, self.settings.password, self.settings.database))
+        usual = MANAGED[self.store.name].defaults
+        return [
+            Account(each.user or usual.user, each.password or usual.password, each.database or usual.database)
+            for each in dict.fromkeys(accounts)
+        ]
+
+    @property
+    def ports(self) -> list[int]:
+        named = {connection.address.port for connection in self.connections}
+        return sorted({self.store.port, *named, self.settings.port if self.settings else 0} - {0})
+
+
+class Outside:
+    """Sorts the connections of a deployment by where they lead.
+
+    ``unresolved`` name a Service that the manifests lack. ``misspelt`` nearly name a host that others do.
+    """
+
+    def __init__(
+        self, inventory: Inventory, connections: Sequence[Connection], settings: Mapping[str, ServerSettings]
+    ) -> None:
+        self._settings = settings
+        self._services, self._namespaces = by_name(inventory.services), namespaces_of(inventory.objects)
+        self.servers: list[OutsideServer] = []
+        self.unresolved: list[Connection] = []
+        self.misspelt: list[Connection] = []
+        leaving = [(host, connection) for connection in connections if (host := self._outside_host(connection))]
+        uses = Counter(host for host, _ in leaving)
+        for host, connection in sorted(leaving, key=lambda pair: (_is_another_entrance(pair[1]), -uses[pair[0]])):
+            self._add(host, connection)
+        self._add_those_of_settings_alone()
+
+    def _outside_host(self, connection: Connection) -> str:
+        """The name under which it leaves the cluster; empty if it does not."""
+        host, workload = connection.address.host, connection.workload
+        service = resolve(host, workload.namespace, self._services)
+        if (service and not service.external_name) or host in host_aliases(workload) or _is_local(host):
+            return ""
+        name = service.external_name.lower().removesuffix(".") if service else host
+        if self._settings_of(name, connection) or MADE_UP.search(name) or not self._may_be_a_service(name):
+            return name
+        self.unresolved.append(connection)
+        return ""
+
+    def _may_be_a_service(self, host: str) -> bool:
+        labels = host.split(".")
+        if (
+            is_in_cluster(host, self._services, self._namespaces)
+            or "svc" in labels
+            or _POD_OF_A_SERVICE.fullmatch(host)
+        ):
+            return True
+        return len(labels) == 2 and labels[1] not in _TOP_LEVEL_DOMAINS
+
+    def _settings_of(self, host: str, connection: Connection) -> ServerSettings | None:
+        names = (host, connection.address.host, connection.variable)
+        return next((self._settings[name] for name in names if name in self._settings), None)
+
+    def _add(self, host: str, connection: Connection) -> None:
+        settings = self._settings_of(host, connection)
+        server = next((server for server in self.servers if _leads_to(server, host, connection)), None)
+        known = [name for other in self.servers for name in other.hosts]
+        if host not in known and not settings and misspelling_of(host, known):
+            self.misspelt.append(connection)
+            return
+        if server is None:
+            key = (connection.variable or "HOST") if connection.source.from_secret else host
+            server = OutsideServer(connection.store, key, settings)
+            self.servers.append(server)
+        if settings and settings.kind:
+            server.store = STORES[settings.kind]
+        server.settings = server.settings or settings
+        server.connections.append(connection)
+        if host not in server.hosts:
+            server.hosts.append(host)
+
+    def _add_those_of_settings_alone(self) -> None:
+        """A host that an image or a file names in a way that sim does not read. Raises BadInput."""
+        used = [server.settings for server in self.servers]
+        for name, settings in self._settings.items():
+            if name != name.lower() or "_" in name or any(settings is each for each in used):
+                continue
+            if any(name in server.hosts for server in self.servers) or _is_local(name):
+                continue
+            guess = guess_kind(Clues(prefix=(), port=settings.port, host=name))
+            if not settings.kind and guess is None:
+                raise BadInput(
+                    f"{settings.place}: no workload names {name}, so its kind is not known.",
+                    next_step='correct the name, or add kind = "postgresql"',
+                )
+            store = STORES[settings.kind] if settings.kind or guess is None else guess.store
+            self.servers.append(OutsideServer(store, name, settings, [name]))
+
+
+def _leads_to(server: OutsideServer, host: str, connection: Connection) -> bool:
+    """By the same host, or by a replica's or a pooler's: an empty second server would lack the application's data."""
+    if server.store.kind != connection.store.kind:
+        return False
+    database = connection.address.account.database if connection.store.is_database else ""
+    own = (other for other in server.connections if other.container is connection.container)
+    is_same = any(_is_another_entrance(connection) or database == other.address.account.database != "" for other in own)
+    return host in server.hosts or is_same
+
+
+def _is_another_entrance(connection: Connection) -> bool:
+    return not _ANOTHER_ENTRANCE.isdisjoint(words_of(f"{connection.variable} {connection.address.host}"))
+
+
+def is_address(host: str) -> bool:
+    return bool(re.fullmatch(r"[\d.]+", host))
+
+
+def _is_local(host: str) -> bool:
+    """Whether it is the pod's own, or an address that no Service may have or take."""
+    if not is_address(host):
+        return host in {"localhost", "true", "false", "none", "null"} or host.endswith(".localhost")
+    try:
+        address = ipaddress.IPv4Address(host)
+    except ValueError:
+        return True
+    is_special = address.is_loopback or address.is_unspecified or address.is_link_local or address.is_multicast
+    return is_special or address in ipaddress.ip_network(SERVICE_SUBNET)

@@ -1,0 +1,138 @@
+"""The objects that run a supplied server: a StatefulSet with a PVC, its Service, and what sets it up."""
+
+from __future__ import annotations
+
+import base64
+import ipaddress
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import PurePosixPath
+
+from sim.backends.kubernetes.cluster import SERVICE_SUBNET
+from sim.backends.kubernetes.resources import Object
+from sim.errors import BadInput
+from sim.manifests.discover.supplied import OUTSIDE_NAMES, SUPPLIED_NAMESPACE
+from sim.manifests.read.encrypted import generated_password
+from sim.servers.managed import DUMP_DIRECTORY, Order, Setup
+from sim.topology.object_id import ObjectId
+from sim.verify.supplied.given import read_dump
+from sim.verify.supplied.guessing import MANAGED
+from sim.verify.supplied.outside import OutsideServer, is_address
+
+_FIRST_ADDRESS = 32
+"""Kubernetes gives the lowest 256 addresses of the Services' subnet only to those that ask for them."""
+_MAX_SERVERS = 200
+_DUMP_PART_BYTES = 700_000
+_LABEL = "sim.local/supplied"
+_PASSWORD = "password"  # noqa: S105 - a key
+
+
+@dataclass(frozen=True, slots=True)
+class SuppliedServer:
+    """``address`` is its Service's. The pods' hostAliases need it before that exists."""
+
+    outside: OutsideServer
+    name: str
+    address: str
+
+    @property
+    def id(self) -> ObjectId:
+        return ObjectId(SUPPLIED_NAMESPACE, "StatefulSet", self.name, "apps")
+
+    @property
+    def version(self) -> str:
+        settings = self.outside.settings
+        return (settings and settings.version) or MANAGED[self.outside.store.name].version
+
+    def objects(self) -> list[Object]:
+        """Raises BadInput for a dump that cannot be loaded."""
+        parts = self._dump_parts()
+        order = Order(self.outside.accounts, generated_password(), has_dump=bool(parts))
+        setup = MANAGED[self.outside.store.name].setup(order)
+        files = {PurePosixPath(path).name: text for path, text in setup.files.items()}
+        return [
+            self._object("v1", "Secret", self.name)
+            | {"stringData": {_PASSWORD: order.administrators_password, **files}},
+            *parts,
+            self._service(),
+            self._stateful_set(setup, [part["metadata"]["name"] for part in parts]),
+        ]
+
+    def _object(self, api_version: str, kind: str, name: str) -> Object:
+        return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name, "namespace": SUPPLIED_NAMESPACE}}
+
+    def _dump_parts(self) -> list[Object]:
+        settings, store = self.outside.settings, self.outside.store
+        if settings is None or settings.load is None:
+            return []
+        if not MANAGED[store.name].loads_sql:
+            raise BadInput(f"{settings.place}: {store.title} cannot load SQL.", next_step="remove load, or set kind")
+        dump = read_dump(settings.load)
+        parts = (dump[start : start + _DUMP_PART_BYTES] for start in range(0, len(dump), _DUMP_PART_BYTES))
+        return [
+            self._object("v1", "ConfigMap", f"{self.name}-dump-{number}")
+            | {"binaryData": {f"part-{number:03}": base64.b64encode(part).decode()}}
+            for number, part in enumerate(parts)
+        ]
+
+    def _service(self) -> Object:
+        outside = self.outside
+        service = self._object("v1", "Service", self.name)
+        service["metadata"]["annotations"] = {OUTSIDE_NAMES: ",".join(outside.hosts)}
+        service["spec"] = {
+            "clusterIP": self.address,
+            "externalIPs": list(filter(is_address, outside.hosts)),
+            "selector": {_LABEL: self.name},
+            "ports": [
+                {"name": f"tcp-{port}", "port": port, "targetPort": outside.store.port} for port in outside.ports
+            ],
+        }
+        return service
+
+    def _variable(self, name: str, value: str) -> Object:
+        if value == generated_password():
+            return {"name": name, "valueFrom": {"secretKeyRef": {"name": self.name, "key": _PASSWORD}}}
+        return {"name": name, "value": value}
+
+    def _stateful_set(self, setup: Setup, dump_parts: Sequence[str]) -> Object:
+        store, managed = self.outside.store, MANAGED[self.outside.store.name]
+        mounts: list[Object] = [{"name": "data", "mountPath": managed.data_path}]
+        mounts += ({"name": "setup", "mountPath": path, "subPath": PurePosixPath(path).name} for path in setup.files)
+        volumes: list[Object] = [{"name": "setup", "secret": {"secretName": self.name}}]
+        if dump_parts:
+            mounts.append({"name": "dump", "mountPath": DUMP_DIRECTORY})
+            sources = [{"configMap": {"name": name}} for name in dump_parts]
+            volumes.append({"name": "dump", "projected": {"sources": sources}})
+        container = {
+            "name": store.name,
+            "image": managed.image.format(version=self.version),
+            "args": list(setup.arguments),
+            "env": [self._variable(name, value) for name, value in setup.variables.items()],
+            "ports": [{"containerPort": store.port}],
+            "volumeMounts": mounts,
+        }
+        claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "10Gi"}}}
+        labels = {_LABEL: self.name}
+        pod = {"enableServiceLinks": False, "containers": [container], "volumes": volumes}
+        spec = {
+            "serviceName": self.name,
+            "selector": {"matchLabels": labels},
+            "template": {"metadata": {"labels": labels}, "spec": pod},
+            "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
+        }
+        return self._object("apps/v1", "StatefulSet", self.name) | {"spec": spec}
+
+
+def named_servers(servers: Sequence[OutsideServer]) -> list[SuppliedServer]:
+    """Gives each a name and an address. Raises BadInput."""
+    if len(servers) > _MAX_SERVERS:
+        raise BadInput(
+            f"The workloads name {len(servers)} servers outside the cluster, and sim starts at most {_MAX_SERVERS}.",
+            next_step="verify a part of the manifests, or pass --only 1,2",
+        )
+    supplied: list[SuppliedServer] = []
+    for index, server in enumerate(servers):
+        number = 1 + sum(earlier.store is server.store for earlier in servers[:index])
+        name = f"supplied-{server.store.name}" + (f"-{number}" if number > 1 else "")
+        supplied.append(SuppliedServer(server, name, str(ipaddress.ip_network(SERVICE_SUBNET)[_FIRST_ADDRESS + index])))
+    return supplied

@@ -1,0 +1,172 @@
+"""Works out all that a unit takes from outside, and the objects that stand for it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from sim.backends.kubernetes.resources import Object
+from sim.manifests.audit.absent import Absent, absent_objects
+from sim.manifests.audit.audited import Audited
+from sim.manifests.audit.pod_references import required_by
+from sim.manifests.discover.inventory import Inventory, discover
+from sim.manifests.discover.model import Workload
+from sim.manifests.discover.supplied import SUPPLIED_NAMESPACE
+from sim.manifests.units.finding import Unit
+from sim.support.supply_settings import SupplySettings
+from sim.support.wording import counted, listed
+from sim.topology.object_id import ObjectId
+from sim.verify.events.start import Guess
+from sim.verify.report.supplied import NODE_POOL, SERVER, SuppliedRow
+from sim.verify.supplied.addressing import Addressing
+from sim.verify.supplied.connections import ConnectionFinder
+from sim.verify.supplied.drafts import Draft, Drafts
+from sim.verify.supplied.editing import Edits
+from sim.verify.supplied.given import Given, table_names
+from sim.verify.supplied.model import Supplies
+from sim.verify.supplied.node_pools import supply_node_pools
+from sim.verify.supplied.outside import Outside
+from sim.verify.supplied.routing import relax_tls, route_to
+from sim.verify.supplied.server_objects import SuppliedServer, named_servers
+
+_SPECS_OF_OTHER_KINDS: dict[str, Object] = {
+    "ServiceAccount": {},
+    "PersistentVolumeClaim": {
+        "spec": {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "10Gi"}}}
+    },
+}
+"""The PVC is of the kind that restricts its pods the least: no finding may rest on a guess."""
+
+
+def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
+    """Raises BadInput for a file of the settings that cannot be used."""
+    written, given = unit.inventory, Given.read(settings)
+    absent = list(_absent_by_design(unit, given))
+    drafts = Drafts(written, absent, given)
+    addressing = Addressing(written, drafts, settings.servers)
+    addressing.fill_in()
+    complete = addressing.with_drafts()
+    outside = Outside(complete, list(ConnectionFinder(complete, settings.servers).connections()), settings.servers)
+    servers = named_servers(outside.servers)
+
+    edits = Edits(written.objects)
+    supplied = _drafts_to_supply(drafts, has_servers=bool(servers))
+    edits.changed |= {draft.id: draft.as_object() for draft in supplied}
+    rows = [
+        *_add_servers(servers, complete, edits),
+        *(_row_of(draft) for draft in supplied if draft.is_changed),
+        *_add_other_objects(absent, edits),
+        *_add_node_pools(written, edits),
+    ]
+    inventory = None
+    if edits.changed:
+        inventory = replace(discover(written.objects | edits.changed, written.locator), beyond=written.beyond)
+    withheld: dict[ObjectId, list[str]] = defaultdict(list)
+    for connection in outside.misspelt:
+        withheld[connection.workload.id].append(connection.variable or "its configuration")
+    has_wrong_host = {connection.workload.id for connection in (*outside.unresolved, *outside.misspelt)}
+    return Supplies(
+        inventory,
+        tuple(rows),
+        guesses={
+            workload.id: list(_guesses_of(workload, [d for d in drafts.used_by(workload) if d in supplied], servers))
+            for workload in complete.workloads
+            if workload.id not in has_wrong_host  # that may be why it fails, and is the user's to correct
+        },
+        withheld=withheld,
+        notes=tuple(_notes_on_unused(settings, drafts, servers)),
+        secrets=(inventory or written).secrets | _given_values(supplied),
+    )
+
+
+def _absent_by_design(unit: Unit, given: Given) -> Iterator[Absent]:
+    """Not a mistake, unless the settings say otherwise, and not what an operator makes of a custom resource."""
+    audited = Audited(unit.manifests)
+    applied = {workload.id for workload in unit.inventory.workloads if workload.id.kind != "CronJob"}
+    for absent in absent_objects(audited):
+        is_operators = audited.pods.named_after_custom_resource(absent.id.namespace, absent.id.name)
+        is_wanted = given.table_of(absent.id) is not None or not (absent.meant or is_operators)
+        if is_wanted and any(workload.id in applied for workload, _ in absent.uses):
+            yield absent
+
+
+def _drafts_to_supply(drafts: Drafts, *, has_servers: bool) -> list[Draft]:
+    """The Secrets of ExternalSecrets go all or none: those from the operator's stand-in would have other passwords."""
+    takes_over = has_servers or any(draft.is_changed for draft in drafts)
+    return [draft for draft in drafts if draft.is_changed or (draft.is_external and takes_over)]
+
+
+def _given_values(drafts: Sequence[Draft]) -> set[str]:
+    """Also those of ConfigMaps: an env file does not say which of its values are secret."""
+    return {text for draft in drafts for key, text in draft.values.items() if text and key not in draft.made_up}
+
+
+def _row_of(draft: Draft) -> SuppliedRow:
+    counts = {"given": len(draft.values.keys() - draft.made_up), "made up": len(draft.made_up)}
+    parts = [f"{counted(count, 'key')} {how}" for how, count in counts.items() if count]
+    if draft.is_incomplete:
+        parts.append("its other keys are not known" if parts else "empty: its keys are not known")
+    return SuppliedRow(draft.id.kind, f"{draft.id.created_in}/{draft.id.name}", ", ".join(parts) or "empty")
+
+
+def _add_servers(servers: Sequence[SuppliedServer], inventory: Inventory, edits: Edits) -> Iterator[SuppliedRow]:
+    if not servers:
+        return
+    edits.add({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": SUPPLIED_NAMESPACE}})
+    route_to(servers, inventory, edits)
+    for server in servers:
+        outside = server.outside
+        edits.add(*server.objects())
+        detail = f"{outside.store.title} {server.version} for {outside.key}"
+        if outside.connections and all(connection.kind_is_guess for connection in outside.connections):
+            detail += " (its kind is a guess)"
+        if outside.settings and outside.settings.load:
+            detail += f", with {outside.settings.load.name}"
+        if relaxed := [name for connection in outside.connections for name in relax_tls(connection, edits)]:
+            detail += f"; {listed(dict.fromkeys(relaxed))} changed to need no certificate"
+        yield SuppliedRow(SERVER, server.name, detail, subject=str(server.id))
+
+
+def _add_other_objects(absent: Sequence[Absent], edits: Edits) -> Iterator[SuppliedRow]:
+    for object_id in (each.id for each in absent if each.id.kind in _SPECS_OF_OTHER_KINDS):
+        metadata = {"name": object_id.name, "namespace": object_id.namespace}
+        edits.add(
+            {"apiVersion": "v1", "kind": object_id.kind, "metadata": metadata} | _SPECS_OF_OTHER_KINDS[object_id.kind]
+        )
+        yield SuppliedRow(object_id.kind, f"{object_id.namespace}/{object_id.name}", "empty")
+
+
+def _add_node_pools(inventory: Inventory, edits: Edits) -> Iterator[SuppliedRow]:
+    members: dict[str, list[str]] = defaultdict(list)
+    for workload in inventory.workloads:
+        for pool in supply_node_pools(workload, edits) if workload.id.kind != "CronJob" else ():
+            members[pool].append(workload.name)
+    return (SuppliedRow(NODE_POOL, pool, f"all nodes, for {listed(names)}") for pool, names in members.items())
+
+
+def _guesses_of(workload: Workload, drafts: Sequence[Draft], servers: Sequence[SuppliedServer]) -> Iterator[Guess]:
+    for server in servers:
+        outside = server.outside
+        if not outside.settings and any(connection.workload.id == workload.id for connection in outside.connections):
+            yield Guess(server=outside.key, kind=outside.store.name)
+    references = list(required_by(workload))
+    for draft in drafts:
+        own = [each for each in references if (each.kind, each.name) == (draft.id.kind, draft.id.name)]
+        keys = sorted(draft.made_up.intersection({each.key for each in own} - {""} or draft.made_up))
+        if keys or draft.is_incomplete:
+            yield Guess(holder=draft.id.name, keys=tuple(keys))
+
+
+def _notes_on_unused(settings: SupplySettings, drafts: Drafts, servers: Sequence[SuppliedServer]) -> Iterator[str]:
+    tables = {name for draft in drafts for name in table_names(draft.id)}
+    for name in settings.values:
+        if name not in tables:
+            yield f"supply.values.{name} is not used: no pod needs a Secret or ConfigMap of that name from outside"
+    used = {name for server in servers for name in server.outside.hosts}
+    used |= {
+        name for server in servers for each in server.outside.connections for name in (each.variable, each.address.host)
+    }
+    for name in settings.servers:
+        if name not in used:
+            yield f"supply.servers.{name} is not used: no workload has that variable, with an address outside its pod"
