@@ -35,6 +35,7 @@ class Resumption:
         began_s = recorder.clock.now_s()
         if self.writer.write_until_acknowledged(recorder, _USUAL_TIMEOUT_S):
             return ""
+        self.site.platform.say("waiting until a write is acknowledged again")
         session.log_in_again()  # what its setup has created may be lost
         if self.writer.write_until_acknowledged(recorder, self._timeout_s - _USUAL_TIMEOUT_S):
             return ""
