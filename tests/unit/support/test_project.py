@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -60,7 +61,7 @@ def test_wrong_settings_are_refused_with_the_file(text: str, said: str) -> None:
     Path("sim.toml").write_text(text)
     with pytest.raises(BadInput) as refusal:
         find_project()
-    assert "sim.toml: " in str(refusal.value)
+    assert re.search(r"sim\.toml(:1)?: ", str(refusal.value))
     assert said in str(refusal.value)
 
 

@@ -1,0 +1,116 @@
+"""The verdict where sim has supplied servers or guessed values."""
+
+from __future__ import annotations
+
+import tomllib
+
+import pytest
+
+from sim.result import Origin, Step
+from sim.verdict import Status
+from sim.verify.checks.coverage import coverage_of
+from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.outcome import step_status
+from sim.verify.checks.supplied import about_applications
+from sim.verify.checks.survives.availability import SINGLE_POINT
+from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.journeys.rules import LOSES_WRITES
+from sim.verify.events import operations as ops
+from sim.verify.report.supplied import SuppliedRow, settling_lines, supplied_sentence, with_users
+from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, outcomes, seen, service, subject
+
+WEB, GATEWAY, OTHER = deployment("web"), deployment("gateway", env=env(API_URL="http://web")), deployment("other")
+SERVER = deployment("supplied-mysql", "mysql:8.4")
+SERVER["metadata"]["namespace"] = "sim-supplied"
+INVENTORY = inventory_of(WEB, service("web", 80), GATEWAY, OTHER, SERVER)
+GUESSES = [{"holder": "a.b", "keys": ["licence", "token"]}, {"server": "db.example.com", "kind": "mysql"}]
+
+
+def start(workload, reason="", **detail):
+    if reason:
+        detail |= {"reason": reason, "message": "", "container": "main", "definite": True, "log": "bad TOKEN"}
+    is_application = workload is not SERVER
+    return seen(
+        ops.START,
+        workload,
+        ok=not reason,
+        part="starts",
+        stand_ins=[],
+        own_program=True,
+        is_application=is_application,
+        **detail,
+    )
+
+
+def history(*starts):
+    return [seen(ops.CLUSTER, "", part="starts", shared=False), *starts]
+
+
+def step_3(*starts):
+    return judge_step(Step.STARTS, [Step.STARTS], Evidence(history(*starts), INVENTORY, None), finished=True)
+
+
+def test_a_crash_on_guesses_is_not_checked_and_neither_is_that_of_its_client():
+    starts = start(WEB, "CrashLoopBackOff", guesses=GUESSES), start(GATEWAY, "Unhealthy"), start(OTHER)
+    results = step_3(*starts)
+    assert [(each.status, each.beyond_fidelity) for each in results[:2]] == [(Status.UNKNOWN, True)] * 2
+    assert (step_status(results, strict=False), step_status(results, strict=True)) == (Status.PASS, Status.UNKNOWN)
+    assert coverage_of(history(*starts), INVENTORY).own_programs == 1
+
+
+def test_it_is_no_pass_if_no_application_has_started():
+    results = step_3(start(WEB, "CrashLoopBackOff", guesses=GUESSES), start(SERVER))
+    assert step_status(results, strict=False) is Status.UNKNOWN
+
+
+@pytest.mark.parametrize(
+    "failure",
+    [
+        start(WEB, "CrashLoopBackOff"),
+        start(WEB, "CreateContainerConfigError", guesses=GUESSES),
+        start(WEB, "OOMKilled", guesses=GUESSES),
+    ],
+)
+def test_a_failure_that_no_guess_explains_is_an_error(failure):
+    assert outcomes(step_3(failure), "does-not-start") == [("error", "web")]
+    assert not settling_lines([failure], INVENTORY)
+
+
+def test_a_withheld_host_is_no_pass():
+    assert step_status(step_3(start(WEB, withheld_hosts=["DB_HOST"])), strict=False) is Status.UNKNOWN
+    assert step_status(step_3(start(WEB)), strict=False) is Status.PASS
+
+
+def test_a_supplied_server_is_no_evidence_and_its_failure_is_sims():
+    assert step_status(step_3(start(SERVER)), strict=False) is Status.UNKNOWN
+    failure, _ = step_3(start(SERVER, "CrashLoopBackOff"), start(WEB))
+    assert (failure.status, failure.origin, failure.beyond_fidelity) == (Status.UNKNOWN, Origin.SIM, False)
+    coverage = coverage_of(history(start(SERVER), start(WEB)), INVENTORY)
+    assert (coverage.workloads, coverage.stateful_servers) == (3, 0)
+
+
+def test_writes_that_are_lost_at_a_supplied_server_are_its_clients_finding():
+    needs = [seen(ops.DEPENDS, WEB, on=[subject(SERVER)])]
+    results = [rule.failed(subject(SERVER), "") for rule in (SINGLE_POINT, WRITES_LOST, LOSES_WRITES)]
+    assert [(each.rule.name, each.status, each.subject) for each in about_applications(results, needs, INVENTORY)] == [
+        ("writes-lost", Status.UNKNOWN, subject(SERVER)),
+        ("journey-loses-writes", Status.FAIL, subject(WEB)),
+    ]
+
+
+def test_the_lines_for_the_settings_are_toml_with_the_key_of_the_log_first():
+    lines = settling_lines([start(WEB, "CrashLoopBackOff", guesses=GUESSES)], INVENTORY)
+    assert tomllib.loads(lines) == {"supply": {"servers": {"db.example.com": {"kind": "mysql"}}, "values": {"a.b": {}}}}
+    assert lines.index("token") < lines.index("licence")
+
+
+@pytest.mark.parametrize(
+    ("observations", "sentence"),
+    [
+        ([seen(ops.CONNECTED, WEB, part="survives", server=subject(SERVER))], "Supplied: 1 server."),
+        ([seen(ops.DEPENDS, WEB, part="survives", on=[subject(SERVER)])], "Supplied: 1 server (1 unused)."),
+    ],
+)
+def test_a_server_counts_as_used_only_if_an_application_was_seen_there(observations, sentence):
+    row = SuppliedRow("server", "supplied-mysql", "", subject(SERVER))
+    assert supplied_sentence(with_users([row], observations, INVENTORY)) == sentence
