@@ -32,7 +32,7 @@ MANAGED = Managed(
     url_variable="AMQP_URL",
     defaults=Account("guest", "guest", "/"),
     image="rabbitmq:{version}-management",
-    version="3.13",
+    version="3.12",
     data_path="/var/lib/rabbitmq",
     setup=_setup,
 )

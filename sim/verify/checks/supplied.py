@@ -50,6 +50,8 @@ def about_applications(
 
 def _of_supplied_server(result: Result, observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     name = result.rule.name
+    if result.rule.step not in {Step.STARTS, Step.SURVIVES}:  # the other steps leave it out
+        return
     if name in _OF_ITS_CLIENTS and result.status is Status.FAIL:
         subjects = Subjects(inventory)
         client = _first_client(result.subject, observations, subjects) or result.subject
