@@ -132,7 +132,7 @@ def _settings(login: Login) -> SettingValues:
 
 
 @contextmanager
-def _session(login: Login, database: str = "") -> Iterator[Fetch]:
+def _session(login: Login, database: str) -> Iterator[Fetch]:
     """As the superuser, if sim has its password: other accounts see neither ``data_directory`` nor all tables."""
     account = login.account
     if text_of(account.root_password):

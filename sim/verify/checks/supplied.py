@@ -80,10 +80,10 @@ def users_of_supplied(observations: Sequence[Observation], inventory: Inventory)
     users: dict[str, set[str]] = defaultdict(set)
     for session in Connected.all_in(observations):
         users[session.server].add(session.target)
-    for journey in JourneyTried.all_in(observations):
-        for place in (*journey.queues, *journey.stores):
-            users[place.workload] = users[place.workload] or set(journey.entries)
     needs = {program.target: program.on for program in Depends.all_in(observations)}
+    for journey in JourneyTried.all_in(observations):
+        for server in (place.workload for place in (*journey.queues, *journey.stores)):
+            users[server] = users[server] or {program for program in journey.path if server in needs.get(program, ())}
     for turn in turns_in(drill_observations(observations), inventory):
         for program, needed in needs.items():
             hit = [workload for workload in turn.hit if workload in needed or workload == program]
