@@ -21,7 +21,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.report.printable import one_line
 from sim.support.project import find_project
 from sim.verify.deployment.adaptations import Supply, adapt
-from sim.verify.deployment.confinement import Confinement, confine, namespaces_for
+from sim.verify.deployment.confinement import Confinement, confine, namespaces_for, use_loaded_images
 from sim.verify.deployment.requested_claims import requested_claims
 
 
@@ -54,6 +54,7 @@ def site_for(options: VerifyOptions, inventory: Inventory, say: Callable[[str], 
 def _preview(site: Site, server: str, inventory: Inventory, namespaces: Collection[str]) -> Iterator[str]:
     adapted = adapt(inventory, Supply({}, storage_class=site.storage_class))
     confine(adapted, inventory, Confinement("sim-deploy", {name: {} for name in namespaces}, site.limits.probe_image))
+    use_loaded_images(adapted, inventory, site.context)
     yield f"Dry run: nothing is changed in context {site.context} at {server}."
     yield f"Creates these namespaces, with all egress blocked except for DNS: {', '.join(namespaces)}."
     yield f"Creates sim-deploy-* for sim's pods, with the image {site.limits.probe_image}."

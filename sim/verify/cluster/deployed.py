@@ -24,7 +24,7 @@ from sim.support.waiting_text import waiting_text
 from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity, furthest
 from sim.verify.checks.repeats import shortest_name
-from sim.verify.checks.starts.doubts import NETWORK_ERROR
+from sim.verify.checks.starts.doubts import NETWORK_ERROR, doubt_about_api_server
 from sim.verify.cluster.existing_workloads import has_unread_secrets
 from sim.verify.cluster.mesh import mesh_of
 from sim.verify.cluster.not_ready import UNSCHEDULABLE, Cause, cause_of
@@ -153,6 +153,8 @@ class Deployed:
             return replace(cause, doubt=_LEFT_THE_ENGINE) if cause.reason in _NOT_PULLED else cause
         if capabilities.deploys_on_foreign_nodes and (doubt := _may_be_the_cluster(workload, cause)):
             cause = replace(cause, doubt=doubt)
+        elif capabilities.deploys_on_foreign_nodes and not cause.doubt:
+            cause = replace(cause, doubt=doubt_about_api_server(self.inventory, workload, cause.reason))
         if cause.reason != UNSCHEDULABLE:
             return cause
         # In the user's cluster a pod that fits on no node is what makes an autoscaler add one.

@@ -11,7 +11,7 @@ from sim.backends.kubernetes.probing.containers import NOBODY, PYTHON, source_of
 from sim.backends.kubernetes.resources import Object
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
-from sim.servers.container import Container
+from sim.servers.container import Container, parse_image
 from sim.topology.plain import texts
 from sim.verify.deployment.adaptations import mapping_at, mappings_in
 from sim.verify.deployment.allow_list import DOWNWARD_PREFIX, POD_METADATA, VOLUME_SOURCES
@@ -51,6 +51,22 @@ def replace_outside_volumes(pod: Object) -> Iterator[str]:
             del volume[sources[0]]
             volume["emptyDir"] = {}
             yield f"a {sources[0]} volume became an emptyDir: it could hold your data"
+
+
+def pull_only_if_absent(pod: Object) -> bool:
+    """Sets IfNotPresent where the pull policy is Always, also by default. Returns whether there was such a one."""
+    containers = (*mappings_in(pod.get("initContainers")), *mappings_in(pod.get("containers")))
+    pulling = [container for container in containers if _always_pulls(container)]
+    for container in pulling:
+        container["imagePullPolicy"] = "IfNotPresent"
+    return bool(pulling)
+
+
+def _always_pulls(container: Object) -> bool:
+    if policy := container.get("imagePullPolicy"):
+        return bool(policy == "Always")
+    image = parse_image(str(container.get("image") or ""))
+    return bool(image.name) and not image.digest and image.tag in {"", "latest"}
 
 
 def narrow_pod_affinity(affinity: Object, run: str, namespaces: Collection[str]) -> None:

@@ -31,6 +31,8 @@ from sim.verify.deployment.adaptations import (
 from sim.verify.deployment.pruning import Pruner
 from sim.verify.deployment.selected_labels import selected_namespace_labels, selected_pod_labels
 
+_LOCAL_CONTEXTS = ("kind-", "k3d-", "minikube", "docker-desktop")
+
 
 @dataclass(frozen=True, slots=True)
 class Confinement:
@@ -92,6 +94,19 @@ def confine(adapted: Adapted, inventory: Inventory, confinement: Confinement) ->
     for workload in inventory.workloads:
         if workload.id in adapted.objects:
             _confine_pods(adapted, workload, confinement)
+
+
+def use_loaded_images(adapted: Adapted, inventory: Inventory, context_name: str) -> None:
+    """Lets the nodes of a local cluster run an image that was loaded into them, although its pod always pulls.
+
+    Elsewhere the policy stays: a node may have an older image under the same tag.
+    """
+    if not context_name.startswith(_LOCAL_CONTEXTS):
+        return
+    for workload in inventory.workloads:
+        body = adapted.objects.get(workload.id, {})
+        if confined_pods.pull_only_if_absent(mapping_at(body, *pod_template_path(workload.id.kind), "spec")):
+            adapted.note(workload.id, "imagePullPolicy became IfNotPresent, so that a loaded image is used")
 
 
 def with_applied_labels(workload: Workload, applied: Mapping[ObjectId, Object]) -> Workload:

@@ -22,7 +22,13 @@ from sim.verify.deployment import egress_block
 from sim.verify.deployment.adaptations import adapt
 from sim.verify.deployment.applying import Manifests
 from sim.verify.deployment.cluster_source import drilled_cluster
-from sim.verify.deployment.confinement import Confinement, confine, why_not_applied, with_applied_labels
+from sim.verify.deployment.confinement import (
+    Confinement,
+    confine,
+    use_loaded_images,
+    why_not_applied,
+    with_applied_labels,
+)
 from sim.verify.deployment.image_supply import supply_for
 from sim.verify.deployment.placement import crowd_one_node
 from sim.verify.deployment.readiness_delays import shorten_delays
@@ -88,6 +94,7 @@ def _deploy(context: Verification, platform: Deployed) -> None:
     if cluster.capabilities.deploys_on_foreign_nodes:
         confinement = egress_block.start_listener(cluster)
         confine(adapted, context.inventory, confinement)
+        use_loaded_images(adapted, context.inventory, context.options.deploy.context if context.options.deploy else "")
     if context.options.shortens_delays:
         platform.delays = shorten_delays(adapted, context.inventory)
     context.state.replacements += adapted.replacements

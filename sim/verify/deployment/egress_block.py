@@ -21,6 +21,7 @@ from sim.backends.kubernetes.resources import (
     Object,
     name_of,
     namespace_of,
+    uid_of,
 )
 from sim.clock import SystemClock
 from sim.errors import Refused, RigError
@@ -75,7 +76,7 @@ def block_egress(
         canaries += _fence_namespace(cluster, confinement, namespace, policies, workloads)
     for canary in canaries:
         _require_blocked(cluster, canary)
-    for canary in canaries:  # a controller would adopt it
+    for canary in canaries:  # a Service or a PDB would count it
         cluster.api.delete(PODS, namespace_of(canary), name_of(canary), {"gracePeriodSeconds": 0})
     for namespace in confinement.checks:
         _require_no_added_policy(cluster, namespace, declared)
@@ -91,11 +92,11 @@ def _fence_namespace(
 ) -> list[Object]:
     """Creates sim's policies, and a canary for each combination of the user's that selects a pod. Returns those."""
     pod_labels = [workload.labels for workload in workloads if workload.namespace == namespace]
-    for policy in egress.fence(confinement.run, namespace, policies, pod_labels):
-        cluster.create(NETWORK_POLICIES, policy)
+    fence = egress.fence(confinement.run, namespace, policies, pod_labels)
+    created = [cluster.create(NETWORK_POLICIES, policy) for policy in fence]
     by_selection = {tuple(egress.selects(policy, labels) for policy in policies): labels for labels in pod_labels}
     return [
-        _create_canary(cluster, namespace, number, labels, confinement.checks[namespace])
+        _create_canary(cluster, created[0], number, labels, confinement.checks[namespace])
         for number, labels in enumerate(by_selection.values(), 1)
     ]
 
@@ -116,10 +117,17 @@ def _foreign_policy(policy: Object) -> RigError:
 
 
 def _create_canary(
-    cluster: DrilledCluster, namespace: str, number: int, labels: Mapping[str, str], check: Object
+    cluster: DrilledCluster, owner: Object, number: int, labels: Mapping[str, str], check: Object
 ) -> Object:
-    """Creates a pod that runs the check. It has a workload's labels, and so its policies."""
-    metadata = own_pods.named("egress-canary", namespace, f"sim-egress-canary-{number}")
+    """Creates a pod that runs the check. It has a workload's labels, and so its policies.
+
+    Amazon's VPC CNI applies no policy to a pod without an owner, and takes pods whose names differ only after the last
+    hyphen for replicas with the same policies.
+    """
+    namespace = namespace_of(owner)
+    metadata = own_pods.named("egress-canary", namespace, f"sim-egress-canary-{number}-0")
+    reference = {"apiVersion": NETWORK_POLICIES.api_version, "kind": NETWORK_POLICIES.kind, "controller": True}
+    metadata["ownerReferences"] = [reference | {"name": name_of(owner), "uid": uid_of(owner)}]
     metadata["labels"] = {**labels, **metadata["labels"]}
     spec = own_pods.pod_spec(check["image"], check["command"], terminationMessagePolicy="FallbackToLogsOnError")
     create = partial(cluster.create, PODS, {"metadata": metadata, "spec": spec | {"restartPolicy": "Never"}})

@@ -25,6 +25,10 @@ SECRET_STORES = Resource(EXTERNAL_SECRETS.api_version, "secretstores", "SecretSt
 _Entries = Mapping[str, Mapping[str, str]]
 _WHOLE_ENTRY = "value"
 """The property that is read where a reference names none."""
+_EMPTY_PULL_SECRETS = {
+    "kubernetes.io/dockerconfigjson": (".dockerconfigjson", '{"auths": {}}'),
+    "kubernetes.io/dockercfg": (".dockercfg", "{}"),
+}
 
 
 def external_secrets_controller(context: AgentContext) -> Controller:
@@ -75,7 +79,19 @@ def target_secret(external: Object, entries: Mapping[str, Mapping[str, str]]) ->
     values = {name: entries[key][property_] for name, (key, property_) in _references(external).items()}
     rendered = {name: _rendered(name, text, values) for name, text in template.get("data", {}).items()}
     kept = values if not rendered or template.get("mergePolicy") == "Merge" else {}
-    return secret(target.get("name", name_of(external)), kept | rendered, kind=template.get("type", "Opaque"))
+    kind = template.get("type", "Opaque")
+    return secret(target.get("name", name_of(external)), _valid_for(kind, kept | rendered), kind=kind)
+
+
+def _valid_for(kind: str, values: Mapping[str, str]) -> dict[str, str]:
+    """The values, with an empty configuration where the API server requires JSON and a made-up text is none."""
+    if kind not in _EMPTY_PULL_SECRETS:
+        return dict(values)
+    key, empty = _EMPTY_PULL_SECRETS[kind]
+    with suppress(ValueError):
+        if isinstance(json.loads(values.get(key, "")), dict):
+            return dict(values)
+    return {**values, key: empty}
 
 
 def generated_secrets(externals: Sequence[Object]) -> list[Object | None]:

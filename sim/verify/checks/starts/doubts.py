@@ -10,6 +10,8 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Workload
 from sim.servers.container import parse_image
+from sim.servers.kinds import OPERANDS
+from sim.topology.plain import entries
 from sim.verify.checks.contention import shortage_behind
 from sim.verify.checks.subjects import container_named
 from sim.verify.events.common import NotReady
@@ -28,6 +30,20 @@ NETWORK_ERROR = re.compile(
 _NO_FILE = re.compile(r"no such file|not found|ENOENT|does not exist", re.IGNORECASE)
 """A stand-in for an init container writes none of the files that the real one would."""
 _MAKE_SECRETS = ("ExternalSecret", "SealedSecret", "Certificate")
+
+
+def doubt_about_api_server(inventory: Inventory, workload: Workload, reason: str) -> str:
+    """For ``--deploy``: why a program that does not come up may only miss the API server; else empty."""
+    account = workload.spec.get("serviceAccountName") or "default"
+    is_bound = any(
+        (at(subject, "kind"), at(subject, "name")) == ("ServiceAccount", account)
+        and (at(subject, "namespace") or binding.created_in) == workload.namespace
+        for binding, manifest in inventory.of("RoleBinding", "ClusterRoleBinding")
+        for subject in entries(manifest.get("subjects"))
+    )
+    if reason in _OF_THE_PROGRAM and (is_bound or workload.id.kind in OPERANDS):
+        return "it has permissions on the API server, which the egress block keeps it from reaching"
+    return ""
 
 
 @dataclass(frozen=True, slots=True)

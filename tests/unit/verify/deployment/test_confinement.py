@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import base64
+import json
 
 import pytest
 
 from sim.backends.kubernetes.drilled import STAND_IN
 from sim.backends.kubernetes.ephemeral import egress
 from sim.errors import RigError
+from sim.verify.checks.starts.doubts import doubt_about_api_server
 from sim.verify.cluster.deployed import _may_be_the_cluster
 from sim.verify.cluster.not_ready import UNSCHEDULABLE, Cause
 from sim.verify.deployment.adaptations import Supply, adapt
-from sim.verify.deployment.confinement import Confinement, confine, namespaces_for
+from sim.verify.deployment.confinement import Confinement, confine, namespaces_for, use_loaded_images
 from sim.verify.deployment.egress_block import require_admission
 from sim.verify.drills import delete, hang, kill
 from sim.verify.drills.exemptions import reason_to_spare
@@ -178,3 +180,30 @@ def test_a_drill_that_would_reach_beyond_its_container_spares_the_workload(drill
     survey = Survey(None, inventory, inventory.servers, (), None, own_nodes=own_nodes)
     reason = reason_to_spare(drill, survey, inventory.workloads[0])
     assert why in reason.why if why else reason is None
+
+
+@pytest.mark.parametrize(("context", "policy"), [("kind-sim", "IfNotPresent"), ("staging", "Always")])
+def test_only_a_local_cluster_runs_a_loaded_image_in_place_of_pulling(context, policy):
+    web = deployment("web", imagePullPolicy="Always")
+    adapted = confined(web)
+    use_loaded_images(adapted, inventory_of(web), context)
+    assert adapted.objects[known(web)]["spec"]["template"]["spec"]["containers"][0]["imagePullPolicy"] == policy
+
+
+def test_a_generated_pull_secret_is_json():
+    template = {"type": "kubernetes.io/dockerconfigjson", "data": {".dockerconfigjson": "{{ .login }}"}}
+    spec = {"target": {"template": template}, "data": [{"secretKey": "login", "remoteRef": {"key": "registry"}}]}
+    external = made("ExternalSecret", "pull", "external-secrets.io/v1", spec=spec)
+    data = confined(WEB, external).objects[known(external)]["data"]
+    assert json.loads(base64.b64decode(data[".dockerconfigjson"])) == {"auths": {}}
+
+
+@pytest.mark.parametrize(
+    ("account", "reason", "is_doubted"),
+    [("web", "CrashLoopBackOff", True), ("other", "CrashLoopBackOff", False), ("web", "FailedMount", False)],
+)
+def test_a_pod_with_a_role_may_only_miss_the_api_server(account, reason, is_doubted):
+    binding = made("RoleBinding", "web", "rbac.authorization.k8s.io/v1")
+    binding["subjects"] = [{"kind": "ServiceAccount", "name": account}]
+    inventory = inventory_of(deployment("web", pod={"serviceAccountName": "web"}), binding)
+    assert bool(doubt_about_api_server(inventory, inventory.workloads[0], reason)) is is_doubted

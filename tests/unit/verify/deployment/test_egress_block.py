@@ -119,3 +119,14 @@ def test_pod_whose_check_finds_a_second_interface_ends_the_run(state: str) -> No
 )
 def test_only_loopback_and_idle_fallback_tunnels_lead_nowhere(interface: Interface, counts: bool) -> None:
     assert bool(outward_interfaces([interface])) is counts
+
+
+def test_each_canary_has_an_owner_and_is_no_replica_of_another(cluster: StoredCluster) -> None:
+    spec = {"podSelector": {"matchLabels": {"app": "db"}}, "policyTypes": ["Egress"]}
+    requests: list[Request] = []
+    cluster.intercept = requests.append
+    _fence(cluster, made("NetworkPolicy", "db-only", "networking.k8s.io/v1", spec=spec))
+    posted = [each for each in requests if each.method == "POST" and each.path == PODS.path("shop")]
+    canaries = [each.body["metadata"] for each in posted]
+    assert [canary["ownerReferences"][0]["name"] for canary in canaries] == ["sim-no-egress"] * 2
+    assert len({canary["name"].rpartition("-")[0] for canary in canaries}) == 2
