@@ -21,9 +21,9 @@ _NAMED_RULES = 4
 
 
 def audit_text(audit: Audit, *, whole: bool = False, columns: int = 80) -> str:
-    """With colours. Unless ``whole``, long lists are cut short."""
+    """With colours. Unless ``whole``, long lists are cut short, and notes are only counted."""
     text = FindingsText(columns, everything=whole)
-    groups = grouped(audit.findings)
+    groups = grouped([finding for finding in audit.findings if whole or finding.severity is not Severity.NOTE])
     for group in groups:
         text.group(group, group.word)
     text.listing("Not checked", [*map(with_place, audit.unavailable), *_not_checked(audit)])
@@ -31,7 +31,7 @@ def audit_text(audit: Audit, *, whole: bool = False, columns: int = 80) -> str:
     if groups:
         text.add(f"To explain a rule: {docs_command(groups[0].rule.name)}", dim=True)
     text.add(_summary(audit))
-    if text.is_shortened:
+    if text.is_shortened or (not whole and audit.count(Severity.NOTE)):
         text.add("--all prints every finding in full.", dim=True)
     return str(text)
 
@@ -50,7 +50,8 @@ def _summary(audit: Audit) -> str:
     rules = f"{passed} of {len(audit.judged) + len(audit.not_checked)} rules passed"
     rules += f", {len(audit.not_checked)} not checked" if audit.not_checked else ""
     server = f"; API server {audit.server}" if audit.server else ""
-    return f"{counted(audit.objects, 'object')}: {errors}, {warnings}; {rules}{server}"
+    notes = f", {counted(count, 'note')}" if (count := audit.count(Severity.NOTE)) else ""
+    return f"{counted(audit.objects, 'object')}: {errors}, {warnings}{notes}; {rules}{server}"
 
 
 def _message(finding: Result) -> str:
@@ -59,7 +60,7 @@ def _message(finding: Result) -> str:
 
 
 def _junit(audit: Audit) -> str:
-    """A test case for each rule. Warnings are listed, but do not fail."""
+    """A test case for each rule. Warnings and notes are listed, but do not fail."""
 
     def case(rule: Rule) -> Case:
         own = [each for each in audit.findings if each.rule == rule]

@@ -8,7 +8,7 @@ from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.facts import Problem
-from sim.result import Origin, Result, Step, unfinished
+from sim.result import Origin, Result, Severity, Step, unfinished
 from sim.verdict import Status
 from sim.verify.checks.isolated import buckets
 from sim.verify.checks.left_out import left_out_rule
@@ -154,7 +154,16 @@ class _Comparison:
         else:
             self.unchanged += 1
 
+    def add_note(self, before: Result | None, now: Result) -> None:
+        """A note is never worse. Nor is it better than a warning, which is what earlier releases made of it."""
+        if before and before.severity.is_error:
+            self.better.append(_with_evidence(before, f"now: {now.found or now.message}"))
+        elif before:
+            self.unchanged += 1
+
     def add_gone(self, failure: Result) -> None:
+        if failure.severity is Severity.NOTE:
+            return
         if doubt := self.new.doubt_about_gone(failure):
             self.undecided.append(_with_evidence(failure, doubt))
         elif self.new.shows_gone(failure):
@@ -175,7 +184,9 @@ def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whol
     for before, now in pairs:
         if now.accepted:
             continue
-        if before is None:
+        if now.severity is Severity.NOTE:
+            comparison.add_note(before, now)
+        elif before is None:
             comparison.add_new(now)
         else:
             comparison.add_lasting(before, now)

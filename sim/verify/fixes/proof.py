@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 
 from sim.manifests.units.finding import Unit
-from sim.result import Result, Step, StepRun
+from sim.result import Result, Severity, Step, StepRun
 from sim.verdict import Status
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.checks.predicted.upgrade import PREFIX
@@ -80,7 +80,9 @@ class Prover:
             if _kept(new):
                 trial = self._sift(candidates, run, old_errors, static_fault, excused=FIXES) or untouched
             findings = [
-                result for result in trial.results if result.status is Status.FAIL and result.key not in reported
+                result
+                for result in trial.results
+                if result.status is Status.FAIL and result.severity is not Severity.NOTE and result.key not in reported
             ]
             reported.update(trial.failures)
             if not findings:

@@ -64,9 +64,18 @@ class Cause:
 
 def causes_of(report: Report) -> list[Cause]:
     """The report's causes, worst first. Each of its failures is in exactly one."""
+    return _causes(report, report.failures)
+
+
+def expected_causes(report: Report) -> list[Cause]:
+    """The causes of its notes. They are apart from those of its failures, even where they have the same key."""
+    return _causes(report, report.expected)
+
+
+def _causes(report: Report, findings: Sequence[Result]) -> list[Cause]:
     tracer = _tracer(report)
     failures_by_cause: dict[str, list[Result]] = defaultdict(list)
-    for failure in report.failures:
+    for failure in findings:
         failures_by_cause[tracer.edit(failure).key].append(failure)
     repeats = report.repeat_commands()
     return sorted((_cause(failures, tracer, repeats) for failures in failures_by_cause.values()), key=_rank)
@@ -150,7 +159,7 @@ def _cause(failures: Sequence[Result], tracer: Tracer, repeats: Mapping[tuple[st
         subjects=tuple(dict.fromkeys(result.subject for result in (*edited, *results) if result.subject)),
         results=tuple(results),
         is_measured=is_measured,
-        is_hygiene=_is_hygiene_rule(rule, edit) and severity is Severity.WARNING and not is_measured,
+        is_hygiene=_is_hygiene_rule(rule, edit) and not severity.is_error and not is_measured,
         repeat=next((repeats[result.key] for result in results if result.key in repeats), ""),
         rule=rule.name,
     )

@@ -15,7 +15,7 @@ from sim.report.groups import Alike
 from sim.result import Result, Step, StepRun
 from sim.verdict import Status
 from sim.verify.earlier_releases import with_facts
-from sim.verify.report.causes import Cause, cause_keys, causes_of, summary_of
+from sim.verify.report.causes import Cause, cause_keys, causes_of, expected_causes, summary_of
 from sim.verify.report.model import Against, Report
 from sim.verify.report.summary import StepLine, step_lines, verdict_sentence
 
@@ -45,7 +45,7 @@ def render_json(report: Report, folder: Path) -> str:
         "steps": [_step(line) for line in step_lines(report)],
         "against": _comparison(report.against) if report.against else None,
         "since": asdict(report.since) if report.since else None,
-        "causes": [_cause(cause) for cause in causes_of(report)],
+        "causes": [_cause(cause) for cause in _all_causes(report)],
         "fixes": [asdict(fix) for fix in report.fixes],
         "results": _results_with_causes(report),
         "replacements": [asdict(replacement) for replacement in report.replacements],
@@ -73,6 +73,13 @@ def _comparison(against: Against) -> dict[str, Any]:
         "undecided": [_result(result) for result in changes.undecided],
         "unchanged": changes.unchanged,
     }
+
+
+def _all_causes(report: Report) -> list[Cause]:
+    """Each key once. Where a note shares one with a failure, only ``results`` has the note."""
+    causes = causes_of(report)
+    keys = {cause.key for cause in causes}
+    return [*causes, *(cause for cause in expected_causes(report) if cause.key not in keys)]
 
 
 def _cause(cause: Cause) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from sim.report.labels import LABELS, SYMBOLS
 from sim.report.printable import one_line
 from sim.result import Result
 from sim.support.wording import some
-from sim.verify.report.causes import Cause, advice_of, causes_of, summary_of
+from sim.verify.report.causes import Cause, advice_of, causes_of, expected_causes, summary_of
 from sim.verify.report.differences import difference_rows, what_differs
 from sim.verify.report.fixes import Fix
 from sim.verify.report.model import Report
@@ -51,6 +51,9 @@ def _blocks(report: Report) -> Iterator[str]:
     if not report.against:
         yield from _section("Accepted", report.accepted)
         yield from _section("Not checked", report.unchecked_results)
+    if expected := expected_causes(report):
+        yield "### Expected"
+        yield "\n".join(map(_in_one_line, expected))
     if report.replacements:
         yield "### Replaced"
         rows = [tuple(map(_text, row)) for row in replacement_rows(report)]
@@ -73,7 +76,7 @@ def _causes(report: Report) -> Iterator[str]:
         yield from (_cause(cause) for cause in causes if not cause.is_hygiene)
     if hygiene := [cause for cause in causes if cause.is_hygiene]:
         yield "**Hygiene warnings**"
-        yield "\n".join(map(_hygiene_warning, hygiene))
+        yield "\n".join(map(_in_one_line, hygiene))
 
 
 def _cause(cause: Cause) -> str:
@@ -95,7 +98,7 @@ def _cause(cause: Cause) -> str:
     return "\n".join(lines)
 
 
-def _hygiene_warning(cause: Cause) -> str:
+def _in_one_line(cause: Cause) -> str:
     return f"- {_text(cause.title)}{_describe_places(cause)} ({_code(cause.key)}; {_code(docs_command(cause.rule))})"
 
 

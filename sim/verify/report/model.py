@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from sim.report.groups import short_name
-from sim.result import Replacement, Result, StepRun, has_live_step
+from sim.result import Replacement, Result, Severity, StepRun, has_live_step
 from sim.support.wording import counted, listed
 from sim.verdict import Status
 from sim.verify.checks.against import Changes
@@ -111,9 +111,18 @@ class Report:
 
     @property
     def failures(self) -> Sequence[Result]:
-        """The failures that are not accepted; against an old side, those that got worse."""
+        """The failures that are neither accepted nor notes; against an old side, those that got worse."""
         if self.against:
             return self.against.changes.worse
+        return [result for result in self._not_accepted if result.severity is not Severity.NOTE]
+
+    @property
+    def expected(self) -> Sequence[Result]:
+        """The findings that are only notes, unless they are accepted; none against an old side."""
+        return [] if self.against else [result for result in self._not_accepted if result.severity is Severity.NOTE]
+
+    @property
+    def _not_accepted(self) -> list[Result]:
         return [result for result in self.results if result.status is Status.FAIL and not result.accepted]
 
     @property

@@ -12,7 +12,7 @@ from sim.report.page import write_page
 from sim.result import Severity, Step
 from sim.verdict import Status
 from sim.verify.checks.acceptance import FILE
-from sim.verify.report.causes import Cause, advice_of, causes_of, summary_of
+from sim.verify.report.causes import Cause, advice_of, causes_of, expected_causes, summary_of
 from sim.verify.report.differences import difference_rows, what_differs
 from sim.verify.report.figures import Figures
 from sim.verify.report.fixes import PATCH_FILE, Fix
@@ -44,6 +44,7 @@ def render_page(report: Report) -> str:
         step_lines=step_lines(report),
         causes=[cause for cause in causes if not _is_folded(cause)],
         folded=[cause for cause in causes if _is_folded(cause)],
+        expected=expected_causes(report),
         group_of=Group,
         summary_of=summary_of,
         advice_of=advice_of,

@@ -16,8 +16,8 @@ from sim.verify.report.words import with_subject
 
 
 def render_sarif(report: Report) -> str:
-    """A result for each failure, suppressed if it is accepted, and a notification for each UNKNOWN."""
-    findings = list(report.failures)
+    """A result for each failure and note, suppressed if it is accepted, and a notification for each UNKNOWN."""
+    findings = [*report.failures, *report.expected]
     if not report.against:
         findings += report.accepted
     rules = {finding.rule.name: finding.rule for finding in findings}

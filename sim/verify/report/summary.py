@@ -82,7 +82,9 @@ def _changes_sentence(old_side: str, changes: Changes, cause_of: _CauseOf) -> st
 
 
 def _findings_sentence(report: Report) -> str:
-    results = [*report.failures, *report.undecided] if report.status is Status.FAIL else report.results
+    results = report.results
+    if report.status is Status.FAIL:
+        results = [*report.failures, *report.expected, *report.undecided]
     text = _tally(results, cause_keys(report))
     possible_steps = len(Step) if report.topology else len(Step) - 1
     if len(report.steps) < possible_steps:
@@ -136,12 +138,14 @@ def _tally(results: Sequence[Result], cause_of: _CauseOf) -> str:
 
 
 def _causes_by_severity(results: Sequence[Result], cause_of: _CauseOf) -> Counter[Severity]:
-    """Counts each cause once, under the worst severity of its failures."""
-    failures = [result for result in results if result.status is Status.FAIL and not result.accepted]
+    """Counts each cause once, under the worst severity of its failures. Those of notes are counted apart."""
+    findings = [result for result in results if result.status is Status.FAIL and not result.accepted]
+    failures = [finding for finding in findings if finding.severity is not Severity.NOTE]
+    of_notes = {cause_of(finding) for finding in findings if finding.severity is Severity.NOTE}
     worst_of_cause: dict[str, Severity] = {}
     for failure in sorted(failures, key=lambda failure: failure.severity.rank):
         worst_of_cause.setdefault(cause_of(failure), failure.severity)
-    return Counter(worst_of_cause.values())
+    return Counter(worst_of_cause.values()) + Counter({Severity.NOTE: len(of_notes)})
 
 
 def _nonzero(counts: Mapping[str, int]) -> list[str]:

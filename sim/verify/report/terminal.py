@@ -10,7 +10,7 @@ from pathlib import Path
 from sim.report.groups import grouped
 from sim.support.wording import counted
 from sim.verdict import Status
-from sim.verify.report.causes import Cause, causes_of
+from sim.verify.report.causes import Cause, causes_of, expected_causes
 from sim.verify.report.fixes import PATCH_FILE
 from sim.verify.report.last_screen import Detail, Details, details_that_fit
 from sim.verify.report.model import Report
@@ -52,7 +52,7 @@ class View:
     def _all_findings(self, report: Report, causes: Sequence[Cause]) -> Section:
         section = self._section()
         repeats = report.repeat_commands()
-        for cause in causes:
+        for cause in (*causes, *expected_causes(report)):
             section.add_full_cause(cause, repeats)
         section.groups(report.undecided, "unknown")
         section.groups(report.better, "better")
