@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 
 from sim.manifests.discover.containers import Sources, at, read_containers
 from sim.manifests.discover.model import Workload
@@ -24,6 +25,9 @@ _VARYING = frozenset(
     {"apps.kubernetes.io/pod-index", "controller-revision-hash", "pod-template-hash", "rollouts-pod-template-hash"}
 )
 _ORDINAL = re.compile(r"-\d+\Z")
+_CREATED = re.compile(
+    r"""(?:\bcreate\s+(?:secret\s+[a-z-]+|configmap)\s+|--secret-name[= ])["']?([a-z0-9][a-z0-9.-]*)"""
+)
 # Custom kinds that only configure something; they are often named like the application that they are about.
 _WITHOUT_PODS = re.compile(
     r"\w*(?:Monitor|Rule|Secret|Store|Issuer|Route(?:TCP|UDP)?|Policy|Config|Option|Autoscaler|Authentication|Entry)"
@@ -65,8 +69,21 @@ class Pods:
         return any(self._may_be_made(namespace, value) for value in ("", *values))
 
     def named_by_operator(self, namespace: str, name: str) -> bool:
-        """Whether an object of that name may come from an operator, another unit, or what was not read."""
-        return name in self._beyond.without_pods or self._may_be_made(namespace, name)
+        """Whether an object of that name may come from an operator, a Job, another unit, or what was not read."""
+        is_made = name in self._beyond.without_pods or (namespace, name) in self._made_by_jobs
+        return is_made or self._may_be_made(namespace, name)
+
+    @cached_property
+    def _made_by_jobs(self) -> set[tuple[str, str]]:
+        """The Secrets and ConfigMaps that the command or script of a Job creates, by namespace and name."""
+        return {
+            (job.namespace, name)
+            for job in self.workloads
+            if job.runs_to_completion
+            for container in job.containers
+            for script in (container.command_line, *(file.text or "" for file in container.files.values()))
+            for name in _CREATED.findall(script)
+        }
 
     def _may_be_made(self, namespace: str, name: str) -> bool:
         """Operators name what they make after their resource or its kind: ``orders-rw``, ``prometheus-operated``."""

@@ -13,7 +13,10 @@ from sim.result import Result
 from sim.servers.kinds import STORES
 from sim.support.redaction import MARK, MIN_LENGTH, inside_base64, redact, redact_file, redact_value
 
-_EVERYDAY = "root admin guest user password secret token true false default test local production development staging"
+_EVERYDAY = (
+    "root admin guest user password secret token true false default test local production development staging"
+    " value placeholder example"
+)
 _MIN_SECRET_LINE_LENGTH = 16
 _SETTING = re.compile(r"([\w-]+)[ =]+[\w-]+")
 _INTRODUCTION = (

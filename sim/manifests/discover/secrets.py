@@ -13,6 +13,7 @@ from sim.manifests.read.objects import Objects
 __all__ = ["names_a_secret", "passwords_in", "secret_values", "secrets_in_text"]
 
 _ASSIGNMENT = re.compile(r"(?<![\w.-])([\w.-]+)(?:: +|=)(\S.*)")
+_NAMES_AN_OBJECT = re.compile(r"[sS]ecretName$|^existing\w*Secret$")
 _LITERALS = re.compile(r"literal sources \[(.*?)\]: ")  # as kustomize lists those of a generator
 
 
@@ -49,5 +50,5 @@ def secrets_in_text(text: str) -> Iterator[str]:
     for line in text.splitlines():
         in_secret = line.startswith(("data:", "stringData:")) or (in_secret and line[:1] in " \t#")
         for name, value in _ASSIGNMENT.findall(line):
-            if in_secret or names_a_secret(name):
+            if in_secret or (names_a_secret(name) and not _NAMES_AN_OBJECT.search(name)):
                 yield from (value.strip("\"'"), value.strip("\"'*!&").partition(" ")[0].removesuffix(":"))

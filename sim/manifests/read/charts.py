@@ -16,9 +16,10 @@ from sim.errors import BadInput
 from sim.manifests.read.chart_dependencies import Chart, with_dependencies
 from sim.manifests.read.chart_values import ignored_values, text_of
 from sim.manifests.read.documents import Parsed, parse_objects
-from sim.manifests.read.manifest_set import Beyond, Cause, FieldPath, Location, Manifest, ManifestSet, Unread
-from sim.manifests.read.pipeline_values import given_by_pipeline
+from sim.manifests.read.manifest_set import Beyond, Cause, FieldPath, Location, Manifest, ManifestSet, Release, Unread
+from sim.manifests.read.pipelines import given_by_pipeline, helmfile_of, is_installed_with_values
 from sim.manifests.read.placeholders import made_up
+from sim.manifests.read.preconditions import BUILT_IN_KINDS, apis_asked_for, value_asked_for
 from sim.manifests.read.renderings import Renderings
 from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
 from sim.support.programs import program_path
@@ -32,6 +33,8 @@ _YAML_LINE = re.compile(r"\bline (\d+)")
 _OUTPUT_LINE = re.compile(r": already given at line \d+")
 _DEMANDED = re.compile(r"execution error at|values don't meet the spec.*(?:required|missing propert|minLength)")
 _REQUIRED_VALUE = re.compile(r"\brequired\b.*?\.Values\.([\w.]+)|\.Values\.([\w.]+)\s*\|\s*required\b")
+_SCAFFOLD = re.compile(r"^(?:name|version): *(?:%%\w+%%|\{\{|<\w+>|\$\{)", re.MULTILINE)
+_RENDER_HELMFILE = "helmfile template > rendered.yaml, and verify that; or give the values with --values"
 _MOST_MADE_UP = 20
 _ADVICE = re.compile(r"\s*Use --debug flag.*")
 
@@ -57,12 +60,18 @@ class ChartOptions:
     is_upgrade: bool = False
     has_defaults: bool = True
 
+    @property
+    def has_settings(self) -> bool:
+        """Whether anything but a values file overrides the defaults. A GitOps object means even those."""
+        return bool(self.settings or self.inline or self.is_complete)
+
 
 def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestSet:
     own = Location(folder / CHART_FILE)
-    if _LIBRARY.search(text_of(own.file)):
-        note = f"skipped, because it is a library chart: {folder.name}"
-        return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
+    for sign, what in ((_LIBRARY, "a library chart"), (_SCAFFOLD, "a scaffold for new charts")):
+        if sign.search(text_of(own.file)):
+            note = f"skipped, because it is {what}: {folder.name}"
+            return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
     try:
         with _supplied(folder, options) as chart:
             rendered, demanded = _rendered(folder, chart.folder, options, namespace)
@@ -71,13 +80,12 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         failure = Unread(Cause.NOT_BUILT, own, message, error.next_step)
         return ManifestSet([folder], (), [failure], entries=frozenset({own.file}))
     entries = frozenset(each / CHART_FILE for each in (folder, *chart.local.values()))
+    helmfile = None if options.values or options.has_settings else helmfile_of(folder)
     if rendered.returncode:
         failure = _failure(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
-        if chart.absent and ("no template" in failure.message or "nil pointer" in failure.message):
-            failure = replace(chart.absent[0], message=f"{chart.absent[0].message}, and the chart needs it", names=None)
-        elif _DEMANDED.search(failure.message) and not options.is_complete:
-            failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="give the value with --set or --values")
+        failure = _explained(failure, folder, chart, options, is_in_helmfile=helmfile is not None)
         return ManifestSet([folder], (), [failure], entries=entries)
+    release = Release(tuple(file.resolve() for file in options.values), options.has_settings, helmfile is not None)
     parsed = parse_objects(rendered.stdout)
     templates = _Templates(folder, rendered.stdout, chart.local)
     renderings = _renderings(folder, options, namespace, rendered.stdout)
@@ -91,6 +99,7 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
             changing_fields=partial(renderings.changing_fields, each.id),
             random_fields=partial(renderings.random_fields, each.id),
             application=options.application,
+            release=release,
         )
         for each in parsed.objects
     ]
@@ -108,12 +117,28 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         *ignored_values(folder, options.values),
         *demanded,
     ]
+    if helmfile:
+        message = f"Helmfile is not run, so the chart {folder.name} was rendered without its release's values"
+        ignored.append(Unread(Cause.UNAVAILABLE, helmfile, message, _RENDER_HELMFILE))
     around = Beyond(charts=frozenset(name for each in chart.absent for name in each.names or ()))
     given = ", ".join(each.name for each in options.values) or (
         "its release's values" if options.inline else "its default values"
     )
     note = f"Helm chart {folder.name}: templates rendered with {given}"
     return ManifestSet([folder], manifests, failures, [note], ignored=ignored, entries=entries, around=around)
+
+
+def _explained(failure: Unread, folder: Path, chart: Chart, options: ChartOptions, *, is_in_helmfile: bool) -> Unread:
+    """The failure as "not checked", if the chart only lacks something that it has when it is deployed."""
+    if chart.absent and ("no template" in failure.message or "nil pointer" in failure.message):
+        return replace(chart.absent[0], message=f"{chart.absent[0].message}, and the chart needs it", names=None)
+    if is_in_helmfile and "parse error at" not in failure.message:
+        return replace(failure, cause=Cause.UNAVAILABLE, next_step=_RENDER_HELMFILE)
+    if options.is_complete:
+        return failure
+    if _DEMANDED.search(failure.message) or (not options.values and is_installed_with_values(folder, failure.message)):
+        return replace(failure, cause=Cause.UNAVAILABLE, next_step="give the value with --set or --values")
+    return failure
 
 
 @contextmanager
@@ -142,16 +167,28 @@ def _renderings(source: Path, options: ChartOptions, namespace: str, first: str)
 def _rendered(
     folder: Path, copy: Path, options: ChartOptions, namespace: str
 ) -> tuple[subprocess.CompletedProcess[str], list[Unread]]:
-    """With a made-up text for each value that the chart requires at its installation."""
+    """With the APIs that the chart insists on, and a made-up text for each value that it requires."""
     demanded: dict[str, Unread] = {}
+    apis: set[str] = set()
+    refusal = None  # once a value is guessed from a message, any later failure may be the guess's
     while True:
         inline = [*options.inline, *(("--set-string", f"{name}={made_up(name)}") for name in demanded)]
+        inline += (("--api-versions", api) for api in sorted(apis))
         rendered = _run(copy, replace(options, inline=inline), namespace)
-        if not rendered.returncode or options.is_complete or len(demanded) >= _MOST_MADE_UP:
+        if not rendered.returncode:
             return rendered, list(demanded.values())
+        is_refused = "execution error at" in rendered.stderr
+        if is_refused and (asked := set(apis_asked_for(_failure(folder, options, rendered.stderr).location)) - apis):
+            apis |= asked
+            continue
+        if options.is_complete or len(demanded) >= _MOST_MADE_UP:
+            return refusal or rendered, []
         names, place = _demanded(folder, options, rendered.stderr)
+        if is_refused and not names:
+            refusal = refusal or rendered
+            names = _named_by_refusal(folder, options, rendered.stderr)
         if demanded.keys() >= set(names):
-            return rendered, list(demanded.values())
+            return refusal or rendered, []
         for name in names:
             message = f"the value {name} is given when the chart is installed; what depends on it is not checked"
             demanded[name] = Unread(Cause.UNAVAILABLE, place, message, f"--set {name}=VALUE")
@@ -164,6 +201,12 @@ def _demanded(folder: Path, options: ChartOptions, stderr: str) -> tuple[list[st
         return given_by_pipeline(folder, options.values, stderr), place
     name, place = _required(folder, stderr, place)
     return [name] if name else [], place
+
+
+def _named_by_refusal(folder: Path, options: ChartOptions, stderr: str) -> list[str]:
+    name = value_asked_for(folder, options.values, stderr.partition("): ")[2])
+    is_set = any(f"{name}=" in setting for setting in options.settings)
+    return [name] if name and not is_set and not options.inline else []
 
 
 def _required(folder: Path, stderr: str, named: Location) -> tuple[str, Location]:
@@ -184,6 +227,7 @@ def _run(folder: Path, options: ChartOptions, namespace: str) -> subprocess.Comp
         "template",
         "--include-crds",
         "--skip-tests",
+        *(f"--api-versions={kind}" for kind in BUILT_IN_KINDS),
         f"--namespace={namespace or 'default'}",
     ]
     if options.is_upgrade:

@@ -91,6 +91,18 @@ class Beyond:
         )
 
 
+@dataclass(frozen=True, slots=True)
+class Release:
+    """What a chart was rendered with, besides its defaults. Each of the files ``values`` overrides those before it.
+
+    ``has_settings``: ``--set`` or a GitOps object gives more. ``lacks_values``: Helmfile does, and sim has not.
+    """
+
+    values: tuple[Path, ...] = ()
+    has_settings: bool = False
+    lacks_values: bool = False
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class Manifest:
     """One object. ``data`` is the JSON that kubectl would send; do not change it.
@@ -112,6 +124,7 @@ class Manifest:
     """The same for each installation. It includes those that an upgrade keeps."""
     application: Manifest | None = field(default=None, repr=False)
     """The Argo CD Application that renders its chart."""
+    release: Release | None = field(default=None, repr=False)
 
     def locate(self, *path: str | int) -> Location:
         """Where the field is written: in a file, a patch or a template. For a missing one, where its parent is."""

@@ -38,6 +38,10 @@ _ENVIRONMENTS = {
     **dict.fromkeys(("test", "testing"), "test"),
     **{name: name for name in ("local", "qa", "uat", "preprod", "sandbox", "preview", "minikube")},
 }
+_FOR_DEVELOPMENT = frozenset(
+    {"development", "local", "minikube", "preview", "sandbox", "test"}
+    | {"kind", "k3d", "tilt", "ci", "e2e", "lint", "example", "sample", "demo"}
+)
 
 
 def is_meant_as_object(data: dict[str, Plain]) -> bool:
@@ -80,3 +84,13 @@ def is_seldom_deployed(folder: Path) -> bool:
 def environment_named(word: str) -> str:
     """``production`` for ``prod``; empty for a word that names none."""
     return _ENVIRONMENTS.get(word.lower(), "")
+
+
+def environment_in(name: str) -> str:
+    """``production`` for ``web-prod.yaml``; empty unless a word of the name is an environment."""
+    return next(filter(None, map(environment_named, re.split(r"[^A-Za-z0-9]+", name))), "")
+
+
+def names_development(word: str) -> bool:
+    """Whether it names something whose users and data are not real."""
+    return (environment_named(word) or word.lower()) in _FOR_DEVELOPMENT

@@ -18,7 +18,7 @@ from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import Beyond, FieldPath, Manifest, ManifestSet, joined
 from sim.manifests.read.paths import Found, deployed_together, existing, read_file, read_found, search, template_files
 from sim.manifests.read.placeholders import substituted, with_made_up_values
-from sim.manifests.read.recognising import environment_named, is_never_deployed, is_seldom_deployed
+from sim.manifests.read.recognising import environment_named, is_never_deployed, is_seldom_deployed, names_development
 from sim.manifests.read.repository import Repository
 from sim.manifests.units.following import deployers_in, follow
 from sim.manifests.units.grouping import Group, defined_words, group_of, grouped, is_workload
@@ -47,6 +47,8 @@ class Unit:
     others: tuple[str, ...] = ()
     added: frozenset[ObjectId] = field(default_factory=frozenset)
     is_deployed: bool = False
+    environment: str = ""
+    parts: tuple[Part, ...] = ()
 
     @cached_property
     def inventory(self) -> Inventory:
@@ -61,6 +63,19 @@ class Unit:
     @property
     def is_production(self) -> bool:
         return "production" in map(environment_named, re.split(r"[^A-Za-z0-9]+", self.name))
+
+    @property
+    def is_for_development(self) -> bool:
+        """By its environment, its values file or its whole folder name: ``dev-portal`` is an application."""
+        folder, _, variant = self.name.rpartition("/")[2].partition(":")
+        words = [folder, *re.split(r"[^A-Za-z0-9]+", f"{variant} {self.environment}")]
+        return not self.is_production and any(map(names_development, words))
+
+    @property
+    def values_files(self) -> set[Path]:
+        """``values``, and the files that its GitOps objects give to their charts."""
+        releases = (manifest.release for manifest in self.manifests.read if manifest.release)
+        return {*(file.resolve() for file in self.values), *(file for release in releases for file in release.values)}
 
     @property
     def is_example(self) -> bool:
@@ -127,7 +142,7 @@ def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
         has_more_to_drill = len(unit.inventory.servers) > most_servers
         preferences = unit.is_deployed, unit.is_production, not unit.is_example or has_more_to_drill
         is_large = workloads > 0 and 4 * workloads >= most
-        return *(is_large and preference for preference in preferences), workloads
+        return *(is_large and preference for preference in preferences), workloads, len(unit.inventory.servers)
 
     first = max(units, key=rank)
     return [first, *(each for each in units if each is not first)]
@@ -214,7 +229,9 @@ def _unit(group: Group, name: str, common: ManifestSet, base: Path) -> Unit:
         tuple(each.values for each in group.parts if each.values),
         tuple(dict.fromkeys(_name_of(each, base) for each in (*group.parts, *group.added) if each not in leading)),
         frozenset(known for each in group.added for known in each.manifests.manifests),
-        is_deployed=any(part.application or part.manifests.around.followed for part in group.parts),
+        is_deployed=any(part.is_deployed for part in group.parts),
+        environment=group.environment,
+        parts=tuple(parts),
     )
 
 

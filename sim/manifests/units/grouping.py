@@ -98,7 +98,7 @@ def group_of(part: Part, root: Path) -> Group:
 
 
 def _claims(part: Part, root: Path) -> Iterator[tuple[Hashable, Hashable]]:
-    if environment := _environment(part, root):
+    if environment := environment_of(part, root):
         yield _ENVIRONMENT, environment
     if part.cluster:
         yield "cluster", part.cluster
@@ -121,7 +121,9 @@ def _claims(part: Part, root: Path) -> Iterator[tuple[Hashable, Hashable]]:
         yield frozenset(names), id(part)  # a copy for another namespace
 
 
-def _environment(part: Part, root: Path) -> str:
+def environment_of(part: Part, root: Path) -> str:
+    if part.environment:
+        return part.environment
     if part.values:
         return environment_named(variant_of(part.values))
     for folder in (each for each in (part.path, *part.path.parents) if each != root and not root.is_relative_to(each)):

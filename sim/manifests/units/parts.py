@@ -15,7 +15,8 @@ from sim.manifests.read.charts import CHART_FILE, read_chart
 from sim.manifests.read.manifest_set import ManifestSet, joined
 from sim.manifests.read.paths import Found, in_namespace, read_found
 from sim.manifests.read.placeholders import substituted
-from sim.manifests.read.recognising import environment_named
+from sim.manifests.read.recognising import environment_in, environment_named
+from sim.manifests.read.repository import Repository
 from sim.manifests.units.flux import without_flux_itself
 from sim.manifests.units.following import deployers_in, folders_named, follow
 from sim.manifests.units.target import Scope
@@ -28,7 +29,7 @@ _VALUES_FOLDERS = ("values", "envs", "environments")
 class Part:
     """``path`` is a folder, or a file that others beside it exclude. ``values``: a chart's own file for one variant.
 
-    ``application`` deploys it, into ``cluster``.
+    ``application`` deploys it, into ``cluster``. ``environment``: the one that a file is named after.
     """
 
     path: Path
@@ -36,6 +37,12 @@ class Part:
     values: Path | None = None
     application: str = ""
     cluster: str = ""
+    environment: str = ""
+
+    @property
+    def is_deployed(self) -> bool:
+        """Whether a GitOps object of the repository deploys it."""
+        return bool(self.application or self.manifests.around.followed)
 
     @property
     def is_chart(self) -> bool:
@@ -134,11 +141,18 @@ def _each_once(parts: Sequence[Part]) -> list[Part]:
 
 
 def _plain_parts(files: Sequence[ManifestSet], root: Path, *, is_named: bool) -> Iterator[Part]:
-    """Files of one folder that define a workload differently are alternatives, unless the user has named just it."""
+    """Files of one folder that define a workload differently, or are named after environments, are alternatives.
+
+    Not if the user has named just that folder.
+    """
     by_file = {each.paths[0]: each for each in files}
     for folder in _by_folder(files):
         rivals = (pair for pair in folder.conflicts if pair[0].file != pair[1].file)
-        if not is_named and any(pair[0].id.group in {"apps", "extensions"} for pair in rivals):
+        environments = {environment_in(each.file.stem) for each in folder.read if each.file and each.id.group == "apps"}
+        if not is_named and "production" in environments and len(environments - {""}) > 1:
+            files_of_folder = sorted(folder.entries)
+            yield from (Part(file, by_file[file], environment=environment_in(file.stem)) for file in files_of_folder)
+        elif not is_named and any(pair[0].id.group in {"apps", "extensions"} for pair in rivals):
             yield from (Part(file, by_file[file]) for file in sorted(folder.entries))
         else:
             yield Part(root if root.is_file() else folder.paths[0], folder)
@@ -179,3 +193,6 @@ def _has_same_result(first: ManifestSet, second: ManifestSet) -> bool:
 def _values_files(chart: Path) -> Iterator[Path]:
     yield from (each for each in chart.iterdir() if _VALUES.fullmatch(each.name) and each.is_file())
     yield from (each for name in _VALUES_FOLDERS for each in (chart / name).glob("*.y*ml") if each.is_file())
+    if len(list(chart.parent.glob(f"*/{CHART_FILE}"))) == 1 and chart != Repository.around(chart).root:
+        beside = (each for each in chart.parent.iterdir() if _VALUES.fullmatch(each.name) and each.is_file())
+        yield from (each for each in beside if environment_in(variant_of(each)))

@@ -18,6 +18,7 @@ MAX_FILE_BYTES = 64 * 2**20
 # hold more values than that.
 MAX_VALUES = 100_000
 MAX_DEPTH = 100
+_HIDDEN_MANIFESTS = frozenset({".k8s", ".kubernetes", ".helm", ".chart", ".charts", ".kustomize", ".deploy"})
 MAX_FILES = 5_000
 DEPLOYED_AS_ONE = "name a folder (of a kustomize repository, an overlay) that is deployed as one"
 _LISTED_PROBLEMS = 100
@@ -72,7 +73,7 @@ def found_files(
     skip: Callable[[Path], bool] = lambda _: False,
     suffixes: tuple[str, ...] = SUFFIXES,
 ) -> list[Path]:
-    """Every manifest file under ``root``, sorted; hidden folders, ``node_modules`` and ``skip`` are left out.
+    """Every manifest file under ``root``, sorted; most hidden folders, ``node_modules`` and ``skip`` are left out.
 
     Raises BadInput. With more than MAX_FILES files it raises if ``bounded``, and otherwise skips the rest.
     """
@@ -84,15 +85,17 @@ def found_files(
     for folder, names, members in os.walk(root, onerror=_unreadable):
         if {"verify.json", "evidence.json"} <= set(members) and Path(folder) != root:
             continue  # a report of sim verify: the policies that it suggests are not deployed
-        names[:] = sorted(
-            name for name in names if not (name.startswith(".") or name == "node_modules" or skip(Path(folder, name)))
-        )
+        names[:] = sorted(name for name in names if not (_is_of_a_tool(name) or skip(Path(folder, name))))
         files += (Path(folder, name) for name in sorted(members) if _is_manifest(name, suffixes))
         if len(files) > MAX_FILES and not bounded:
             break
         if len(files) > MAX_FILES:
             raise BadInput(f"{root}: more than {MAX_FILES} manifest files.", next_step="name a smaller folder")
     return files
+
+
+def _is_of_a_tool(folder_name: str) -> bool:
+    return folder_name == "node_modules" or (folder_name.startswith(".") and folder_name not in _HIDDEN_MANIFESTS)
 
 
 def skimmed(text: str) -> str:

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from sim.manifests.read.recognising import environment_named
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Step
 from sim.topology.problems import spell_path
@@ -22,7 +20,6 @@ from sim.verify.report.fixes import FixState
 
 STATIC_STEPS = (Step.ACCEPTED, Step.DOCUMENTED)
 _MAX_VALUE_LENGTH = 400
-_THROWAWAY_ENVIRONMENTS = frozenset({"development", "local", "minikube", "preview", "sandbox", "test"})
 
 
 @dataclass(eq=False)
@@ -135,7 +132,7 @@ def candidate_for(
     object_id = next((object_id for object_id in unit.inventory.objects if str(object_id) == result.subject), None)
     if object_id is None:
         return None
-    is_throwaway = is_beside_others and _is_for_development(unit)
+    is_throwaway = is_beside_others and unit.is_for_development
     try:
         change = FIXES[result.rule.name](Finding(result, object_id, unit.inventory, start_failure, is_throwaway))
     except NoPatchError as advice:
@@ -156,11 +153,6 @@ def _place(result: Result, change: Change, unit: Unit, tree: Tree) -> Candidate:
         candidate.leave_to_user(str(obstacle))
         return candidate
     return replace(candidate, changes=[(unit, placement.change)], edits=placement.edits, obstacle=placement.obstacle)
-
-
-def _is_for_development(unit: Unit) -> bool:
-    environments = {environment_named(word) for word in re.split(r"[^A-Za-z0-9]+", unit.name.rpartition("/")[2])}
-    return not unit.is_production and not environments.isdisjoint(_THROWAWAY_ENVIRONMENTS)
 
 
 def _advice(result: Result, text: str) -> Candidate:

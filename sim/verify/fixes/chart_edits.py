@@ -12,6 +12,7 @@ from typing import Any
 from sim.manifests.read.chart_dependencies import key_of_dependency
 from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import Location, Manifest
+from sim.manifests.read.ownership import chart_of
 from sim.manifests.units.finding import Unit
 from sim.servers.container import FieldPath
 from sim.verify.fixes import templates
@@ -29,9 +30,9 @@ def is_rendered_by_chart(manifest: Manifest) -> bool:
     return (manifest.part / CHART_FILE).is_file()
 
 
-def chart_of(file: Path) -> Path | None:
-    """The folder of the innermost chart that has the file."""
-    return next((folder for folder in file.parents if (folder / CHART_FILE).is_file()), None)
+def values_files_of(manifest: Manifest) -> tuple[Path, ...]:
+    """Those that override its chart's defaults: the user's, or those that its Application or HelmRelease names."""
+    return manifest.release.values if manifest.release else ()
 
 
 @dataclass(frozen=True)
@@ -80,7 +81,7 @@ class ChartPlacer:
     @cached_property
     def _values_by_file(self) -> dict[Path, Any]:
         """The chart's values files, each before those that override it."""
-        files = [self.manifest.part / DEFAULTS_FILE, *(file.resolve() for file in self.unit.values)]
+        files = [self.manifest.part / DEFAULTS_FILE, *values_files_of(self.manifest)]
         return {file: self._values_in(file) for file in files if file.is_file()}
 
     @cached_property

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from sim.manifests.read.ownership import chart_of, is_published
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.following import deployers_in
 from sim.verify.fixes.change import Change, Edit, NoPatchError
-from sim.verify.fixes.chart_edits import DEFAULTS_FILE, ChartPlacer, chart_of, is_rendered_by_chart
+from sim.verify.fixes.chart_edits import DEFAULTS_FILE, ChartPlacer, is_rendered_by_chart, values_files_of
 from sim.verify.fixes.manifest_edits import ManifestPlacer
 from sim.verify.fixes.overlay_edits import place_in_overlay
-from sim.verify.fixes.ownership import is_published
 from sim.verify.fixes.source_edits import SourceEdit
 from sim.verify.fixes.tree import Tree
 
@@ -34,7 +34,7 @@ def place_at_source(change: Change, unit: Unit, tree: Tree, *, is_error: bool) -
     obstacle = _why_not_edited(placement, unit, tree, is_error=is_error)
     if not obstacle:
         return placement
-    if unit.values and _is_in_chart(change.edits[0], unit):
+    if _has_own_values(change, unit):
         try:
             return place_locally(change, unit, tree)
         except NoPatchError:
@@ -50,6 +50,10 @@ def place_locally(change: Change, unit: Unit, tree: Tree) -> Placement:
 
 def _is_in_chart(edit: Edit, unit: Unit) -> bool:
     return is_rendered_by_chart(unit.manifests.manifests[edit.object_id])
+
+
+def _has_own_values(change: Change, unit: Unit) -> bool:
+    return bool(values_files_of(unit.manifests.manifests[change.edits[0].object_id]))
 
 
 def _place(change: Change, unit: Unit, tree: Tree, *, locally: bool) -> Placement:
@@ -87,7 +91,7 @@ def _why_not_edited(placement: Placement, unit: Unit, tree: Tree, *, is_error: b
         return why
     change = placement.change
     suits_everybody = is_error or (not change.is_by_switch and all(edit.suits_all for edit in change.edits))
-    is_installed_here = not unit.values and bool(deployers_in(unit.manifests))
+    is_installed_here = not _has_own_values(change, unit) and bool(deployers_in(unit.manifests))
     for edit in placement.edits:
         chart = chart_of(edit.file)
         if chart is None:

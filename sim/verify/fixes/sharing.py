@@ -8,12 +8,13 @@ from pathlib import Path
 
 from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import Manifest
+from sim.manifests.read.ownership import chart_of
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Step
 from sim.topology.object_id import ObjectId
 from sim.verify.fixes.candidates import STATIC_STEPS, Candidate, candidate_for
 from sim.verify.fixes.change import NoPatchError
-from sim.verify.fixes.chart_edits import DEFAULTS_FILE, chart_of
+from sim.verify.fixes.chart_edits import DEFAULTS_FILE, values_files_of
 from sim.verify.fixes.placement import place_locally
 from sim.verify.fixes.tree import Tree
 
@@ -108,7 +109,7 @@ def keep_to_own_units(candidate: Candidate, bystanders: Sequence[Unit], tree: Tr
 
 
 def _reads_any(unit: Unit, files: set[Path]) -> bool:
-    read = {*unit.manifests.entries, *unit.manifests.used, *(file.resolve() for file in unit.values)}
+    read = {*unit.manifests.entries, *unit.manifests.used, *unit.values_files}
     for file in files:
         chart = chart_of(file)
         is_part_of_chart = chart and (file == chart / DEFAULTS_FILE or file.is_relative_to(chart / "templates"))
@@ -121,7 +122,6 @@ def _is_own(unit: Unit, candidate: Candidate) -> bool:
     """Whether it builds the edited objects from the same folder and values as one of the candidate's units."""
     for own_unit, change in candidate.changes:
         manifest = own_unit.manifests.manifests[change.edits[0].object_id]
-        has_same_values = {file.resolve() for file in unit.values} == {file.resolve() for file in own_unit.values}
         same_object = unit.manifests.manifests.get(manifest.id)
         # Two GitOps objects may build one folder with different settings.
         builds_the_same = all(
@@ -129,6 +129,7 @@ def _is_own(unit: Unit, candidate: Candidate) -> bool:
             for object_id, data in own_unit.inventory.objects.items()
             if str(object_id) in candidate.subjects
         )
+        has_same_values = same_object and values_files_of(same_object) == values_files_of(manifest)
         if has_same_values and same_object and same_object.part == manifest.part and builds_the_same:
             return True
     return False

@@ -9,10 +9,10 @@ from dataclasses import replace
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.manifests.read.ownership import why_vendored
 from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.manifests.units.finding import Unit
 from sim.verify.fixes.change import NoPatchError
-from sim.verify.fixes.ownership import why_vendored
 from sim.verify.fixes.source_edits import SourceEdit
 from sim.verify.sources import Sources
 
@@ -147,7 +147,7 @@ def _files_to_copy(sources: Sources, units: Sequence[Unit], neighbourhood: Path,
     """What the user named, what the units have read, and what they may read after a fix."""
     paths = {path.resolve() for path in sources.paths}
     values = {file.resolve() for file in sources.values}
-    read = {file for unit in units for file in (*unit.manifests.entries, *unit.manifests.used, *unit.values)}
+    read = {file for unit in units for file in (*unit.manifests.entries, *unit.manifests.used, *unit.values_files)}
     folders = {*paths, neighbourhood, *(file.parent for file in read if file.name == CHART_FILE)}
     files = paths | values | read
     for folder in folders:

@@ -223,7 +223,7 @@ MISTAKES = [
     ),
     ("namespace-missing", "warning", "namespace shop", manifest("Namespace", "shops", namespace="") + _WEB),
     ("namespace-omitted", "warning", "no namespace", _SERVED + _DB + manifest("ConfigMap", "a", namespace="")),
-    ("resource-missing", "warning", "SecretStore vault", _EXTERNAL),
+    ("resource-missing", "note", "SecretStore vault", _EXTERNAL),
     (
         "resource-missing",
         "error",

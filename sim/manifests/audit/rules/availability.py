@@ -25,6 +25,7 @@ _TARGET = ("spec", "scaleTargetRef")
 _ROLLING = ("spec", "strategy", "rollingUpdate")
 _REQUIRED, _PREFERRED = (f"{how}DuringSchedulingIgnoredDuringExecution" for how in ("required", "preferred"))
 _LISTED = 3
+_TOOLBOXES = frozenset({"busybox", "alpine", "bash", "curl"})
 
 
 def may_be_unavailable(audited: Audited, workload: Workload) -> int | None:
@@ -203,7 +204,9 @@ def _image(audited: Audited) -> Iterator[Remark]:
         image = parse_image(container.image)
         if container.image and not image.digest and image.tag in {"", "latest"}:
             message = f"image {container.image}: which version runs depends on the day and the node"
-            yield Remark(workload.id, message, (*container.path, "image"), facts=Facts.about(container.image))
+            is_toolbox = container.init and image.name in _TOOLBOXES
+            facts = Facts.about(container.image)
+            yield Remark(workload.id, message, (*container.path, "image"), facts=facts, expected=is_toolbox)
 
 
 RULES = (
@@ -299,7 +302,8 @@ RULES = (
         "image-not-pinned",
         Severity.WARNING,
         "An image is not pinned to a version",
-        finds="A container's image has no tag or the tag `latest`, and no digest.",
+        finds="A container's image has no tag or the tag `latest`, and no digest. It is a note for an init "
+        "container with a general tool such as `busybox`.",
         reason="Any pod restart may upgrade the application, replicas may run different versions, and a rollback "
         "does not restore the old one.",
         mend="Use the tag or the digest (NAME@sha256:DIGEST) of the version that runs now: another may not read its "

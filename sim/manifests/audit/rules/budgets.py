@@ -35,7 +35,7 @@ def _drain(audited: Audited) -> Iterator[Remark]:
             fix = _allow_eviction(selected)
             message += "no pod of the PDB may be evicted"
             is_passing = _is_soon_deleted(audited, unscaled) and bool(budget.evictable)
-            yield Remark(known, message, ("spec", key), doubtful=is_passing, facts=facts, fix=fix)
+            yield Remark(known, message, ("spec", key), doubtful=is_passing, expected=is_passing, facts=facts, fix=fix)
         elif budget.pods and not budget.evictable and all(each.id.kind != "DaemonSet" for each in selected):
             pods = f"none of its {budget.pods} pods may" if budget.pods > 1 else "its only pod may not"
             facts = Facts.about(budget.pods, replicas_of=[workload.id for workload in selected])
@@ -88,7 +88,7 @@ DRAIN_BLOCKED = Rule(
     "A PodDisruptionBudget blocks node drains",
     finds="A PodDisruptionBudget never allows an eviction: it requires every pod, a pod is selected by two PDBs, or "
     "`maxUnavailable` or a percentage covers pods of a Job or a DaemonSet. A Job that is deleted within ten "
-    "minutes of its success is only a warning. A topology's PDB that would block is "
+    "minutes of its success is only a note. A topology's PDB that would block is "
     "not rendered; that is a warning if another environment has enough replicas for it."
     " Step 5 of `sim verify` reports it when a real eviction is blocked although all pods are Ready.",
     reason="`kubectl drain` retries the eviction forever, so node upgrades and scale-downs hang, or end by force.",

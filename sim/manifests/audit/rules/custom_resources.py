@@ -28,6 +28,8 @@ _REFERENCES = {
     "IngressRoute": (("spec", "tls", "options"), "TLSOption"),
 }
 _OF_FLUX_BOOTSTRAP = ("GitRepository", "flux-system")
+_OF_THE_PLATFORM = frozenset({"ClusterIssuer", "ClusterSecretStore", "SecretStore", "AppProject", "GitRepository"})
+"""The kinds that usually come with the cluster, unless the manifests have some of their own."""
 _ISSUERS = {"cert-manager.io/cluster-issuer": "ClusterIssuer", "cert-manager.io/issuer": "Issuer"}
 
 
@@ -60,7 +62,9 @@ def _missing(audited: Audited) -> Iterator[Remark]:
                 yield Remark(known, f"{name} is a {other}, but the reference asks for a {kind}", path, facts=facts)
             else:
                 facts = audited.absence_facts(kind, name)
-                yield Remark(known, audited.absence(kind, name), path, doubtful=not found, facts=facts)
+                is_outside = kind in _OF_THE_PLATFORM and not any(audited.of(kind))
+                message = audited.absence(kind, name)
+                yield Remark(known, message, path, doubtful=not found, expected=is_outside, facts=facts)
     secrets = contents(audited)
     for known, data in audited.of("SecretStore"):
         for path, name in _secret_references(at(data, "spec", "provider"), ("spec", "provider")):
@@ -71,6 +75,7 @@ def _missing(audited: Audited) -> Iterator[Remark]:
                     f"{audited.absence('Secret', name)}: the store cannot log in",
                     path,
                     doubtful=True,
+                    expected=not audited.named("Secret", name),  # no store can supply its own login
                     facts=facts,
                 )
 
@@ -209,7 +214,9 @@ RULES = (
         "A custom resource refers to one that does not exist",
         finds="A custom resource refers to a secret store or its credentials, an issuer, a Traefik middleware or "
         "TLS option, an Argo CD project or a Flux source that is not in the manifests. It is an error if that name "
-        "exists in another namespace or as the other kind (Issuer and ClusterIssuer), and otherwise a warning.",
+        "exists in another namespace or as the other kind (Issuer and ClusterIssuer), and otherwise a warning. "
+        "It is a note for a ClusterIssuer, a secret store, a project or a GitRepository if the manifests have none of "
+        "that kind, and for a store's credentials.",
         reason="The API server accepts the resource, but its operator never creates the Secret, certificate, route "
         "or release.",
         mend="Add it to that namespace, or use the cluster-scoped kind and set `kind` in the reference.",

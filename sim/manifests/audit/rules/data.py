@@ -30,6 +30,13 @@ _NO_SECRET = re.compile(r"true|false|yes|no|none|null|\d{1,3}|/.*|.*\$[({].*|.*\
 _ROUTING_KEY = re.compile(r"(?:ROUTING|BINDING|PARTITION)[_.-]?KEY$", re.IGNORECASE)
 _WORDS = re.compile(r"[A-Za-z*#_.-]+\d?")
 """A broker's routing key. That of an alerting service is random, and a secret."""
+_NAMES_NO_SECRET = re.compile(
+    r"(?:^|[_.-])(?:USER|USER_?NAME|ID|HOST|HOSTNAME|PORT|DB|DATABASE|REGION|BUCKET|ENDPOINT|DOMAIN|PREFIX|ARN|TYPE"
+    r"|METHOD|PROVIDER|ISSUER|AUDIENCE|SAMESITE|AGE|EXPIRY|EXPIRATION|SECONDS|MINUTES|HOURS|DAYS|CRT|PUB)$"
+    r"|(?:PUBLIC|PUBLISHABLE|SITE)[_.-]?KEY$",
+    re.IGNORECASE,
+)
+"""What goes with a secret, and is none."""
 _PLACEHOLDER = re.compile(
     r"change[-_ ]?(?:me|this|it\b)|replace[-_ ]?(?:me|this)|(?<![a-z])your[-_]?(?:company|domain|org)|(?:^|:)your[-_]"
     r"|^<[\w -]+>$|^(?:todo|fixme|x{3,})$",
@@ -161,13 +168,18 @@ def _without_class(audited: Audited) -> Iterator[Remark]:
 def _plain_secret(audited: Audited) -> Iterator[Remark]:
     for secret, data in audited.of("Secret"):
         generated = generated_keys(data)
-        keys = [
-            key for key, text in content_of("Secret", data).items() if key not in generated and _is_secret(key, text)
-        ]
+        content = content_of("Secret", data)
+        keys = [key for key, text in content.items() if key not in generated and _is_secret(key, text)]
         drawn = {path[-1] for path in audited.found.manifests[secret].random_fields()} if keys else set()
-        if key := next((key for key in keys if key not in drawn), None):
-            field = "stringData" if key in mapping(data.get("stringData")) else "data"
-            yield Remark(secret, "anyone who can read this manifest can read the secret's values", (field,))
+        if written := [key for key in keys if key not in drawn]:
+            field = "stringData" if written[0] in mapping(data.get("stringData")) else "data"
+            message = "anyone who can read this manifest can read the secret's values"
+            yield Remark(secret, message, (field,), expected=all(_is_harmless(key, content[key]) for key in written))
+
+
+def _is_harmless(key: str, text: str) -> bool:
+    """Whether it is a user name, a host or the like."""
+    return bool(_NAMES_NO_SECRET.search(key)) and not secrets_inside(text, is_secret=False)
 
 
 def _is_secret(key: str, text: str) -> bool:
@@ -201,7 +213,8 @@ def _literal_password(audited: Audited) -> Iterator[Remark]:
     for known, path, name, text in _settings(audited, "ConfigMap"):
         a_value = text and "\n" not in text and not _NO_SECRET.fullmatch(text) and not audited.named("Secret", text)
         is_for_routing = bool(_ROUTING_KEY.search(name) and _WORDS.fullmatch(text))
-        if (a_value and names_a_secret(name) and not is_for_routing) or passwords_in(text):
+        is_secret = names_a_secret(name) and not is_for_routing and not _NAMES_NO_SECRET.search(name)
+        if (a_value and is_secret) or passwords_in(text):
             yield Remark(known, f"{name} holds a password or key in plain text", path, facts=Facts(variable=name))
     for known, path, text in _commands(audited):
         if passwords_in(text):
@@ -212,7 +225,8 @@ def _placeholder(audited: Audited) -> Iterator[Remark]:
     for known, path, name, text in _settings(audited, "ConfigMap", "Secret"):
         if "\n" not in text.strip() and _PLACEHOLDER.search(text):
             facts = Facts(variable=name)
-            yield Remark(known, f"{name} looks like a placeholder that was never replaced", path, facts=facts)
+            message = f"{name} looks like a placeholder that was never replaced"
+            yield Remark(known, message, path, facts=facts, expected=text.startswith("<") and text.endswith(">"))
 
 
 def _public_bucket(audited: Audited) -> Iterator[Remark]:
@@ -309,7 +323,8 @@ RULES = (
         Severity.WARNING,
         "A Secret's values are in the manifests",
         finds="A Secret has unencrypted values in `data` or `stringData`. Those that a chart draws at random or is "
-        "given at its installation do not count, nor does a script without a password.",
+        "given at its installation do not count, nor does a script without a password. One with only user names, "
+        "hosts and the like is a note.",
         reason="Base64 is not encryption. Anyone who can read the repository has the values, and the Git history "
         "keeps them.",
         mend="Replace it with an ExternalSecret, a SealedSecret or a SOPS file, and rotate the values.",
@@ -319,7 +334,8 @@ RULES = (
         "placeholder-value",
         Severity.WARNING,
         "A value is still a placeholder",
-        finds="A value looks like a placeholder, such as `change-me`, `your-key` or `TODO`.",
+        finds="A value looks like a placeholder, such as `change-me`, `your-key` or `TODO`. One such as `<name>` is a "
+        "note: it marks a template that is filled in before it is applied.",
         reason="It is deployed as it is. As a password it is known to everyone, and as an address or key it does "
         "not work.",
         mend="Set the real value, in the overlay or the values file.",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import chain, islice, product
@@ -19,6 +20,7 @@ from sim.topology.policy.objects import EVERYTHING, NAMESPACE_NAME_LABEL, Direct
 
 _PEERS = {Direction.INGRESS: "from", Direction.EGRESS: "to"}
 _ANY_ADDRESS = frozenset({network.IPBlock("0.0.0.0/0"), network.IPBlock("::/0")})
+_ADD_ON = re.compile(r"ingress|traefik|nginx|istio|linkerd|monitoring|prometheus|logging|cert-manager|kube-system")
 _MOST_PAIRS = 64  # a rule for more pairs of workloads is a general permission, not one connection
 
 
@@ -121,13 +123,20 @@ def _peer_idle(audited: Audited) -> Iterator[Remark]:
             selected, uncertain = peers.namespaces(known.created_in, peer)
             if wanted != by_name_only(wanted) and not selected and not uncertain:
                 facts = Facts.about(wanted)
-                yield Remark(
-                    known, f"no namespace here has the labels {wanted}", (*where, "namespaceSelector"), facts=facts
-                )
+                message = f"no namespace here has the labels {wanted}"
+                is_outside = _is_for_an_add_on(audited, wanted)
+                yield Remark(known, message, (*where, "namespaceSelector"), facts=facts, expected=is_outside)
             elif peers.lacks_pods(known.created_in, peer):
                 message = f"no pod in {', '.join(selected[:3])} matches the peer {peer.pod_selector}"
                 facts = Facts.about(*selected[:3], peer.pod_selector)
                 yield Remark(known, message, (*where, "podSelector"), facts=facts)
+
+
+def _is_for_an_add_on(audited: Audited, namespaces: LabelSelector) -> bool:
+    """Whether it selects the namespace of an ingress controller or the like, and the manifests have no such one."""
+    named = _ADD_ON.findall(str(namespaces))
+    own = {*audited.namespaces, *(workload.namespace for workload in audited.pods.workloads)}
+    return bool(named) and not any(word in namespace for word in named for namespace in own)
 
 
 def _one_sided(audited: Audited) -> Iterator[Remark]:

@@ -17,6 +17,7 @@ from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 
 _LISTENS = re.compile(r"^PORT$|(?:HTTP|SERVER|APP|METRICS|HEALTH)\w*_PORT$|LISTEN|BIND|_URLS$", re.IGNORECASE)
+_MIN_PORTS_OF_A_RANGE = 10
 
 
 def _declared(workload: Workload) -> dict[int, str]:
@@ -89,9 +90,8 @@ def _undeclared(audited: Audited) -> Iterator[Remark]:
             elif isinstance(target, int) and ports and not protocols and not _is_configured(workload, target):
                 declared = _listed(sorted(_declared(workload)))
                 facts = Facts.about(workload.id, target, *sorted(_declared(workload)))
-                yield Remark(
-                    known, f"no container of {workload.id} declares port {target}, only {declared}", path, facts=facts
-                )
+                message = f"no container of {workload.id} declares port {target}, only {declared}"
+                yield Remark(known, message, path, facts=facts, expected=_has_port_range(audited, known))
                 break
     for workload in audited.templates:
         numbers = sorted(_declared(workload))
@@ -100,6 +100,11 @@ def _undeclared(audited: Audited) -> Iterator[Remark]:
                 message = f"{probe}: no container declares port {port}, only {_listed(numbers)}"
                 facts = Facts(probe=probe, ports=(port,), values=tuple(map(str, numbers)))
                 yield Remark(workload.id, message, path, facts=facts)
+
+
+def _has_port_range(audited: Audited, service: ObjectId) -> bool:
+    """Whether it lists a range, as for RTP or passive FTP. Nobody declares those one by one."""
+    return len(audited.services[service.created_in, service.name].ports) >= _MIN_PORTS_OF_A_RANGE
 
 
 def _probe_port(audited: Audited) -> Iterator[Remark]:

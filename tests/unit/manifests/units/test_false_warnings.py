@@ -26,6 +26,7 @@ def test_a_secret_is_in_the_manifests_only_if_its_value_is(key, value, is_report
     ("name", "value", "is_reported"),
     [
         ("ADMIN_PASSWORD_MODE", "keepUpdated", False),
+        ("REGISTRY_CREDENTIAL_USERNAME", "harbour", False),
         ("ORDERS_ROUTING_KEY", "orders.placed", False),
         ("PAGER_ROUTING_KEY", "r0a1b2c3d4e5f6a7b8c9", True),
     ],
@@ -66,7 +67,7 @@ def test_a_job_that_is_soon_deleted_only_delays_a_drain(spec, is_error):
         spec={"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}},
     )
     found = verified({"web.yaml": deployment("web") + job + pdb})
-    assert (bool(found.errors), "drain-blocked" in found.warnings) == (is_error, not is_error)
+    assert (bool(found.errors), bool(found.of("FAIL", "note"))) == (is_error, not is_error)
 
 
 @pytest.mark.parametrize(("created", "is_reported"), [("shop", False), ("other", True)])

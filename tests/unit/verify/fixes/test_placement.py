@@ -9,7 +9,7 @@ import pytest
 
 from sim.verify.sources import Sources
 from tests.unit.samples.fixing import DATABASE, LATEST, applied, drill_with, on_pvc, patched_files, run_fix, write
-from tests.unit.samples.repositories import app, chart, deployment, kustomization, made
+from tests.unit.samples.repositories import app, application, chart, deployment, kustomization, made
 
 _CACHE = deployment(
     "cache",
@@ -177,3 +177,9 @@ def test_an_overlay_that_does_not_build_keeps_its_base():
     broken = {"overlays/production/kustomization.yaml": kustomization("../../base", "absent.yaml")}
     patch = applied(_base(_CACHE) | _overlay("staging", "256Mi") | broken, "overlays/staging")
     assert patched_files(patch) == ["overlays/staging/kustomization.yaml"]
+
+
+def test_a_fix_goes_into_the_values_file_that_the_application_names():
+    files = chart("web", app("web", target="TARGET"), "target: http") | {"live/web.yaml": "target: htp\n"}
+    files["argo/web.yaml"] = application("web", "web", helm={"valueFiles": ["../live/web.yaml"]})
+    assert patched_files(applied(files, ".")) == ["live/web.yaml"]

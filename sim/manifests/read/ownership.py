@@ -10,10 +10,8 @@ from pathlib import Path
 
 from sim.manifests.read.chart_dependencies import is_downloaded_dependency
 from sim.manifests.read.chart_values import document_of, text_of
-from sim.manifests.read.charts import CHART_FILE
-from sim.manifests.read.repository import Repository
+from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.topology.plain import mapping
-from sim.verify.fixes.chart_edits import chart_of
 
 _VENDOR_FOLDERS = frozenset({"vendor", "vendored", "third_party", "third-party", "thirdparty", "upstream"})
 _VENDOR_MARKS = (".git", "Kptfile")
@@ -26,13 +24,17 @@ _HEADER_LINES = 10
 _MAX_CHECKSUM_FILE_BYTES = 200_000
 _SCRIPT_FOLDERS = ("scripts", "hack", "bin", "tools")
 _PUBLISHED_CHART_FIELDS = frozenset({"home", "icon", "keywords", "maintainers", "sources"})
+_PUBLISHES_CHARTS = re.compile(r"chart-releaser|helm-gh-pages|\bhelm (?:push|repo index)\b")
 _PUBLISHED_CHART_FILES = ("LICENSE", "CHANGELOG.md", "artifacthub-repo.yml")
 
 
-def why_vendored(file: Path) -> str:
-    """Why the file is a copy that its next update would overwrite; empty if it is the user's own."""
-    if not file.is_file():
-        return ""
+def chart_of(file: Path) -> Path | None:
+    """The folder of the innermost chart that has the file."""
+    return next((folder for folder in file.parents if (folder / CHART_FILE).is_file()), None)
+
+
+def why_copied(file: Path) -> str:
+    """Why the file is somebody else's by where it is; empty if it is not."""
     root = _outermost_root(file)
     folders = [folder for folder in file.parents if folder.is_relative_to(root) and folder != root]
     for folder in folders:
@@ -40,19 +42,33 @@ def why_vendored(file: Path) -> str:
             return f"{file.name} is vendored in {folder.name}/"
     if (chart := chart_of(file)) and is_downloaded_dependency(chart):
         return f"{file.name} is part of the downloaded chart {chart.name}"
+    return ""
+
+
+def why_vendored(file: Path) -> str:
+    """Why the file is a copy that its next update would overwrite; empty if it is the user's own."""
+    if not file.is_file():
+        return ""
+    if why := why_copied(file):
+        return why
     if _NOT_TO_BE_EDITED.search("\n".join(text_of(file).split("\n")[:_HEADER_LINES])):
         return f"{file.name} says that it is generated or vendored"
-    if record := _file_with_checksum_of(file, root):
+    if record := _file_with_checksum_of(file, _outermost_root(file)):
         return f"{record.name} records the checksum of {file.name}"
     return ""
 
 
 def is_published(chart: Path) -> bool:
-    """Whether the chart describes itself to strangers, who then install it with defaults that suit them."""
+    """Whether the chart is offered to strangers, who then install it with defaults that suit them."""
     fields = mapping(document_of(chart / CHART_FILE).data)
     is_on_artifact_hub = any(key.startswith("artifacthub.io/") for key in mapping(fields.get("annotations")))
     has_files = any((chart / name).is_file() for name in _PUBLISHED_CHART_FILES)
-    return is_on_artifact_hub or has_files or not _PUBLISHED_CHART_FIELDS.isdisjoint(fields)
+    describes_itself = is_on_artifact_hub or has_files or not _PUBLISHED_CHART_FIELDS.isdisjoint(fields)
+    return describes_itself or _is_chart_repository(Repository.around(chart).root)
+
+
+def _is_chart_repository(root: Path) -> bool:
+    return any(_PUBLISHES_CHARTS.search(text_of(workflow)) for workflow in root.glob(".github/workflows/*.y*ml"))
 
 
 def _outermost_root(file: Path) -> Path:

@@ -1,0 +1,110 @@
+"""What a repository's pipelines add when they deploy it: the values of charts, and the tags of images."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import islice
+from pathlib import Path
+
+from sim.manifests.read.chart_values import document_of, text_of
+from sim.manifests.read.manifest_set import Location
+from sim.manifests.read.repository import Repository
+from sim.servers.container import parse_image
+from sim.topology.plain import mapping
+
+_MISSING_PARENT = re.compile(r"at <\$?\.Values\.([\w.]+)>:\s+nil pointer evaluating")
+_READ_VALUE = re.compile(r"\.Values\.([\w.]+\w)")
+_OF_AN_IMAGE = frozenset({"image.repository", "image.name", "image.tag"})
+_SCRIPT_SUFFIXES = frozenset({"", ".sh", ".bash", ".ps1", ".mk", ".yaml", ".yml", ".tf", ".groovy", ".gotmpl", ".md"})
+_SKIPPED_FOLDERS = frozenset({".git", "node_modules", "vendor", "templates", "reports", ".venv"})
+_HELMFILES = ("helmfile*", "*/helmfile*", "helmfile*/*", "releases/*")
+_INSTALLS_WITH_VALUES = re.compile(r"\bhelm\b.*\b(?:upgrade|install)\b(?:.*\\\n)*.*\s(?:-f|--values)\b|\bvalueFiles:")
+_SETS_IMAGE = re.compile(r"\bset\s+image\b(?:.*\\\n)*.*")
+_BUILT_IMAGE = re.compile(r"""(?:\bimage:|_build\w*\()\s*["']?([\w./:-]+)""")
+_MAX_SCRIPTS = 5_000
+_MAX_SCRIPT_BYTES = 2**18
+
+
+def given_by_pipeline(chart: Path, values_files: Sequence[Path], helm_error: str) -> list[str]:
+    """The value at which helm has failed, and its siblings, if they are given when the chart is installed.
+
+    Empty unless a script of the repository names it, or it is an image's: a misspelt name fails in the same way.
+    """
+    failure = _MISSING_PARENT.search(helm_error)
+    if failure is None:
+        return []
+    parent = failure[1].rpartition(".")[0]
+    templates = (text_of(file) for file in chart.glob("templates/**/*") if file.is_file())
+    read = {name for text in templates for name in _READ_VALUE.findall(text) if name.startswith(f"{parent}.")}
+    given = _named_in_scripts(Repository.around(chart).root, read)
+    keys = (str(key) for file in (chart / "values.yaml", *values_files) for key in mapping(document_of(file).data))
+    if not any(key.lower() in {"image", "images"} for key in keys):
+        given |= read & _OF_AN_IMAGE
+    return sorted(given) if failure[1] in given else []
+
+
+def helmfile_of(chart: Path) -> Location | None:
+    """The release of a Helmfile near the chart that installs it."""
+    root = Repository.around(chart).root
+    release = re.compile(rf"""^[ \t-]*chart:.*[/ "']{re.escape(chart.name)}/?["']?\s*$""", re.MULTILINE)
+    folders = (folder for folder in chart.parents if folder.is_relative_to(root))
+    for file in (file for folder in folders for pattern in _HELMFILES for file in sorted(folder.glob(pattern))):
+        text = text_of(file) if file.suffix in {".yaml", ".yml", ".gotmpl"} and file.is_file() else ""
+        if "releases:" in text and (found := release.search(text)):
+            return Location(file, text.count("\n", 0, found.start()) + 1)
+    return None
+
+
+def is_installed_with_values(chart: Path, helm_error: str) -> bool:
+    """Whether helm has missed a section of the values, and a script or an ApplicationSet gives the chart a file."""
+    if not _MISSING_PARENT.search(helm_error):
+        return False
+    scripts = islice(_scripts(Repository.around(chart).root), _MAX_SCRIPTS)
+    texts = (text_of(script) for script in scripts if script.suffix != ".md")
+    return any(chart.name in text and _INSTALLS_WITH_VALUES.search(text) for text in texts)
+
+
+@dataclass(frozen=True)
+class ImageTagging:
+    """The images that get their tag when the repository at ``root`` is deployed."""
+
+    root: Path
+
+    def sets_tag(self, image: str, workload: str) -> bool:
+        """Whether Skaffold or Tilt builds the image, or ``set image`` of kubectl or kustomize replaces it."""
+        built, commands = self._built_and_commands
+        repository = parse_image(image).repository
+        is_named = re.compile(rf"(?:deploy\w*|cronjob|statefulset)/{re.escape(workload)}\s|{re.escape(repository)}[=:]")
+        return repository in built or any(map(is_named.search, commands))
+
+    @cached_property
+    def _built_and_commands(self) -> tuple[set[str], list[str]]:
+        built, commands = set[str](), list[str]()
+        for script in islice(_scripts(self.root), _MAX_SCRIPTS):
+            text = "" if script.suffix == ".md" else text_of(script)
+            if script.name == "Tiltfile" or "apiVersion: skaffold/" in text:
+                built.update(parse_image(image).repository for image in _BUILT_IMAGE.findall(text))
+            commands += _SETS_IMAGE.findall(text)
+        return built, commands
+
+
+def _named_in_scripts(root: Path, names: set[str]) -> set[str]:
+    """Those that stand before an equals sign, a colon or a closing quote, as in a setting."""
+    if not names:
+        return set()
+    setting = re.compile(rf"""(?<![\w.])({"|".join(map(re.escape, sorted(names)))})["'=:]""")
+    return {name for script in islice(_scripts(root), _MAX_SCRIPTS) for name in setting.findall(text_of(script))}
+
+
+def _scripts(root: Path) -> Iterator[Path]:
+    """Also in hidden folders, where most pipelines are."""
+    for folder, subfolders, names in os.walk(root):
+        subfolders[:] = sorted(set(subfolders) - _SKIPPED_FOLDERS)
+        for file in (Path(folder, name) for name in sorted(names)):
+            is_script = file.suffix in _SCRIPT_SUFFIXES and file.is_file() and not file.is_symlink()
+            if is_script and file.stat().st_size <= _MAX_SCRIPT_BYTES:
+                yield file

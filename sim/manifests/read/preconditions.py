@@ -1,0 +1,50 @@
+"""What a chart's own checks ask for before it renders: an API of the cluster, or a value."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+
+from sim.manifests.read.chart_values import document_of, text_of
+from sim.manifests.read.manifest_set import Location
+from sim.topology.plain import at, mapping
+
+BUILT_IN_KINDS = (
+    "apps/v1/Deployment",
+    "apps/v1/StatefulSet",
+    "autoscaling/v2/HorizontalPodAutoscaler",
+    "batch/v1/CronJob",
+    "networking.k8s.io/v1/Ingress",
+    "networking.k8s.io/v1/IngressClass",
+    "networking.k8s.io/v1/NetworkPolicy",
+    "policy/v1/PodDisruptionBudget",
+)
+"""Every cluster has these. Offline, helm knows no kinds, so a chart that asks for one would use a removed version."""
+_ASKED_API = re.compile(r"""APIVersions\.Has\s+"([\w.-]+/[\w/]+)\"""")
+_LINES_OF_A_CHECK = 3
+_VALUE_NAME = re.compile(r"(?:\.?Values\.)?([A-Za-z]\w*(?:\.\w+)*)")
+
+
+def apis_asked_for(failure: Location) -> list[str]:
+    """The APIs that the check at that line looks for. Offline, helm knows none that an operator adds."""
+    lines = text_of(failure.file).split("\n")[max(0, failure.line - _LINES_OF_A_CHECK) : failure.line]
+    return _ASKED_API.findall("\n".join(lines))
+
+
+def is_api_asked_for(chart: Path, api_version: str) -> bool:
+    """Whether a template looks for it. Offline, helm finds every version that Kubernetes has ever had."""
+    templates = (file for file in chart.glob("templates/**/*") if file.is_file())
+    return any(api_version in _ASKED_API.findall(text_of(file)) for file in templates)
+
+
+def value_asked_for(chart: Path, values_files: Sequence[Path], message: str) -> str:
+    """The first text value that the message of a ``fail`` names, unless a values file sets it; else empty."""
+    defaults = document_of(chart / "values.yaml").data
+    given = [document_of(file).data for file in values_files]
+    for name in _VALUE_NAME.findall(message):
+        *section, key = name.split(".")
+        is_text = isinstance(mapping(at(defaults, *section)).get(key, False), str | None)
+        if is_text and not any(at(values, *section, key) for values in given):
+            return str(name)
+    return ""

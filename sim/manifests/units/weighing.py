@@ -1,0 +1,181 @@
+"""Lowers the severity of a finding for what is known of its unit, and says why."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from pathlib import Path
+
+from sim.manifests.read.chart_values import text_of
+from sim.manifests.read.manifest_set import Manifest
+from sim.manifests.read.ownership import is_published, why_copied
+from sim.manifests.read.pipelines import ImageTagging
+from sim.manifests.read.preconditions import is_api_asked_for
+from sim.manifests.read.recognising import environment_named
+from sim.manifests.read.repository import CHART_FILE, Repository
+from sim.manifests.units.finding import Unit
+from sim.manifests.units.grouping import environment_of
+from sim.manifests.units.parts import variant_of
+from sim.result import Result, Severity, Step
+from sim.topology.plain import at, texts
+from sim.verdict import Status
+
+_ABOUT_VALUES = frozenset(
+    {"secret-in-manifest", "placeholder-value", "password-literal", "server-password-weak", "client-is-administrator"}
+    | {"image-not-pinned"}
+)
+"""The rules about what the installer of a chart replaces."""
+_ABOUT_DESIGN = frozenset(
+    {"role-too-wide", "binding-without-pods", "container-privileged", "port-undeclared", "selects-job", "shared-pods"}
+    | {"server-warning"}
+)
+"""The rules about what only the authors of an add-on can decide."""
+_OF_ADD_ONS = frozenset({"CustomResourceDefinition", "IngressClass", "APIService", "CSIDriver"})
+_GITOPS_API = re.compile(r"argoproj\.io/|fluxcd\.io/")
+
+
+class Weighing:
+    """Weighs the results of step 1 for these units, which are all that are verified."""
+
+    def __init__(self, units: Sequence[Unit]) -> None:
+        self._units = {unit.name: _Surroundings(unit, units) for unit in units}
+
+    def weighed(self, result: Result) -> Result:
+        """An error may become a warning, and a warning a note. The reason must hold in each of the result's units."""
+        if result.status is not Status.FAIL or result.rule.step is not Step.ACCEPTED:
+            return result
+        if result.severity.is_error:
+            return self._lowered(result, Severity.WARNING, _Surroundings.why_in_doubt)
+        if result.severity is Severity.WARNING:
+            return self._lowered(result, Severity.NOTE, _Surroundings.why_expected)
+        return result
+
+    def _lowered(self, result: Result, severity: Severity, why: Callable[[_Surroundings, Result], str]) -> Result:
+        reasons = [why(self._units[name], result) for name in result.units or self._units]
+        return replace(result, severity=severity, evidence=(*result.evidence, reasons[0])) if all(reasons) else result
+
+
+@dataclass(frozen=True)
+class _Surroundings:
+    """What a repository tells of one of its ``units``."""
+
+    unit: Unit
+    units: Sequence[Unit]
+
+    def why_in_doubt(self, error: Result) -> str:
+        """Why the error may not be in what is deployed; empty if there is no such reason."""
+        if error.rule.name == "build-failed" and error.place.file in self._files_left_over:
+            return "no GitOps object of this repository deploys it"
+        manifest = self._manifests.get(error.subject)
+        if manifest is None or manifest.release is None:
+            return ""
+        if version := error.facts.api_version:
+            is_chosen = is_api_asked_for(manifest.part, version)
+            return f"its chart asks the cluster for {version}, which helm assumes offline" if is_chosen else ""
+        return "rendered without the values that Helmfile gives it" if manifest.release.lacks_values else ""
+
+    def why_expected(self, warning: Result) -> str:
+        """Why the warning is probably meant; empty if there is no such reason."""
+        return next(self._reasons_to_expect(warning), "")
+
+    def _reasons_to_expect(self, warning: Result) -> Iterator[str]:
+        rule = warning.rule.name
+        if self._is_beside_the_real_one:
+            yield "expected: the unit is not the one for production"
+        manifest = self._manifests.get(warning.subject)
+        if manifest is None:
+            return
+        if rule in _ABOUT_VALUES and _has_sample_values(manifest) and not _is_fixed_by_template(warning, manifest):
+            yield "expected: it is a value of the chart's own, which an installation replaces"
+        if rule in _ABOUT_DESIGN and (manifest.file or manifest.part) in self._add_ons:
+            yield "expected: it is part of an operator or another add-on"
+        if rule in _ABOUT_DESIGN | _ABOUT_VALUES and (why := why_copied(manifest.locate().file)):
+            yield f"expected: {why}"
+        if rule == "image-not-pinned" and self._tagging.sets_tag(warning.facts.values[0], manifest.id.name):
+            yield "expected: a script of the repository sets its tag"
+        if rule == "namespace-missing" and self._is_created_elsewhere(manifest.id.namespace):
+            yield "expected: an add-on or a GitOps object creates that namespace"
+
+    @cached_property
+    def _manifests(self) -> Mapping[str, Manifest]:
+        return {str(object_id): manifest for object_id, manifest in self.unit.manifests.manifests.items()}
+
+    @cached_property
+    def _tagging(self) -> ImageTagging:
+        return ImageTagging(Repository.around(self.unit.manifests.read[0].part).root)
+
+    @cached_property
+    def _add_ons(self) -> set[Path]:
+        """The files and charts that extend the cluster, as the release bundle of an operator does."""
+        return {
+            manifest.file or manifest.part for manifest in self._manifests.values() if manifest.id.kind in _OF_ADD_ONS
+        }
+
+    @cached_property
+    def _is_beside_the_real_one(self) -> bool:
+        """Whether it is for development, a base, or a chart's bare defaults, and another unit is what users get."""
+        unit = self.unit
+        others = [other for other in self.units if other is not unit and not other.is_for_development]
+        if unit.is_for_development:
+            names = _workload_names(unit)
+            return any(other.is_production or not names.isdisjoint(_workload_names(other)) for other in others)
+        if not unit.is_deployed and any(path.name in {"base", "bases"} for path in unit.paths):
+            return any(other.is_production for other in others) and not unit.environment
+        is_bare = not unit.values and not unit.is_deployed and all((path / CHART_FILE).is_file() for path in unit.paths)
+        return is_bare and any(other.is_production and other.paths == unit.paths for other in others)
+
+    @cached_property
+    def _files_left_over(self) -> set[str]:
+        """Where GitOps deploys this repository: the files at which only parts fail that it does not deploy."""
+        may_be_generated = any(manifest.id.kind == "ApplicationSet" for manifest in self._all_manifests())
+        if may_be_generated or not any(unit.is_deployed for unit in self.units):
+            return set()
+        left_over, needed = set[str](), set[str]()
+        for part in (part for part in self.unit.parts if part.manifests.failures):
+            is_environment = bool(environment_of(part, self.unit.manifests.paths[0]))
+            is_needed = part.is_deployed or is_environment or _has_gitops_objects(part.path)
+            files = (failure.location.relative_to(self.unit.base) for failure in part.manifests.failures)
+            (needed if is_needed else left_over).update(files)
+        return left_over - needed
+
+    def _is_created_elsewhere(self, namespace: str) -> bool:
+        return namespace.endswith("-system") or namespace in map(_namespace_created_by, self._all_manifests())
+
+    def _all_manifests(self) -> Iterator[Manifest]:
+        return (manifest for unit in self.units for manifest in unit.manifests.read)
+
+
+def _has_gitops_objects(folder: Path) -> bool:
+    """Such a folder is applied by hand, and deploys the rest."""
+    return any(_GITOPS_API.search(text_of(file)) for file in folder.rglob("*.y*ml"))
+
+
+def _workload_names(unit: Unit) -> set[str]:
+    return {workload.name for workload in unit.inventory.workloads}
+
+
+def _namespace_created_by(manifest: Manifest) -> object:
+    """The namespace that an Application or a HelmRelease creates for itself; None for any other object."""
+    spec = manifest.data.get("spec")
+    if "CreateNamespace=true" in texts(at(spec, "syncPolicy", "syncOptions")):
+        return at(spec, "destination", "namespace")
+    return at(spec, "targetNamespace") if at(spec, "install", "createNamespace") else None
+
+
+def _has_sample_values(manifest: Manifest) -> bool:
+    """Whether a chart renders it with nothing but the values that it comes with, and others install that chart."""
+    release, chart = manifest.release, manifest.part
+    if release is None or release.has_settings:
+        return False
+    are_samples = all(file.is_relative_to(chart) and not environment_named(variant_of(file)) for file in release.values)
+    return are_samples and (release.lacks_values or is_published(chart))
+
+
+def _is_fixed_by_template(warning: Result, manifest: Manifest) -> bool:
+    """Whether it is about an image that no value can replace."""
+    if warning.rule.name != "image-not-pinned":
+        return False
+    written = re.compile(rf"""image:\s*["']?{re.escape(warning.facts.values[0])}["']?\s*$""", re.MULTILINE)
+    return bool(written.search(text_of(manifest.locate().file)))

@@ -1,0 +1,89 @@
+"""Charts and folders that do not build as they stand, or that are not where sim first looks."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.unit.samples.repositories import IN_GIT, app, application, chart, deployment, kustomization, made, verified
+
+_NEEDS_A_SECTION = app("web") + "# {{ .Values.cluster.domain }}\n"
+_HELMFILE = "releases:\n  - name: web\n    chart: charts/web\n"
+
+
+@pytest.mark.parametrize(
+    ("beside", "exit_code"),
+    [
+        ({"helmfile.yaml.gotmpl": _HELMFILE}, 0),
+        ({"deploy.sh": 'helm upgrade web charts/web \\\n  -f "$VALUES"'}, 0),
+        ({"deploy.sh": "helm upgrade web charts/web"}, 1),
+    ],
+    ids=["Helmfile", "a script with values", "a script without"],
+)
+def test_a_chart_may_get_its_values_when_it_is_installed(beside, exit_code):
+    found = verified(chart("charts/web", _NEEDS_A_SECTION) | {"k8s/api.yaml": app("api")} | beside)
+    assert (found.exit_code, "cluster.domain" in found.not_read) == (exit_code, not exit_code)
+
+
+def test_an_error_without_helmfiles_values_is_a_warning_and_the_report_says_what_is_missing():
+    found = verified(chart("charts/web", app("web", target="htp")) | {"helmfile.yaml": _HELMFILE})
+    assert (found.warnings, "Helmfile is not run" in found.not_read) == ({"service-port-unknown"}, True)
+
+
+@pytest.mark.parametrize(
+    ("folder", "is_deployed", "exit_code"), [("old", False, 0), ("old", True, 1), ("qa", False, 1)]
+)
+def test_a_folder_that_nothing_deploys_need_not_build(folder, is_deployed, exit_code):
+    applications = application("web", "web") + (application("old", folder) if is_deployed else "")
+    files = {"argo/all.yaml": applications, "web/all.yaml": app("web"), "web-by-hand/all.yaml": app("web", "other")}
+    found = verified(IN_GIT | files | {f"{folder}/kustomization.yaml": kustomization("gone.yaml")})
+    assert found.exit_code == exit_code
+
+
+def test_a_chart_gets_the_api_that_it_insists_on():
+    check = '{{ if not (.Capabilities.APIVersions.Has "example.org/v1/Thing") }}\n{{ fail "install it" }}\n{{ end }}\n'
+    assert verified(chart("web", check + app("web"))).units == {"web": 1}
+
+
+@pytest.mark.parametrize(
+    ("choice", "exit_code"),
+    [
+        ('{{ .Capabilities.APIVersions.Has "policy/v1/PodDisruptionBudget" | ternary "v1" "v1beta1" }}', 0),
+        ('{{ .Capabilities.APIVersions.Has "policy/v1beta1" | ternary "v1beta1" "v1" }}', 0),
+        ("v1beta1", 1),
+    ],
+)
+def test_a_chart_may_ask_the_cluster_for_its_api_version(choice, exit_code):
+    spec = {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}}
+    budget = made("policy/CHOICE", "PodDisruptionBudget", "web", spec=spec).replace("CHOICE", choice)
+    assert verified(chart("web", app("web") + budget)).exit_code == exit_code
+
+
+@pytest.mark.parametrize(("arguments", "workloads"), [((), 1), (("web", "--set", "auth.key=change-me"), 0)])
+def test_a_value_that_a_refusal_names_is_made_up_unless_the_user_has_set_it(arguments, workloads):
+    check = '{{ if eq .Values.auth.key "change-me" }}{{ fail "auth.key must be changed" }}{{ end }}\n'
+    found = verified(chart("web", check + app("web"), "auth: {key: change-me}"), *arguments)
+    assert (found.units, "auth.key" in found.not_read) == ({"web": workloads}, True)
+
+
+def test_the_values_of_environments_may_lie_beside_the_only_chart():
+    files = chart("helm/web", app("web", target="TARGET"), "target: http")
+    found = verified(files | {"helm/values-prod.yaml": "target: htp", "helm/values-dev.yaml": "target: 80"})
+    assert (list(found.units), found.exit_code) == (["helm/web:prod", "helm/web:dev"], 1)
+
+
+def test_files_that_are_named_after_environments_are_alternatives():
+    found = verified({f"k8s/web-{name}.yaml": app(f"web-{name}") for name in ("production", "staging")})
+    assert found.units == {"k8s/web-production.yaml": 1, "k8s/web-staging.yaml": 1}
+
+
+def test_manifests_may_be_in_a_hidden_folder():
+    assert verified({".k8s/web.yaml": app("web"), ".cache/api.yaml": app("api")}).units == {".k8s": 1}
+
+
+@pytest.mark.parametrize(("created", "is_missing"), [("token", False), ("other", True)])
+def test_a_job_may_create_a_secret(created, is_missing):
+    command = ["kubectl", "create", "secret", "generic", created]
+    pod = {"restartPolicy": "Never", "containers": [{"name": "main", "image": "kubectl:1", "command": command}]}
+    job = made("batch/v1", "Job", "setup", spec={"template": {"spec": pod}})
+    found = verified({"all.yaml": job + deployment("web", envFrom=[{"secretRef": {"name": "token"}}])})
+    assert any(each["rule"] == "reference-missing" for each in found.of("FAIL", "warning", "note")) is is_missing
