@@ -19,7 +19,8 @@ from sim.manifests.units.finding import Unit
 from sim.manifests.units.grouping import environment_of
 from sim.manifests.units.parts import variant_of
 from sim.result import Result, Severity, Step
-from sim.topology.plain import at, texts
+from sim.topology.plain import at, entries, texts
+from sim.topology.problems import near
 from sim.verdict import Status
 
 _ABOUT_VALUES = frozenset(
@@ -95,6 +96,8 @@ class _Surroundings:
             yield f"expected: {why}"
         if rule == "image-not-pinned" and self._tagging.sets_tag(warning.facts.values[0], manifest.id.name):
             yield "expected: a script of the repository sets its tag"
+        if rule == "reference-missing" and self._is_account_from_outside(warning.facts.referenced):
+            yield "expected: an account for a cloud's permissions is usually created with them"
         if rule == "namespace-missing" and self._is_created_elsewhere(manifest.id.namespace):
             yield "expected: an add-on or a GitOps object creates that namespace"
 
@@ -139,6 +142,15 @@ class _Surroundings:
             files = (failure.location.relative_to(self.unit.base) for failure in part.manifests.failures)
             (needed if is_needed else left_over).update(files)
         return left_over - needed
+
+    def _is_account_from_outside(self, referenced: str) -> bool:
+        """Whether it is a ServiceAccount that is neither misspelt, nor forgotten beside a workload of its name."""
+        kind, _, name = referenced.partition(" ")
+        objects = self.unit.manifests.objects
+        accounts = [object_id.name for object_id in objects if object_id.kind == "ServiceAccount"]
+        is_ours = name in {*accounts, *_workload_names(self.unit)} or bool(near(name, accounts))
+        is_bound = any(at(each, "name") == name for data in objects.values() for each in entries(data.get("subjects")))
+        return kind == "ServiceAccount" and not is_ours and not is_bound
 
     def _is_created_elsewhere(self, namespace: str) -> bool:
         return namespace.endswith("-system") or namespace in map(_namespace_created_by, self._all_manifests())

@@ -121,6 +121,14 @@ def test_an_application_may_create_its_namespace(option, severity):
     assert _severity(verified(files), "namespace-missing") == severity
 
 
+@pytest.mark.parametrize(
+    ("account", "severity"), [("cloud-access", "note"), ("uploadr", "warning"), ("web", "warning")]
+)
+def test_an_account_comes_from_outside_unless_it_is_misspelt_or_forgotten(account, severity):
+    text = deployment("web", pod={"serviceAccountName": account}) + made("v1", "ServiceAccount", "uploader")
+    assert _severity(verified({"all.yaml": text}), "reference-missing") == severity
+
+
 def test_each_format_has_a_note_and_the_last_screen_only_counts_it():
     found = verified(_environments("dev"))
     assert [(cause["key"], cause["severity"]) for cause in found.report["causes"]] == [("image-not-pinned", "note")]
