@@ -34,11 +34,19 @@ def _absent_from_pods(audited: Audited) -> Iterator[Remark]:
         message = f"{audited.absence(kind, name)}: pods wait for it"
         if meant and meant.namespace == namespace:
             message += f"; did you mean {meant.name if meant.kind == kind else f'the {meant.kind}'}?"
-        # Whoever has forgotten a PVC learns it nowhere else: sim supplies one, and it is as good as the real one.
-        is_expected = meant is None and kind != "PersistentVolumeClaim"
+        is_expected = meant is None and not _may_be_forgotten(absent.id, audited)
         paths = {workload.id: reference.path for workload, reference in reversed(absent.uses)}
         for workload_id, path in reversed(paths.items()):
             yield Remark(workload_id, message, path, facts=audited.absence_facts(kind, name), expected=is_expected)
+
+
+def _may_be_forgotten(absent: ObjectId, audited: Audited) -> bool:
+    """Whether it usually belongs to the manifests. Step 3 supplies it, so nothing else would tell the user."""
+    if absent.kind != "ServiceAccount":
+        return absent.kind == "PersistentVolumeClaim"
+    bindings = (binding for _, binding in audited.of("RoleBinding", "ClusterRoleBinding"))
+    bound = (subject.get("name") for binding in bindings for _, subject in members(binding, (), "subjects"))
+    return absent.name in (*bound, *(workload.name for workload in audited.templates))
 
 
 def _pod_references(audited: Audited) -> Iterator[Remark]:
@@ -121,8 +129,9 @@ RULES = (
         Severity.WARNING,
         "Pods refer to an object that does not exist",
         finds="A pod uses a ConfigMap, Secret, PVC, ServiceAccount or PriorityClass that is not in the manifests, "
-        "or an Ingress uses such a TLS Secret. It is a note, unless the object is a PVC, or the manifests have one "
-        "that is probably meant: of nearly that name, in another namespace, or unused and with those keys.",
+        "or an Ingress uses such a TLS Secret. It is a note, unless the manifests have an object that is probably "
+        "meant: of nearly that name, in another namespace, or unused and with those keys. A PVC is a warning too, "
+        "and so is a ServiceAccount that is bound to a role or named like a workload.",
         reason="Unless the cluster already has the object, the pods are not created or never start. An Ingress "
         "serves the controller's default certificate.",
         mend="Add the object to the same namespace, or give sim the path that has it as well.",

@@ -11,6 +11,8 @@ from sim.manifests.discover.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Workload
 from sim.servers.container import parse_image
+from sim.servers.kinds import OPERANDS
+from sim.topology.plain import entries
 from sim.verify.checks.contention import shortage_behind
 from sim.verify.checks.subjects import container_named
 from sim.verify.events.common import NotReady
@@ -39,6 +41,20 @@ def failed_on_guesses(starts: Iterable[Start], inventory: Inventory) -> set[str]
     for host in inventory.hosts if guessed else ():
         needs.get(str(host.workload.id), set()).update(str(target.id) for target in host.targets)
     return guessed | {subject for subject in needs if not guessed.isdisjoint(reachable(subject, needs))}
+
+
+def doubt_about_api_server(inventory: Inventory, workload: Workload, reason: str) -> str:
+    """For ``--deploy``: why a program that does not come up may only miss the API server; else empty."""
+    account = workload.spec.get("serviceAccountName") or "default"
+    is_bound = any(
+        (at(subject, "kind"), at(subject, "name")) == ("ServiceAccount", account)
+        and (at(subject, "namespace") or binding.created_in) == workload.namespace
+        for binding, manifest in inventory.of("RoleBinding", "ClusterRoleBinding")
+        for subject in entries(manifest.get("subjects"))
+    )
+    if reason in _OF_THE_PROGRAM and (is_bound or workload.id.kind in OPERANDS):
+        return "it has permissions on the API server, which the egress block keeps it from reaching"
+    return ""
 
 
 @dataclass(frozen=True, slots=True)
