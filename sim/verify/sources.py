@@ -19,7 +19,7 @@ import psutil
 from sim.errors import BadInput
 from sim.manifests.discover.embedded import names_a_secret
 from sim.manifests.discover.secrets import secrets_in_text
-from sim.manifests.read.charts import CHART_FILE, ChartOptions
+from sim.manifests.read.charts import CHART_FILE, DEFAULT_RELEASE, ChartOptions
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.paths import read_paths
 from sim.manifests.read.repository import Repository
@@ -31,7 +31,6 @@ from sim.topology.policy.files import ManifestErrors, read_text
 
 _GIT_TIMEOUT_S = 120
 _SCRATCH = "sim-verify-"
-_DEFAULT_RELEASE = "release-name"
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +42,7 @@ class Sources:
 
     paths: tuple[Path, ...]
     values: tuple[Path, ...] = ()
-    release: str = _DEFAULT_RELEASE
+    release: str = DEFAULT_RELEASE
     namespace: str = ""
     base: Path = field(default_factory=Path.cwd)
     units: tuple[str, ...] = ()
@@ -55,7 +54,7 @@ class Sources:
         words = list(map(str, self.paths))
         for file in self.values:
             words += ["--values", str(file)]
-        if self.release != _DEFAULT_RELEASE:
+        if self.release != DEFAULT_RELEASE:
             words += ["--release", self.release]
         if self.namespace:
             words += ["--namespace", self.namespace]

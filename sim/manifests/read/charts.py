@@ -19,7 +19,7 @@ from sim.manifests.read.documents import Parsed, parse_objects
 from sim.manifests.read.manifest_set import Beyond, Cause, FieldPath, Location, Manifest, ManifestSet, Release, Unread
 from sim.manifests.read.pipelines import given_by_pipeline, helmfile_of, is_installed_with_values
 from sim.manifests.read.placeholders import made_up
-from sim.manifests.read.preconditions import BUILT_IN_KINDS, apis_asked_for, value_asked_for
+from sim.manifests.read.preconditions import BUILT_IN_KINDS, apis_asked_for, has_remote_schema, value_asked_for
 from sim.manifests.read.renderings import Renderings
 from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
 from sim.support.programs import program_path
@@ -36,6 +36,7 @@ _REQUIRED_VALUE = re.compile(r"\brequired\b.*?\.Values\.([\w.]+)|\.Values\.([\w.
 _SCAFFOLD = re.compile(r"^(?:name|version): *(?:%%\w+%%|\{\{|<\w+>|\$\{)", re.MULTILINE)
 _RENDER_HELMFILE = "helmfile template > rendered.yaml, and verify that; or give the values with --values"
 _MOST_MADE_UP = 20
+DEFAULT_RELEASE = "release-name"
 _ADVICE = re.compile(r"\s*Use --debug flag.*")
 
 
@@ -50,7 +51,7 @@ class ChartOptions:
     """
 
     values: Sequence[Path] = ()
-    release: str = "release-name"
+    release: str = DEFAULT_RELEASE
     helm: Callable[[], str | Path] = partial(program_path, "helm")  # noqa: RUF009 - a function, no value
     settings: Sequence[str] = ()
     inline: Sequence[tuple[str, str]] = ()
@@ -72,6 +73,10 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         if sign.search(text_of(own.file)):
             note = f"skipped, because it is {what}: {folder.name}"
             return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
+    helmfile = None if options.values or options.has_settings else helmfile_of(folder)
+    if helmfile and options.release == DEFAULT_RELEASE:
+        options = replace(options, release=helmfile.name or options.release)
+        namespace = namespace or helmfile.namespace
     try:
         with _supplied(folder, options) as chart:
             rendered, demanded = _rendered(folder, chart.folder, options, namespace)
@@ -80,7 +85,6 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         failure = Unread(Cause.NOT_BUILT, own, message, error.next_step)
         return ManifestSet([folder], (), [failure], entries=frozenset({own.file}))
     entries = frozenset(each / CHART_FILE for each in (folder, *chart.local.values()))
-    helmfile = None if options.values or options.has_settings else helmfile_of(folder)
     if rendered.returncode:
         failure = _failure(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
         failure = _explained(failure, folder, chart, options, is_in_helmfile=helmfile is not None)
@@ -119,7 +123,10 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     ]
     if helmfile:
         message = f"Helmfile is not run, so the chart {folder.name} was rendered without its release's values"
-        ignored.append(Unread(Cause.UNAVAILABLE, helmfile, message, _RENDER_HELMFILE))
+        ignored.append(Unread(Cause.UNAVAILABLE, helmfile.location, message, _RENDER_HELMFILE))
+    if has_remote_schema(folder):
+        message = f"the values of the chart {folder.name} were not validated: helm would download parts of their schema"
+        ignored.append(Unread(Cause.UNAVAILABLE, own, message, "helm lint"))
     around = Beyond(charts=frozenset(name for each in chart.absent for name in each.names or ()))
     given = ", ".join(each.name for each in options.values) or (
         "its release's values" if options.inline else "its default values"
@@ -232,6 +239,8 @@ def _run(folder: Path, options: ChartOptions, namespace: str) -> subprocess.Comp
     ]
     if options.is_upgrade:
         command.append("--is-upgrade")
+    if has_remote_schema(folder):
+        command.append("--skip-schema-validation")
     # helm reads the names as one line of CSV.
     command += ['--values="{}"'.format(str(each.resolve()).replace('"', '""')) for each in options.values]
     with tempfile.TemporaryDirectory(prefix="sim-helm-") as home:

@@ -25,6 +25,11 @@ _MAX_CHECKSUM_FILE_BYTES = 200_000
 _SCRIPT_FOLDERS = ("scripts", "hack", "bin", "tools")
 _PUBLISHED_CHART_FIELDS = frozenset({"home", "icon", "keywords", "maintainers", "sources"})
 _PUBLISHES_CHARTS = re.compile(r"chart-releaser|helm-gh-pages|\bhelm (?:push|repo index)\b")
+_CALLS_ITSELF_A_SAMPLE = re.compile(
+    r"\b(?:is an?|this) (?:[\w-]+ )?(?:sample|demo|example) (?:[\w-]+ ){0,3}(?:app|application|store|shop)\b",
+    re.IGNORECASE,
+)
+_INTRODUCTION_LENGTH = 2000
 _PUBLISHED_CHART_FILES = ("LICENSE", "CHANGELOG.md", "artifacthub-repo.yml")
 
 
@@ -65,6 +70,11 @@ def is_published(chart: Path) -> bool:
     has_files = any((chart / name).is_file() for name in _PUBLISHED_CHART_FILES)
     describes_itself = is_on_artifact_hub or has_files or not _PUBLISHED_CHART_FIELDS.isdisjoint(fields)
     return describes_itself or _is_chart_repository(Repository.around(chart).root)
+
+
+def is_sample_application(root: Path) -> bool:
+    """Whether the repository's README introduces it as one, so that its passwords protect nothing."""
+    return bool(_CALLS_ITSELF_A_SAMPLE.search(text_of(root / "README.md")[:_INTRODUCTION_LENGTH]))
 
 
 def _is_chart_repository(root: Path) -> bool:

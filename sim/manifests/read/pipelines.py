@@ -47,7 +47,16 @@ def given_by_pipeline(chart: Path, values_files: Sequence[Path], helm_error: str
     return sorted(given) if failure[1] in given else []
 
 
-def helmfile_of(chart: Path) -> Location | None:
+@dataclass(frozen=True, slots=True)
+class HelmfileRelease:
+    """``name`` and ``namespace`` are empty unless they are written out."""
+
+    location: Location
+    name: str
+    namespace: str
+
+
+def helmfile_of(chart: Path) -> HelmfileRelease | None:
     """The release of a Helmfile near the chart that installs it."""
     root = Repository.around(chart).root
     release = re.compile(rf"""^[ \t-]*chart:.*[/ "']{re.escape(chart.name)}/?["']?\s*$""", re.MULTILINE)
@@ -55,8 +64,24 @@ def helmfile_of(chart: Path) -> Location | None:
     for file in (file for folder in folders for pattern in _HELMFILES for file in sorted(folder.glob(pattern))):
         text = text_of(file) if file.suffix in {".yaml", ".yml", ".gotmpl"} and file.is_file() else ""
         if "releases:" in text and (found := release.search(text)):
-            return Location(file, text.count("\n", 0, found.start()) + 1)
+            location = Location(file, text.count("\n", 0, found.start()) + 1)
+            entry = _list_entry_around(text, found.start())
+            return HelmfileRelease(location, _plain_name(entry, "name"), _plain_name(entry, "namespace"))
     return None
+
+
+def _list_entry_around(text: str, position: int) -> str:
+    """The lines of the entry whose key is at that line's start, without their indentation. A template is no YAML."""
+    indent = len(re.split("[^ -]", text[position:], maxsplit=1)[0])
+    starts = [entry.start() for entry in re.finditer(rf"^ {{{max(indent - 2, 0)}}}- ", text, re.MULTILINE)]
+    start = max((start for start in starts if start <= position), default=position)
+    end = min((start for start in starts if start > position), default=len(text))
+    return "\n".join(line[indent:] for line in text[start:end].splitlines())
+
+
+def _plain_name(entry: str, key: str) -> str:
+    value = re.search(rf"""^{key}: *["']?([a-z0-9][a-z0-9-]{{0,52}})["']?\s*$""", entry, re.MULTILINE)
+    return value[1] if value else ""
 
 
 def is_installed_with_values(chart: Path, helm_error: str) -> bool:

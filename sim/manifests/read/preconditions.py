@@ -22,6 +22,7 @@ BUILT_IN_KINDS = (
 )
 """Every cluster has these. Offline, helm knows no kinds, so a chart that asks for one would use a removed version."""
 _ASKED_API = re.compile(r"""APIVersions\.Has\s+"([\w.-]+/[\w/]+)\"""")
+_REMOTE_REFERENCE = re.compile(r'"\$ref"\s*:\s*"https?://')
 _LINES_OF_A_CHECK = 3
 _VALUE_NAME = re.compile(r"(?:\.?Values\.)?([A-Za-z]\w*(?:\.\w+)*)")
 
@@ -48,3 +49,8 @@ def value_asked_for(chart: Path, values_files: Sequence[Path], message: str) -> 
         if is_text and not any(at(values, *section, key) for values in given):
             return str(name)
     return ""
+
+
+def has_remote_schema(chart: Path) -> bool:
+    """Whether helm would download a part of the schema for its values, or for those of an unpacked dependency."""
+    return any(_REMOTE_REFERENCE.search(text_of(schema)) for schema in chart.rglob("values.schema.json"))

@@ -26,7 +26,7 @@ _HAS_USUAL_KIND = re.compile(rf"""(?:^|[{{,] *)["']?kind["']?\s*:\s*["']?(?:{_US
 _PATCH = re.compile(r"(?:^|[-_.])patch(?:es)?(?:$|[-_.])")
 _NEVER_DEPLOYED = frozenset(
     {"tests", "__tests__", "testdata", "test-data", "fixtures", "fixture", "e2e", "vendor", "third_party", "ci"}
-    | {"golden", "__snapshots__", "site-packages", "patches"}
+    | {"golden", "__snapshots__", "site-packages", "patches", "unittests", "unit-tests", "unit_tests"}
 )
 _SELDOM_DEPLOYED = frozenset({"examples", "example", "samples", "docs", "doc", "hack", "test"})
 OF_ENVIRONMENTS = frozenset({"overlays", "overlay", "envs", "env", "environments", "clusters", "stages"})

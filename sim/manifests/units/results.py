@@ -21,12 +21,12 @@ def across(results: Sequence[tuple[Unit, Iterable[Result]]]) -> list[Result]:
 
     A rule passes only if it does in all.
     """
-    weighed = Weighing([unit for unit, _ in results]).weighed
+    weighing = Weighing([unit for unit, _ in results])
     if len(results) == 1:
-        return list(map(weighed, _without_guesses(*results[0])))
+        return [weighing.weighed(result, [(results[0][0], result)]) for result in _without_guesses(*results[0])]
     whole_units = [unit for unit, _ in results if unit.manifests.is_whole]
     units_adding = Counter(str(object_id) for unit in whole_units for object_id in unit.added)
-    merged = [_merged(group, units_adding, weighed) for group in _grouped(results)]
+    merged = [_merged(group, units_adding, weighing) for group in _grouped(results)]
     not_passed = {result.rule for result in merged if result.status is not Status.PASS}
     return [result for result in merged if not (_is_pass_for_all(result) and result.rule in not_passed)]
 
@@ -71,9 +71,7 @@ def _details(result: Result, normalized: Callable[[str], str]) -> Hashable:
     return facts.identity(normalized)
 
 
-def _merged(
-    group: Sequence[tuple[Unit, Result]], units_adding: Counter[str], weighed: Callable[[Result], Result]
-) -> Result:
+def _merged(group: Sequence[tuple[Unit, Result]], units_adding: Counter[str], weighing: Weighing) -> Result:
     """The group's first result, with the names of all its units. ``units_adding`` counts them for each added object."""
     first_unit, first = group[0]
     names = tuple(dict.fromkeys(unit.name for unit, _ in group))
@@ -82,7 +80,7 @@ def _merged(
     where = ", ".join(names[:_NAMED_UNITS])
     if len(names) > _NAMED_UNITS:
         where += f" and {len(names) - _NAMED_UNITS} more"
-    merged = weighed(replace(first, units=names, evidence=(*first.evidence, f"in {where}")))
+    merged = weighing.weighed(replace(first, units=names, evidence=(*first.evidence, f"in {where}")), group)
     is_added = any(str(object_id) == first.subject for object_id in first_unit.added)
     if is_added and units_adding[first.subject] > len(names):  # it is right for another alternative
         if first.severity.is_error:

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 
 from sim.manifests.read.chart_values import text_of
 from sim.manifests.read.manifest_set import Manifest
-from sim.manifests.read.ownership import is_published, why_copied
-from sim.manifests.read.pipelines import ImageTagging
+from sim.manifests.read.ownership import chart_of, is_published, is_sample_application, why_copied
+from sim.manifests.read.pipelines import ImageTagging, helmfile_of
 from sim.manifests.read.preconditions import is_api_asked_for
 from sim.manifests.read.recognising import environment_named
 from sim.manifests.read.repository import CHART_FILE, Repository
@@ -22,10 +22,10 @@ from sim.result import Result, Severity, Step
 from sim.topology.plain import at, texts
 from sim.verdict import Status
 
-_ABOUT_VALUES = frozenset(
-    {"secret-in-manifest", "placeholder-value", "password-literal", "server-password-weak", "client-is-administrator"}
-    | {"image-not-pinned"}
+_ABOUT_ACCOUNTS = frozenset(
+    {"secret-in-manifest", "password-literal", "server-password-weak", "client-is-administrator"}
 )
+_ABOUT_VALUES = _ABOUT_ACCOUNTS | {"placeholder-value", "image-not-pinned"}
 """The rules about what the installer of a chart replaces."""
 _ABOUT_DESIGN = frozenset(
     {"role-too-wide", "binding-without-pods", "container-privileged", "port-undeclared", "selects-job", "shared-pods"}
@@ -42,18 +42,20 @@ class Weighing:
     def __init__(self, units: Sequence[Unit]) -> None:
         self._units = {unit.name: _Surroundings(unit, units) for unit in units}
 
-    def weighed(self, result: Result) -> Result:
-        """An error may become a warning, and a warning a note. The reason must hold in each of the result's units."""
+    def weighed(self, result: Result, in_units: Sequence[tuple[Unit, Result]]) -> Result:
+        """An error may become a warning, and a warning a note.
+
+        There must be a reason ``in_units``: in each that has the result, perhaps for an object of another namespace.
+        """
         if result.status is not Status.FAIL or result.rule.step is not Step.ACCEPTED:
             return result
         if result.severity.is_error:
-            return self._lowered(result, Severity.WARNING, _Surroundings.why_in_doubt)
-        if result.severity is Severity.WARNING:
-            return self._lowered(result, Severity.NOTE, _Surroundings.why_expected)
-        return result
-
-    def _lowered(self, result: Result, severity: Severity, why: Callable[[_Surroundings, Result], str]) -> Result:
-        reasons = [why(self._units[name], result) for name in result.units or self._units]
+            severity, why = Severity.WARNING, _Surroundings.why_in_doubt
+        elif result.severity is Severity.WARNING:
+            severity, why = Severity.NOTE, _Surroundings.why_expected
+        else:
+            return result
+        reasons = [why(self._units[unit.name], own) for unit, own in in_units]
         return replace(result, severity=severity, evidence=(*result.evidence, reasons[0])) if all(reasons) else result
 
 
@@ -64,10 +66,12 @@ class _Surroundings:
     unit: Unit
     units: Sequence[Unit]
 
-    def why_in_doubt(self, error: Result) -> str:
+    def why_in_doubt(self, error: Result, /) -> str:
         """Why the error may not be in what is deployed; empty if there is no such reason."""
         if error.rule.name == "build-failed" and error.place.file in self._files_left_over:
             return "no GitOps object of this repository deploys it"
+        if error.rule.name == "build-failed" and self._is_left_out_by_helmfile(error.place.file):
+            return "Helmfile installs the charts beside it, but not this one"
         manifest = self._manifests.get(error.subject)
         if manifest is None or manifest.release is None:
             return ""
@@ -76,7 +80,7 @@ class _Surroundings:
             return f"its chart asks the cluster for {version}, which helm assumes offline" if is_chosen else ""
         return "rendered without the values that Helmfile gives it" if manifest.release.lacks_values else ""
 
-    def why_expected(self, warning: Result) -> str:
+    def why_expected(self, warning: Result, /) -> str:
         """Why the warning is probably meant; empty if there is no such reason."""
         return next(self._reasons_to_expect(warning), "")
 
@@ -89,6 +93,8 @@ class _Surroundings:
             return
         if rule in _ABOUT_VALUES and _has_sample_values(manifest) and not _is_fixed_by_template(warning, manifest):
             yield "expected: it is a value of the chart's own, which an installation replaces"
+        if rule in _ABOUT_ACCOUNTS and self._is_sample:
+            yield "expected: the README calls this a sample application"
         if rule in _ABOUT_DESIGN and (manifest.file or manifest.part) in self._add_ons:
             yield "expected: it is part of an operator or another add-on"
         if rule in _ABOUT_DESIGN | _ABOUT_VALUES and (why := why_copied(manifest.locate().file)):
@@ -103,8 +109,23 @@ class _Surroundings:
         return {str(object_id): manifest for object_id, manifest in self.unit.manifests.manifests.items()}
 
     @cached_property
+    def _root(self) -> Path:
+        return Repository.around(self.unit.manifests.read[0].part).root
+
+    @cached_property
     def _tagging(self) -> ImageTagging:
-        return ImageTagging(Repository.around(self.unit.manifests.read[0].part).root)
+        return ImageTagging(self._root)
+
+    @cached_property
+    def _is_sample(self) -> bool:
+        return is_sample_application(self._root)
+
+    def _is_left_out_by_helmfile(self, file: str) -> bool:
+        chart = chart_of(self.unit.base / file)
+        installed = (each.part for each in self._all_manifests() if each.release and each.release.lacks_values)
+        return (
+            chart is not None and helmfile_of(chart) is None and any(part.parent == chart.parent for part in installed)
+        )
 
     @cached_property
     def _add_ons(self) -> set[Path]:

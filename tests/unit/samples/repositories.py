@@ -79,6 +79,10 @@ class Verified:
         return {each["rule"] for each in self.of("FAIL", "warning")}
 
     @property
+    def expected(self):
+        return {each["rule"] for each in self.of("FAIL", "note")}
+
+    @property
     def not_read(self):
         return " | ".join(each["message"] for each in self.report["results"] if each["rule"] == "source-unavailable")
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from sim.facts import Facts
-from sim.manifests.audit.absent import absent_objects
+from sim.manifests.audit.absent import Absent, absent_objects
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.pod_references import Contents, contents, required_by
@@ -31,6 +31,8 @@ def _absent_from_pods(audited: Audited) -> Iterator[Remark]:
         namespace, kind, name, meant = absent.id.namespace, absent.id.kind, absent.id.name, absent.meant
         if kind != "PriorityClass" and namespace != "kube-system" and audited.pods.named_by_operator(namespace, name):
             continue
+        if _is_applied_apart(absent, audited):
+            continue
         message = f"{audited.absence(kind, name)}: pods wait for it"
         if meant and meant.namespace == namespace:
             message += f"; did you mean {meant.name if meant.kind == kind else f'the {meant.kind}'}?"
@@ -38,6 +40,15 @@ def _absent_from_pods(audited: Audited) -> Iterator[Remark]:
         paths = {workload.id: reference.path for workload, reference in reversed(absent.uses)}
         for workload_id, path in reversed(paths.items()):
             yield Remark(workload_id, message, path, facts=audited.absence_facts(kind, name), expected=is_expected)
+
+
+def _is_applied_apart(absent: Absent, audited: Audited) -> bool:
+    """Whether sim has added one of that name from another folder, which goes into the namespace that it is given."""
+    other = audited.named(absent.id.kind, absent.id.name).get("default")
+    if other is None or other.namespace or not audited.found.assembled:
+        return False
+    manifests = audited.found.manifests
+    return all(manifests[workload.id].part != manifests[other].part for workload, _ in absent.uses)
 
 
 def _may_be_forgotten(absent: ObjectId, audited: Audited) -> bool:

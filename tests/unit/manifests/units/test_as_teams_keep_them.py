@@ -55,7 +55,7 @@ def test_only_findings_that_rest_on_a_made_up_replica_count_are_left_out(by_hpa)
         text += made("autoscaling/v2", "HorizontalPodAutoscaler", "scaler", spec=hpa | {"metrics": [{"type": "Pods"}]})
     guessed = verified({"web.yaml": text})
     assert guessed.errors == []
-    assert "reference-missing" in guessed.warnings
+    assert "reference-missing" in guessed.expected
     assert verified({}, ".", "--set", "PODS=1").errors == [("drain-blocked", "web.yaml")]
 
 

@@ -87,3 +87,24 @@ def test_a_job_may_create_a_secret(created, is_missing):
     job = made("batch/v1", "Job", "setup", spec={"template": {"spec": pod}})
     found = verified({"all.yaml": job + deployment("web", envFrom=[{"secretRef": {"name": "token"}}])})
     assert any(each["rule"] == "reference-missing" for each in found.of("FAIL", "warning", "note")) is is_missing
+
+
+def test_a_chart_gets_the_name_of_its_release_in_helmfile():
+    releases = "releases:\n  - name: other\n    chart: elsewhere\n"
+    releases += "  - chart: charts/web\n    labels:\n      name: x\n    name: shop\n"
+    check = '{{ if ne .Release.Name "shop" }}{{ .Values.no.such }}{{ end }}\n'
+    assert verified(chart("charts/web", check + app("web")) | {"helmfile.yaml": releases}).units == {"charts/web": 1}
+
+
+@pytest.mark.parametrize(("helmfile", "exit_code"), [({"helmfile.yaml": _HELMFILE}, 0), ({}, 1)])
+def test_a_chart_that_helmfile_leaves_out_need_not_build(helmfile, exit_code):
+    charts = chart("charts/web", app("web")) | chart("charts/old", _NEEDS_A_SECTION)
+    assert verified(charts | helmfile).exit_code == exit_code
+
+
+@pytest.mark.parametrize(
+    ("schema", "exit_code"), [('{"$ref": "https://example.invalid/s"}', 0), ('{"type": "array"}', 1)]
+)
+def test_helm_downloads_no_schema(schema, exit_code):
+    found = verified(chart("web", app("web")) | {"web/values.schema.json": schema})
+    assert (found.exit_code, "not validated" in found.not_read) == (exit_code, not exit_code)

@@ -51,7 +51,7 @@ def test_pods_wait_only_for_a_secret_that_is_mounted(is_mounted):
     pod = {"volumes": [{"name": "tls", "secret": {"secretName": "tls"}}]}
     mounts = [{"name": "tls", "mountPath": "/tls"}] if is_mounted else []
     found = verified({"web.yaml": deployment("web", pod=pod, volumeMounts=mounts)})
-    assert ("reference-missing" in found.warnings) is is_mounted
+    assert ("reference-missing" in found.expected) is is_mounted
 
 
 @pytest.mark.parametrize(("spec", "is_error"), [({"ttlSecondsAfterFinished": 30}, False), ({}, True)])

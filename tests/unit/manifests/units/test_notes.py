@@ -163,3 +163,22 @@ def test_an_entry_goes_on_accepting_it():
 def test_a_new_note_is_not_worse(environment, exit_code):
     earlier = verified(_environments(environment, app("web", target=80))).report["report"]
     assert verified(_environments(environment), ".", "--against", earlier).exit_code == exit_code
+
+
+@pytest.mark.parametrize(
+    ("readme", "severity"),
+    [("Shop is a sample microservice application.", "note"), ("Shop has an example.", "warning")],
+)
+def test_the_passwords_of_a_sample_application(readme, severity):
+    secret = made("v1", "Secret", "web", stringData={"password": "s3cret-value"})
+    found = verified(IN_GIT | {"README.md": readme, "k8s/all.yaml": app("web") + secret})
+    assert _severity(found, "secret-in-manifest") == severity
+
+
+def test_a_reason_holds_for_an_object_that_each_overlay_puts_into_another_namespace():
+    files = {"base/all.yaml": _UNPINNED, "base/kustomization.yaml": kustomization("all.yaml")}
+    for name in ("prod", "staging"):
+        files[f"overlays/{name}/kustomization.yaml"] = kustomization("../../base") + f"namespace: {name}\n"
+    assert _severity(verified(IN_GIT | files), "image-not-pinned") == "warning"
+    built = {"skaffold.yaml": "apiVersion: skaffold/v4\nbuild: {artifacts: [{image: example.org/web}]}"}
+    assert _severity(verified(built), "image-not-pinned") == "note"
