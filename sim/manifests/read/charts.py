@@ -74,9 +74,6 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
             note = f"skipped, because it is {what}: {folder.name}"
             return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
     helmfile = None if options.values or options.has_settings else helmfile_of(folder)
-    if helmfile and options.release == DEFAULT_RELEASE:
-        options = replace(options, release=helmfile.name or options.release)
-        namespace = namespace or helmfile.namespace
     try:
         with _supplied(folder, options) as chart:
             rendered, demanded = _rendered(folder, chart.folder, options, namespace)

@@ -11,9 +11,10 @@ from functools import partial
 from pathlib import Path
 
 from sim.manifests.read.builds import AT_ONCE
-from sim.manifests.read.charts import CHART_FILE, read_chart
+from sim.manifests.read.charts import CHART_FILE, DEFAULT_RELEASE, read_chart
 from sim.manifests.read.manifest_set import ManifestSet, joined
 from sim.manifests.read.paths import Found, in_namespace, read_found
+from sim.manifests.read.pipelines import helmfile_of
 from sim.manifests.read.placeholders import substituted
 from sim.manifests.read.recognising import environment_in, environment_named
 from sim.manifests.read.repository import Repository
@@ -160,9 +161,13 @@ def _plain_parts(files: Sequence[ManifestSet], root: Path, *, is_named: bool) ->
 
 def _chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) -> list[Part]:
     """Its default values are no variant where they only lie under those of its environments."""
+    charts = scope.charts
+    if charts.release == DEFAULT_RELEASE and (helmfile := helmfile_of(folder)):
+        charts = replace(charts, release=helmfile.name or charts.release)
+        namespace = namespace or helmfile.namespace
 
     def part(values: Path | None) -> Part:
-        options = replace(scope.charts, values=[values]) if values else scope.charts
+        options = replace(charts, values=[values]) if values else charts
         return Part(folder, in_namespace(read_chart(folder, options, namespace), namespace), values)
 
     default = part(None)
