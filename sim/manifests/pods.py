@@ -70,8 +70,11 @@ class Pods:
 
     def named_by_operator(self, namespace: str, name: str) -> bool:
         """Whether an object of that name may come from an operator, a Job, another unit, or what was not read."""
-        is_made = name in self._beyond.without_pods or (namespace, name) in self._made_by_jobs
+        is_made = name in self._beyond.without_pods or self.made_by_job(namespace, name)
         return is_made or self._may_be_made(namespace, name)
+
+    def made_by_job(self, namespace: str, name: str) -> bool:
+        return (namespace, name) in self._made_by_jobs
 
     @cached_property
     def _made_by_jobs(self) -> set[tuple[str, str]]:

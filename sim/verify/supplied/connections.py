@@ -82,6 +82,8 @@ class ConnectionFinder:
     def _connection(
         self, workload: Workload, container: Container, variable: str, parts: Mapping[Role, Value], address: Address
     ) -> Connection | None:
+        if address.scheme and not store_named([address.scheme.upper()]):
+            return None
         (source,) = parts.values()
         prefix = read_name(variable).prefix
         beside = {role: value for role in _BESIDE_AN_ADDRESS if (value := _beside(container, prefix, role))}
@@ -117,9 +119,8 @@ class ConnectionFinder:
         settings = self.settings.get(variable) or self.settings.get(address.host)
         if settings and settings.kind:
             return KindGuess(STORES[settings.kind])
-        if address.scheme:
-            store = store_named([address.scheme.upper()])
-            return KindGuess(store) if store else None
+        if store := store_named([address.scheme.upper()]):
+            return KindGuess(store)
         return guess_kind(clues)
 
     def _surroundings(self, workload: Workload) -> list[str]:

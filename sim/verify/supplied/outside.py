@@ -25,6 +25,8 @@ from sim.verify.supplied.names import words_of
 _TOP_LEVEL_DOMAINS = frozenset({"com", "net", "org", "io", "cloud", "internal", "local", "lan", "corp", "home"})
 """Any other name of two labels may be a Service in a namespace that the manifests lack."""
 _POD_OF_A_SERVICE = re.compile(r"([a-z0-9-]+)-\d+\.\1[a-z0-9-]*\.[a-z0-9-]+")
+_LABEL = r"[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?"
+_HOST_NAME = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
 _ANOTHER_ENTRANCE = frozenset({"READ", "READER", "READONLY", "RO", "REPLICA", "SLAVE", "STANDBY", "DIRECT", "POOLER"})
 
 
@@ -80,9 +82,11 @@ class Outside:
         """The name under which it leaves the cluster; empty if it does not."""
         host, workload = connection.address.host, connection.workload
         service = resolve(host, workload.namespace, self._services)
-        if (service and not service.external_name) or host in host_aliases(workload) or _is_local(host):
+        if (service and not service.external_name) or host in host_aliases(workload):
             return ""
         name = service.external_name.lower().removesuffix(".") if service else host
+        if _is_unusable(name):
+            return ""
         if self._settings_of(name, connection) or MADE_UP.search(name) or not self._may_be_a_service(name):
             return name
         self.unresolved.append(connection)
@@ -126,7 +130,7 @@ class Outside:
         for name, settings in self._settings.items():
             if name != name.lower() or "_" in name or any(settings is each for each in used):
                 continue
-            if any(name in server.hosts for server in self.servers) or _is_local(name):
+            if any(name in server.hosts for server in self.servers) or _is_unusable(name):
                 continue
             guess = guess_kind(Clues(prefix=(), port=settings.port, host=name))
             if not settings.kind and guess is None:
@@ -156,8 +160,10 @@ def is_address(host: str) -> bool:
     return bool(re.fullmatch(r"[\d.]+", host))
 
 
-def _is_local(host: str) -> bool:
-    """Whether it is the pod's own, or an address that no Service may have or take."""
+def _is_unusable(host: str) -> bool:
+    """Whether it is the pod's own, or a name or address that the API server would not let lead to a Service."""
+    if not _HOST_NAME.fullmatch(host):
+        return True
     if not is_address(host):
         return host in {"localhost", "true", "false", "none", "null"} or host.endswith(".localhost")
     try:

@@ -81,12 +81,13 @@ def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
 
 
 def _absent_by_design(unit: Unit, given: Given) -> Iterator[Absent]:
-    """Not a mistake, unless the settings say otherwise, and not what an operator makes of a custom resource."""
+    """Not a mistake, unless the settings say otherwise, and not what an operator or a Job of the manifests makes."""
     audited = Audited(unit.manifests)
     applied = {workload.id for workload in unit.inventory.workloads if workload.id.kind != "CronJob"}
     for absent in absent_objects(audited):
-        is_operators = audited.pods.named_after_custom_resource(absent.id.namespace, absent.id.name)
-        is_wanted = given.table_of(absent.id) is not None or not (absent.meant or is_operators)
+        where = absent.id.namespace, absent.id.name
+        is_made_here = audited.pods.named_after_custom_resource(*where) or audited.pods.made_by_job(*where)
+        is_wanted = given.table_of(absent.id) is not None or not (absent.meant or is_made_here)
         if is_wanted and any(workload.id in applied for workload, _ in absent.uses):
             yield absent
 

@@ -126,3 +126,11 @@ def test_a_node_pool_is_supplied_where_no_node_would_match(tmp_path, terms, pool
     assert titles(supplies) == pools
     if pools:
         assert terms[0][0][0] not in str(object_of(supplies, "Deployment", "web"))
+
+
+def test_what_a_job_creates_is_left_to_it(tmp_path):
+    job = deployment("setup", command=["kubectl", "create", "secret", "generic", "keys"]) | {
+        "kind": "Job",
+        "apiVersion": "batch/v1",
+    }
+    assert supplied(tmp_path, job, web(KEY="<keys/key")).inventory is None

@@ -70,6 +70,7 @@ def test_a_server_outside_is_supplied_and_its_client_needs_it(tmp_path, variable
         {"REDIS_SENTINEL_HOST": HOST},
         {"API_URL": "https://postgres.example.com"},
         {"DB_HOST": "localhost"},
+        {"DB_HOST": "orders..example.com"},
         {"DB_HOST": "127.0.0.1"},
         {"DB_HOST": "169.254.0.1"},
         {"DB_HOST": "10.96.0.10"},
