@@ -15,6 +15,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference
 from sim.manifests.read.values import entries
 from sim.result import Details, Place, Result, Rule, Severity, Step
+from sim.servers.kinds import STORES
 from sim.support.wording import counted, listed
 from sim.verify.checks.isolated.connections import canary_doubt
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named, is_shared
@@ -130,6 +131,8 @@ def _why_not_found(lookup: HostName, host: HostReference, subjects: Subjects) ->
             fix = f"Add the namespace to the host name: {name}.{service.id.created_in}."
             return _Diagnosis("the name does not resolve", Problem.NAME_NOT_FOUND, fix)
     fix = "Add a Service of that name, correct the name, or remove the variable."
+    if host.port in {store.port for store in STORES.values() if store.managed}:
+        fix += " If that server is installed apart, list it under supply.servers in sim.toml."
     is_certain = namespace == host.workload.namespace and _is_meant_as_host(host, subjects)
     return _Diagnosis("the name does not resolve", Problem.NAME_NOT_FOUND, fix, is_certain=is_certain)
 
