@@ -100,7 +100,8 @@ class Container:
 
     @property
     def is_bitnami(self) -> bool:
-        return "bitnami" in parse_image(self.image).repository
+        """A running container of a mirrored image shows it in a variable."""
+        return "bitnami" in parse_image(self.image).repository or "BITNAMI_APP_NAME" in self.variables
 
     @property
     def starts_through_a_shell(self) -> bool:

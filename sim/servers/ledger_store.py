@@ -67,6 +67,10 @@ class Filler(Protocol):
     def close(self) -> None: ...
 
 
+def _has_no_login(login: Login) -> None:
+    raise Refused(f"{login.server} has no way to try an account.", UNEXPECTED)
+
+
 def _tells_nothing(login: Login, _pod: RunningPod) -> Persistence:
     raise Refused(f"{login.server} has no way to tell where its data is.", UNEXPECTED)
 
@@ -85,6 +89,8 @@ class LedgerAccess:
     """The login leads to the monitor, with the server's account. Raises Unreachable or Refused."""
     settings: Callable[[Login], SettingValues] | None = None
     """Reads those that bear on its durability and capacity, never a secret. Raises Unreachable or Refused."""
+    log_in: Callable[[Login], object] = _has_no_login
+    """Tries the account on a server without ``settings``. It only reads. Raises Unreachable or Refused."""
     filler: Callable[[Login], Filler] | None = None
     """For a server that keeps all its data in memory."""
     persistence: Callable[[Login, RunningPod], Persistence] = _tells_nothing

@@ -16,10 +16,11 @@ from sim.servers.capacity import ConnectionLimit, KeptLog
 from sim.servers.clustering import Clustering
 from sim.servers.container import Container, Mount, Value, text_of
 from sim.servers.corrections import Corrections
+from sim.servers.inspection import Inspection
 from sim.servers.ledger_store import LedgerAccess
 from sim.servers.login import Credentials
 from sim.servers.operand import Operand
-from sim.servers.tuning import Tuning
+from sim.servers.tuning import SettingValues, Tuning
 from sim.topology.resolved_image import ResolvedImage
 
 ONLY_TLS = "it accepts only TLS connections"
@@ -175,6 +176,10 @@ class Store:
     built_in_databases: tuple[str, ...] = ()
     data_directory: Callable[[Container], DataDirectory]
     durability: Callable[[Container, Pod], Durability] = lambda _container, _pod: Durability()
+    reported_durability: Callable[[SettingValues, Pod], Durability | None] = lambda _settings, _pod: None
+    """From the settings that the running server reports. None where they do not tell."""
+    inspection: Inspection | None = None
+    """How it is recognised and asked once it runs. All that is read from a container is then only the first guess."""
     connection_limit: Callable[[Container], ConnectionLimit | None] = lambda _: None
     kept_log: Callable[[Container], KeptLog | None] = lambda _: None
     data_version: Callable[[Container], int | None] = lambda _: None

@@ -138,7 +138,7 @@ def _conclude(prepared: _Prepared, outcome: _Outcome) -> Report:
         inputs, why_no_inputs = prepared.tracker.inputs()
     saved = replace(
         prepared.saved,
-        heading=_final_heading(prepared, outcome, notes),
+        heading=_final_heading(prepared, outcome, notes, evidence),
         steps=tuple(map(_without_derived_results, outcome.runs) if evidence else outcome.runs),
         today=today,
         old=_old_side(prepared, outcome),
@@ -216,7 +216,7 @@ def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, to
         yield from prepared.comparison.notes()
 
 
-def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str]) -> Report:
+def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str], evidence: Evidence | None) -> Report:
     """The heading with what the run has added to it, redacted."""
     heading, inventory, redact = prepared.saved.heading, prepared.context.inventory, outcome.redactor.text
     replacements = prepared.context.state.replacements
@@ -225,6 +225,7 @@ def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str])
         objects=len(inventory.objects),
         workloads=len(inventory.workloads),
         workload_rows=workload_rows(inventory),
+        servers=server_rows(evidence.inventory if evidence else inventory),
         replacements=tuple(replace(replacement, reason=redact(replacement.reason)) for replacement in replacements),
         notes=tuple(map(redact, dict.fromkeys(notes))),
         interrupted=outcome.interrupted,

@@ -21,6 +21,7 @@ from sim.servers.endpoint import Endpoint
 from sim.verdict import Fidelity
 
 if TYPE_CHECKING:
+    from sim.backends.kubernetes.processes import ProcessReader
     from sim.backends.power_loss import Canary
     from sim.support.contention import Meter
 
@@ -215,6 +216,10 @@ class DrilledCluster(Protocol):
 
     def file_reader(self) -> FileReader:
         """For the files that its pods write. Raises RigError without own nodes."""
+        ...
+
+    def process_reader(self) -> ProcessReader:
+        """Without own nodes it runs commands in the pods, which takes ``may_change_workloads``."""
         ...
 
 

@@ -22,6 +22,7 @@ from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.files import NodeFiles
 from sim.backends.kubernetes.nodes.images import NodeImages
 from sim.backends.kubernetes.nodes.pods import NodePods
+from sim.backends.kubernetes.nodes.processes import NodeProcesses
 from sim.backends.kubernetes.nodes.volatile_disks import PodDisks
 from sim.backends.kubernetes.resources import NAMESPACES, PODS, Object, Resource, name_of
 from sim.backends.kubernetes.running import RunningCluster
@@ -162,3 +163,6 @@ class OwnCluster:
 
     def file_reader(self) -> NodeFiles:
         return NodeFiles(Nodes(self._client, self._running.cluster).output_of)
+
+    def process_reader(self) -> NodeProcesses:
+        return NodeProcesses(Nodes(self._client, self._running.cluster).output_of)

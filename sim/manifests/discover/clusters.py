@@ -67,7 +67,7 @@ class Written:
 
 
 def clusters_of(inventory: Inventory) -> list[Cluster]:
-    """Those with two pods or more, as far as their settings show it."""
+    """Those with two pods or more, as far as their settings or their running pods show it."""
     servers = [each for each in inventory.servers if each.workload.replicas and each.store.ledger]
     texts = {each.workload.id: _text_of(each.workload, inventory) for each in servers}
     followed = {each.workload.id: _followed(each, texts[each.workload.id], inventory) for each in servers}
@@ -78,7 +78,7 @@ def clusters_of(inventory: Inventory) -> list[Cluster]:
         if any(each.workload in (followed[known] or ()) for each in alike):
             continue
         followers = tuple(each for each in alike if server.workload in (followed[each.workload.id] or ()))
-        has_own_replicas = server.workload.replicas > 1 and followed[known] is not None
+        has_own_replicas = server.workload.replicas > 1 and (followed[known] is not None or server.has_own_replicas)
         has_peers = bool(followers) or server.workload.replicas > 1
         manages = any(_matches(own.manages_itself, texts[each.workload.id]) for each in (server, *followers))
         if followers or has_own_replicas or (has_peers and manages):

@@ -6,9 +6,10 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
-from sim.manifests.discover.containers import at
+from sim.manifests.discover.containers import Sources, at
 from sim.manifests.discover.hosts import host_references
 from sim.manifests.discover.model import HostReference, Server, Service, Workload
+from sim.manifests.discover.observed import Observed, corrected_servers
 from sim.manifests.discover.operated import operated_servers
 from sim.manifests.discover.secrets import secret_values
 from sim.manifests.discover.servers import servers_of
@@ -37,6 +38,8 @@ class Inventory:
     locator: Locator
     operated: tuple[Server, ...] = ()
     beyond: Beyond = field(default_factory=Beyond)
+    observed: tuple[Observed, ...] = field(default=(), repr=False)
+    """What the running servers have shown. ``servers`` have it already."""
 
     @property
     def stateful(self) -> tuple[Server, ...]:
@@ -65,7 +68,15 @@ class Inventory:
             ): each
             for each in more
         }
-        return replace(discover(self.objects | added, self.locator), beyond=self.beyond)
+        return replace(discover(self.objects | added, self.locator), beyond=self.beyond).with_observed(self.observed)
+
+    def with_observed(self, more: Iterable[Observed]) -> Inventory:
+        """With its servers as they run. A later observation of a container replaces an earlier one."""
+        observed = tuple({(seen.workload, seen.container): seen for seen in (*self.observed, *more)}.values())
+        if not observed:
+            return self
+        servers = corrected_servers(self.servers, observed, self.workloads, self.services, Sources(self.objects))
+        return replace(self, servers=servers, observed=observed)
 
 
 def discover(objects: Objects, locator: Locator = lambda _known, _path: NOWHERE) -> Inventory:

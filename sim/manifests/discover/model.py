@@ -124,6 +124,10 @@ class Server:
     """It is not root, and its pod has no ``fsGroup`` with which it could write to a new disk."""
     evicts_without_log: bool = False
     """Its settings let it evict any entry, and it keeps no log of its writes."""
+    asks_no_password: bool | None = None
+    """What the running server has shown, if its manifests do not say the same."""
+    has_own_replicas: bool = False
+    """Some of its running pods have said that they replicate another."""
 
     @property
     def store(self) -> Store:

@@ -76,6 +76,9 @@ def _two_signs(container: Container, store: Store, named: Sequence[str]) -> str:
 def _data_volume(container: Container, store: Store) -> str:
     """Not one at /data, where any program may have one."""
     directory = store.data_directory(container)
+    is_moved = store.data_directory_variable in container.variables
+    if is_moved and (above := container.mount_over(directory.path)):
+        return above.path
     own = {directory.path, directory.image_volume} - {"/data"}
     return next((each.path for each in container.mounts if each.path in own), "")
 

@@ -26,15 +26,13 @@ def servers_of(workload: Workload, services: Sequence[Service]) -> Iterator[Serv
     for found, container in sorted(recognised, key=lambda each: not each[0].by_image):
         if found.store.kind not in seen:
             seen.add(found.store.kind)
-            yield _server(found, workload, container, services)
+            yield server_in(found, workload, container, services)
 
 
-def _server(found: Recognition, workload: Workload, container: Container, services: Sequence[Service]) -> Server:
+def server_in(found: Recognition, workload: Workload, container: Container, services: Sequence[Service]) -> Server:
+    """The server as its manifests describe it."""
     store = found.store
     listener, port_is_guess = _listener(found, container)
-    of_all_pods = (each for each in services if not each.selects_one_pod)
-    leading = [each for each in of_all_pods if any(own.target_in(workload) == listener.port for own in each.ports)]
-    leading.sort(key=lambda each: (each.headless, each.id.name != workload.name, each.id.name))
     directory = store.data_directory(container)
     if not found.by_image:
         directory = replace(directory, image_volume="", is_guess=True)
@@ -47,7 +45,7 @@ def _server(found: Recognition, workload: Workload, container: Container, servic
         workload=workload,
         container=container,
         port=listener.port,
-        services=tuple(leading),
+        services=services_leading_to(workload, listener.port, services),
         credentials=store.credentials(container),
         data_path=directory.path,
         data=data,
@@ -61,6 +59,13 @@ def _server(found: Recognition, workload: Workload, container: Container, servic
         lacks_fs_group=_lacks_fs_group(store, workload, container),
         evicts_without_log=_evicts_without_log(store, container),
     )
+
+
+def services_leading_to(workload: Workload, port: int, services: Sequence[Service]) -> tuple[Service, ...]:
+    """Those of its Services that lead to that port of all its pods, the most usual first."""
+    of_all_pods = (each for each in services if not each.selects_one_pod)
+    leading = [each for each in of_all_pods if any(own.target_in(workload) == port for own in each.ports)]
+    return tuple(sorted(leading, key=lambda each: (each.headless, each.id.name != workload.name, each.id.name)))
 
 
 def _lacks_fs_group(store: Store, workload: Workload, container: Container) -> bool:

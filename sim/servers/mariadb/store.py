@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
-from sim.servers.container import Container
+from sim.servers.container import Container, parse_image
 from sim.servers.mariadb import capacity
 from sim.servers.mysql import store as mysql
 from sim.servers.mysql import tuning
+from sim.servers.mysql.inspection import INSPECTION
 from sim.servers.mysql.plan import DATA_PATH
 from sim.servers.store import DataDirectory, ImageRecipe, Listener, Operator, directory_of, listener_at
 from sim.servers.tuning import SettingValues
+from sim.topology.resolved_image import ResolvedImage
 
 _OF_MYSQL = Path(mysql.__file__).with_name("official")
+_WITHOUT_MYSQL_NAMES_SINCE = 11
 
 
 def _listener(container: Container) -> Listener | None:
@@ -30,6 +34,14 @@ def _configured(container: Container) -> SettingValues:
     return {"sync_binlog": "0", **tuning.configured(container, logs_by_default=False)}
 
 
+def _layout_arguments(build: ResolvedImage, reference: str) -> Mapping[str, str]:
+    """The build that stands in for another program's image, such as MySQL's, keeps that program's names."""
+    image = parse_image(reference)
+    major = int(image.line.partition(".")[0] or _WITHOUT_MYSQL_NAMES_SINCE)
+    lacks_names = image.name == "mariadb" and major >= _WITHOUT_MYSQL_NAMES_SINCE and not reference.startswith("sim/")
+    return {**mysql.layout_arguments(build, reference), "MYSQL_NAMES": "no" if lacks_names else "yes"}
+
+
 STORE = replace(
     mysql.STORE,
     name="mariadb",
@@ -43,6 +55,7 @@ STORE = replace(
     listener=_listener,
     credentials=lambda container: mysql.credentials(container, ("MARIADB", "MYSQL")),
     data_directory=_data_directory,
+    inspection=replace(INSPECTION, programs=("mariadbd", *INSPECTION.programs), is_server=lambda _: True),
     kept_log=capacity.kept_log,
     tuning=replace(tuning.TUNING, configured=_configured),
     image=ImageRecipe(
@@ -50,7 +63,7 @@ STORE = replace(
         "mariadb",
         ("mariadb",),
         Path(__file__).with_name("official"),
-        mysql.layout_arguments,
+        _layout_arguments,
         borrowed=tuple(_OF_MYSQL / name for name in ("docker-entrypoint.sh", "initialise.sh", "my.cnf")),
     ),
 )

@@ -12,6 +12,7 @@ from sim.servers.login import Credentials
 from sim.servers.mysql import capacity
 from sim.servers.mysql.clustering import CLUSTERING
 from sim.servers.mysql.corrections import CORRECTIONS
+from sim.servers.mysql.inspection import INSPECTION
 from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
 from sim.servers.mysql.tuning import FLUSH, TUNING
 from sim.servers.store import (
@@ -28,6 +29,7 @@ from sim.servers.store import (
     directory_of,
     listener_at,
 )
+from sim.servers.tuning import SettingValues
 from sim.topology.resolved_image import ResolvedImage
 
 
@@ -42,7 +44,8 @@ def credentials(container: Container, prefixes: tuple[str, ...] = ("MYSQL", "MAR
         variable("USER"),
         variable("PASSWORD"),
         variable("DATABASE"),
-        variable("ROOT_PASSWORD", default="" if empty else None),
+        # A replica gets its accounts from its primary.
+        variable("ROOT_PASSWORD") or variable("MASTER_ROOT_PASSWORD", default="" if empty else None),
         (variable("ROOT_USER") if container.is_bitnami else None) or Value("root"),
         root_from_anywhere=text_of(variable("ROOT_HOST", default="%")) == "%",
     )
@@ -61,8 +64,8 @@ def _data_directory(container: Container) -> DataDirectory:
     return directory_of(container, given, usual, ("/bitnami/mysql/data",))
 
 
-def _durability(container: Container, _pod: Pod) -> Durability:
-    if TUNING.configured(container).get(FLUSH) != "0":
+def _durability(settings: SettingValues, _pod: Pod) -> Durability:
+    if settings.get(FLUSH) != "0":
         return Durability()
     why = "with innodb_flush_log_at_trx_commit=0 a commit is acknowledged before it is written"
     return Durability(lost_in_crash=Setting(why, "Set innodb_flush_log_at_trx_commit to 1."))
@@ -100,7 +103,9 @@ STORE = Store(
     credentials=credentials,
     built_in_databases=("mysql",),
     data_directory=_data_directory,
-    durability=_durability,
+    durability=lambda container, pod: _durability(TUNING.configured(container), pod),
+    reported_durability=_durability,
+    inspection=INSPECTION,
     connection_limit=capacity.connection_limit,
     kept_log=capacity.kept_log,
     keeps_accounts=True,

@@ -76,5 +76,9 @@ def _persistence(login: Login, pod: RunningPod) -> Persistence:
 
 
 LEDGER = LedgerAccess(
-    _Ledger, lambda refusal: refusal.code not in _ABOUT_THE_SESSION, persistence=_persistence, usage=USAGE
+    open=_Ledger,
+    shows_damage=lambda refusal: refusal.code not in _ABOUT_THE_SESSION,
+    log_in=lambda login: s3_server(login).buckets(),
+    persistence=_persistence,
+    usage=USAGE,
 )

@@ -7,6 +7,8 @@ from pathlib import Path
 
 from sim.servers.container import Container, Value, text_of
 from sim.servers.login import Credentials
+from sim.servers.object_store import seaweedfs
+from sim.servers.object_store.inspection import INSPECTION
 from sim.servers.object_store.plan import DATA_PATH
 from sim.servers.store import (
     ONLY_TLS,
@@ -28,6 +30,8 @@ _DRIVE = re.compile(r"\bserver\s+(?:--\S+\s+(?:[^/\s]\S*\s+)?)*(?:https?://[^/\s
 
 
 def _listener(container: Container) -> Listener | None:
+    if seaweedfs.is_seaweedfs(container):
+        return seaweedfs.listener(container)
     given = listener_at(container.option("address") or container.variable("MINIO_API_PORT_NUMBER", "MINIO_ADDRESS"))
     certified = any(each.path.endswith("/certs") and each.kind in {"secret", "projected"} for each in container.mounts)
     if certified or text_of(container.variable("MINIO_SCHEME")) == "https":
@@ -36,6 +40,8 @@ def _listener(container: Container) -> Listener | None:
 
 
 def _credentials(container: Container) -> Credentials:
+    if seaweedfs.is_seaweedfs(container) and (identity := seaweedfs.credentials(container)):
+        return identity
     user, password = ("minio", "miniosecret") if container.is_bitnami else ("minioadmin", "minioadmin")
     return Credentials(
         container.variable("MINIO_ROOT_USER", "MINIO_ACCESS_KEY", "ROOT_ACCESS_KEY", default=user),
@@ -74,6 +80,7 @@ STORE = Store(
     listener=_listener,
     credentials=_credentials,
     data_directory=_data_directory,
+    inspection=INSPECTION,
     tuning=Tuning(lambda _: {}, lambda _: (_RENAMES,)),
     ledger=Ledger(__package__, "objects", "uploads", f"the bucket {SCRATCH_BUCKET}"),
     # Manifests run MinIO's own command line, which the single store's stand-in does not have.

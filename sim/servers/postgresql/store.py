@@ -13,6 +13,7 @@ from sim.servers.postgresql import capacity
 from sim.servers.postgresql.capacity import parameter
 from sim.servers.postgresql.clustering import CLUSTERING
 from sim.servers.postgresql.corrections import CORRECTIONS
+from sim.servers.postgresql.inspection import INSPECTION, SUPERUSER
 from sim.servers.postgresql.layout import HOME, major_version, official_directory, refused_mount
 from sim.servers.postgresql.tuning import TUNING
 from sim.servers.store import (
@@ -28,10 +29,8 @@ from sim.servers.store import (
     directory_of,
     listener_at,
 )
-from sim.servers.tuning import is_off
+from sim.servers.tuning import SettingValues, is_off
 from sim.topology.resolved_image import ResolvedImage
-
-_SUPERUSER = "postgres"
 
 
 def _listener(container: Container) -> Listener | None:
@@ -41,7 +40,7 @@ def _listener(container: Container) -> Listener | None:
 
 
 def _credentials(container: Container) -> Credentials:
-    user = container.variable("POSTGRES_USER", "POSTGRESQL_USERNAME", "POSTGRESQL_USER") or Value(_SUPERUSER)
+    user = container.variable("POSTGRES_USER", "POSTGRESQL_USERNAME", "POSTGRESQL_USER") or Value(SUPERUSER)
     password = container.variable("POSTGRES_PASSWORD", "POSTGRESQL_PASSWORD")
     database = container.variable("POSTGRES_DB", "POSTGRES_DATABASE", "POSTGRESQL_DATABASE", "POSTGRESQL_DB")
     trusts = text_of(container.variable("POSTGRES_HOST_AUTH_METHOD")) == "trust"
@@ -50,8 +49,8 @@ def _credentials(container: Container) -> Credentials:
     if not container.is_bitnami:  # the official image makes that user the superuser, with a database of the same name
         return Credentials(user, password, database or user, password, user, asks_no_password=trusts)
     own = container.variable("POSTGRES_POSTGRES_PASSWORD", "POSTGRESQL_POSTGRES_PASSWORD")
-    root_password = password if user.text == _SUPERUSER else own
-    return Credentials(user, password, database, root_password, Value(_SUPERUSER), asks_no_password=trusts)
+    root_password = password if user.text == SUPERUSER else own
+    return Credentials(user, password, database, root_password, Value(SUPERUSER), asks_no_password=trusts)
 
 
 def _data_directory(container: Container) -> DataDirectory:
@@ -60,8 +59,8 @@ def _data_directory(container: Container) -> DataDirectory:
     return directory_of(container, given, usual, ("/bitnami/postgresql/data",))
 
 
-def _durability(container: Container, _pod: Pod) -> Durability:
-    if not is_off(text_of(parameter(container, "synchronous_commit"))):
+def _durability(settings: SettingValues, _pod: Pod) -> Durability:
+    if not is_off(settings.get("synchronous_commit", "on")):
         return Durability()
     why = "with synchronous_commit=off a commit is acknowledged before it is written"
     return Durability(lost_in_crash=Setting(why, "Set synchronous_commit to on."))
@@ -89,9 +88,11 @@ STORE = Store(
     ),
     listener=_listener,
     credentials=_credentials,
-    built_in_databases=(_SUPERUSER, "template1"),
+    built_in_databases=(SUPERUSER, "template1"),
     data_directory=_data_directory,
-    durability=_durability,
+    durability=lambda container, pod: _durability(TUNING.configured(container), pod),
+    reported_durability=_durability,
+    inspection=INSPECTION,
     connection_limit=capacity.connection_limit,
     kept_log=capacity.kept_log,
     data_version=lambda container: major_version(container.image),

@@ -8,7 +8,7 @@ from sim.servers.container import text_of
 from sim.servers.ledger_store import SCRATCH, LedgerAccess, LedgerStore
 from sim.servers.login import Login
 from sim.servers.persistence import Persistence, RunningPod
-from sim.servers.rabbitmq.amqp import AmqpLogin, dial
+from sim.servers.rabbitmq.amqp import AmqpLink, AmqpLogin, dial
 from sim.servers.rabbitmq.ledger_store import QueueLedgerStore
 from sim.servers.rabbitmq.persistence import read_persistence
 from sim.servers.rabbitmq.usage import USAGE, get_from_api
@@ -19,15 +19,14 @@ _DIAL_S = 5.0
 """A handshake takes several round trips, each through the API server's port-forward."""
 
 
-def _open(login: Login, name: str) -> LedgerStore:
+def _dial(login: Login, wait_s: float = _DIAL_S) -> AmqpLink:
     account = login.account
     amqp = AmqpLogin(text_of(account.user), text_of(account.password), text_of(account.database) or "/")
-    return QueueLedgerStore(
-        f"{SCRATCH}_{name}",
-        login.queue_type or "quorum",
-        lambda wait_s: dial(login.server, login.route(), amqp, max(wait_s, _DIAL_S)),
-        login.clock,
-    )
+    return dial(login.server, login.route(), amqp, max(wait_s, _DIAL_S))
+
+
+def _open(login: Login, name: str) -> LedgerStore:
+    return QueueLedgerStore(f"{SCRATCH}_{name}", login.queue_type or "quorum", partial(_dial, login), login.clock)
 
 
 def _persistence(login: Login, pod: RunningPod) -> Persistence:
@@ -36,5 +35,9 @@ def _persistence(login: Login, pod: RunningPod) -> Persistence:
 
 
 LEDGER = LedgerAccess(
-    _open, lambda refusal: refusal.code not in _ABOUT_THE_SESSION, persistence=_persistence, usage=USAGE
+    open=_open,
+    shows_damage=lambda refusal: refusal.code not in _ABOUT_THE_SESSION,
+    log_in=lambda login: _dial(login).close(),
+    persistence=_persistence,
+    usage=USAGE,
 )

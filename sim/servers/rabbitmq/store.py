@@ -15,6 +15,7 @@ from sim.servers.rabbitmq import capacity
 from sim.servers.rabbitmq.cluster_operator import OPERAND
 from sim.servers.rabbitmq.clustering import CLUSTERING
 from sim.servers.rabbitmq.corrections import CORRECTIONS
+from sim.servers.rabbitmq.inspection import INSPECTION
 from sim.servers.store import (
     ONLY_TLS,
     DataDirectory,
@@ -106,6 +107,7 @@ STORE = Store(
     credentials=_credentials,
     data_directory=_data_directory,
     durability=_durability,
+    inspection=INSPECTION,
     connection_limit=capacity.connection_limit,
     kept_log=capacity.kept_log,
     keeps_accounts=True,

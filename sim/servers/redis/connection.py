@@ -9,6 +9,7 @@ from sim.errors import SimError
 from sim.servers.container import text_of
 from sim.servers.login import Login
 from sim.servers.redis.client import client_of, map_driver_errors
+from sim.servers.redis.inspection import DEFAULT_USER
 
 
 class Connection:
@@ -23,11 +24,17 @@ class Connection:
         try:
             with map_driver_errors(self._login.server):
                 if self._client is None:
-                    self._client = client_of(self._login.route(), text_of(self._login.account.password) or None)
+                    self._client = self._connect()
                 return work(self._client)
         except SimError:
             self.close()
             raise
+
+    def _connect(self) -> Any:
+        """The default user is not named, since Redis 5 knows no users."""
+        account = self._login.account
+        user, password = text_of(account.user), text_of(account.password) or None
+        return client_of(self._login.route(), password, user if password and user not in {"", DEFAULT_USER} else None)
 
     def ask_all(self, commands: Sequence[Sequence[object]]) -> list[Any]:
         """The replies as they were sent, in bytes and in one round trip. None for a command that Redis rejects."""

@@ -51,7 +51,9 @@ class Directives:
 
 
 def is_official(container: Container) -> bool:
-    return parse_image(container.image).repository.removeprefix("docker.io/") in {"redis", "library/redis"}
+    """Also from a registry that mirrors the Docker Official Images."""
+    repository = parse_image(container.image).repository.removeprefix("docker.io/")
+    return repository == "redis" or f"/{repository}".endswith("/library/redis")
 
 
 def directives_of(container: Container) -> Directives:

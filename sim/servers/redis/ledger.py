@@ -102,6 +102,7 @@ def _settings(login: Login) -> SettingValues:
     """Reads most of them from INFO, since many servers have CONFIG disabled."""
     with closing(Connection(login)) as connection:
         info = connection.ask(methodcaller("info"))
+        persistence.require_data_server(info)
         settings = {name: str(info[key]) for name, key in _IN_INFO.items() if key in info}
         settings["appendonly"] = "yes" if info.get("aof_enabled") else "no"
         with suppress(Refused):

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from pathlib import Path
 
-from sim.servers.container import Container, text_of
+from sim.servers.container import Container, parse_image, text_of
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
 from sim.servers.redis import capacity
 from sim.servers.redis.clustering import CLUSTERING, PORT, SENTINEL_PORT, is_sentinel
 from sim.servers.redis.corrections import CORRECTIONS
 from sim.servers.redis.directives import APPEND_ONLY_FIX, directives_of, is_official
+from sim.servers.redis.inspection import INSPECTION, reported_durability
 from sim.servers.redis.tuning import TUNING
 from sim.servers.store import (
     ONLY_TLS,
@@ -28,6 +30,7 @@ from sim.servers.store import (
     directory_of,
     listener_at,
 )
+from sim.servers.tuning import with_all_flags
 
 DATA_PATH = "/data"
 EVERYSEC_LOSS_S = 2.0
@@ -37,9 +40,21 @@ It syncs once a second, but while one sync is in progress it delays further writ
 (``flushAppendOnlyFile`` in its ``src/aof.c``).
 """
 _MAY_SET_A_PASSWORD = re.compile(r"^[^#\n]*(?:requirepass|aclfile)|(?:^\s*|--)(?:user|include)\s", re.MULTILINE)
+_OF_A_SENTINEL = re.compile(r"^[ \t]*sentinel[ \t]+monitor\b", re.MULTILINE)
+
+
+def _as_the_server_reads(container: Container) -> Container:
+    """With the flags in its variables, and without a Sentinel's file that is mounted beside its own."""
+    files = {
+        path: file
+        for path, file in container.files.items()
+        if not (path.endswith(".conf") and _OF_A_SENTINEL.search(text_of(file)))
+    }
+    return replace(with_all_flags(container), files=files)
 
 
 def _listener(container: Container) -> Listener | None:
+    container = _as_the_server_reads(container)
     port = container.configured("port") or container.variable("REDIS_PORT_NUMBER")
     tls_port = container.configured("tls-port") or container.variable("REDIS_TLS_PORT_NUMBER", "REDIS_TLS_PORT")
     if text_of(port) == "0" or text_of(container.variable("REDIS_TLS_ENABLED")) in {"yes", "true"}:
@@ -52,12 +67,16 @@ def _settings(container: Container) -> str:
 
 
 def _credentials(container: Container) -> Credentials:
-    # The official image ignores REDIS_PASSWORD; images that start through a script of their own read it.
+    # The official images ignore REDIS_PASSWORD; images that start through a script of their own read it.
     direct = any("-server" in text_of(word) or text_of(word).startswith("--") for word in container.words)
-    ignored = direct or (is_official(container) and not container.words)
+    is_valkey = f"/{parse_image(container.image).repository}".endswith("/valkey/valkey")
+    ignored = direct or ((is_official(container) or is_valkey) and not container.words)
+    container = _as_the_server_reads(container)
     password = (
         container.configured("requirepass")
         or (None if ignored else container.variable("REDIS_PASSWORD", "VALKEY_PASSWORD"))
+        # Its probes log in with the password that a script or an init container writes into its configuration.
+        or (container.variable("REDISCLI_AUTH", "VALKEYCLI_AUTH") if container.has_unread_settings else None)
         or next((file for file in container.files.values() if file.text is None and file.from_secret), None)
     )
     hidden = container.has_unread_settings or _MAY_SET_A_PASSWORD.search(_settings(container))
@@ -66,7 +85,8 @@ def _credentials(container: Container) -> Credentials:
 
 def _data_directory(container: Container) -> DataDirectory:
     bitnami = ("/bitnami/redis/data", "/bitnami/valkey/data", DATA_PATH)
-    return directory_of(container, container.configured("dir"), DataDirectory(DATA_PATH, DATA_PATH), bitnami)
+    given = _as_the_server_reads(container).configured("dir")
+    return directory_of(container, given, DataDirectory(DATA_PATH, DATA_PATH), bitnami)
 
 
 def _durability(container: Container, pod: Pod) -> Durability:
@@ -121,6 +141,8 @@ STORE = Store(
     credentials=_credentials,
     data_directory=_data_directory,
     durability=_durability,
+    reported_durability=reported_durability,
+    inspection=INSPECTION,
     connection_limit=capacity.connection_limit,
     kept_log=capacity.kept_log,
     tuning=TUNING,

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from http import HTTPStatus
 
 from sim.history import Observation
+from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, Workload
 from sim.support.wording import some
@@ -23,7 +24,9 @@ _Shown = tuple[Basis, str]
 
 def applications_in(observations: Sequence[Observation], inventory: Inventory) -> dict[str, Application]:
     """Each application that ran its own program. Empty for the history of a release that did not record which."""
-    starts = [start for start in Start.all_in(observations) if start.is_application]
+    # A server that only its process has revealed was started as an application.
+    servers = {str(server.workload.id) for server in inventory.servers if not is_program(server.workload, inventory)}
+    starts = [start for start in Start.all_in(observations) if start.is_application and start.target not in servers]
     if not starts:
         return {}
     work = _Work(observations, inventory)

@@ -30,6 +30,7 @@ from sim.verify.checks.survives.full_stop import judge_full_stop
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.checks.survives.logins import judge_logins
 from sim.verify.checks.survives.memory import judge_memory
+from sim.verify.checks.survives.open_servers import judge_open_servers
 from sim.verify.checks.survives.partition import judge_partition
 from sim.verify.checks.survives.power_loss import judge_power_loss
 from sim.verify.checks.survives.queues import judge_queues
@@ -64,7 +65,7 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_memory,
 )
 """The checks of step 5. Each gets what all drills have recorded, and how the workloads started."""
-_CHECKS_OF_OWN_USE = (judge_logins, judge_journeys)
+_CHECKS_OF_OWN_USE = (judge_logins, judge_journeys, judge_open_servers)
 """Their results say nothing of another workload of the same shape, which has other accounts and other writes."""
 
 

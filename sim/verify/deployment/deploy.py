@@ -24,6 +24,7 @@ from sim.verify.deployment.applying import Manifests
 from sim.verify.deployment.cluster_source import drilled_cluster
 from sim.verify.deployment.confinement import Confinement, confine, why_not_applied, with_applied_labels
 from sim.verify.deployment.image_supply import supply_for
+from sim.verify.deployment.inspection import inspect_servers
 from sim.verify.deployment.placement import crowd_one_node
 from sim.verify.deployment.readiness_delays import shorten_delays
 from sim.verify.deployment.reuse import Earlier, mark_inputs
@@ -71,6 +72,8 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         else:
             _find_existing(context, platform)
         try_services(platform)
+        if cluster.capabilities.deploys_workloads:
+            inspect_servers(platform, state.secrets)
         yield platform
         context.say("cleaning up")
 

@@ -17,7 +17,8 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import secrets_of
 from sim.verify.context import Verification
 from sim.verify.deployment.applying import Manifests
-from sim.verify.deployment.start_record import closed_port, record_start
+from sim.verify.deployment.inspection import PortFinder
+from sim.verify.deployment.start_record import record_start
 from sim.verify.events import operations as ops
 
 _JOB_DELETION_TIMEOUT_S = 120.0
@@ -37,6 +38,7 @@ class Startup:
     """With ``--since``, the workloads that nothing seems to need, and what would run in them."""
     _ready_s: dict[ObjectId, float] = field(default_factory=dict)
     _relay_admitted_to: set[str] = field(default_factory=set)
+    _ports: PortFinder = field(default_factory=PortFinder)
 
     def apply_and_wait(self) -> None:
         platform, manifests = self.platform, self.manifests
@@ -131,7 +133,7 @@ class Startup:
         platform, earlier = self.platform, self.manifests.earlier
         self.manifests.require_one_interface(workload)
         is_current = earlier is None or earlier.has_rolled_out(workload)
-        if is_current and platform.view.is_complete(workload) and not closed_port(platform, workload):
+        if is_current and platform.view.is_complete(workload) and self._ports.is_listening(platform, workload):
             self._ready_s.setdefault(workload.id, platform.recorder.clock.now_s())
             return True
         return False

@@ -57,6 +57,7 @@ def upgrade_over_old_data(old: Verification, new: Verification, released: Invent
     adapted = adapt(released, supply_for(new, before.cluster, released))
     mark_hidden_changes(old.inventory, released, adapted.objects, always_reload=is_proof)
     inventory = released.with_objects(_operators_secrets(before, (old.inventory, released)))
+    inventory = inventory.with_observed(fresh.inventory.observed)
     after = replace(before, inventory=inventory, provided=adapted.provided, say=new.say, recorder=recorder)
     fresh_start = fresh.recorder.observations(ops.STARTS)
     rejected = {rejection.target for rejection in only(fresh_start, ops.APPLY)}

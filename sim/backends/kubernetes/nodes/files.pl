@@ -1,11 +1,12 @@
 # Lists or reads the files of running containers. It runs on a node, whose only language with a chroot of its own is
 # Perl: after that call no link of a container leads out of it.
 #
-# Arguments: the runtime's task directory, "list" or "read", a limit, and then "ID PATH PATH ..." for each container.
+# Arguments: the runtime's task directory, a verb of %VERBS, a limit, and then "ID PATH PATH ..." for each container.
 # Paths are percent-encoded both ways. The answer for a container is between the lines "begin ID" and "end".
 use strict;
 use warnings;
 use Fcntl qw(O_RDONLY O_NOFOLLOW O_NONBLOCK);
+use File::Glob qw(bsd_glob);
 
 my ($tasks, $verb, $limit, @requests) = @ARGV;
 my ($HEAD_BYTES, $WAL_HEADER_BYTES, $READ_ATTEMPTS) = (20, 32, 8);
@@ -17,9 +18,9 @@ sub is_within { my ($path, $directory) = @_; $directory eq '/' || index("$path/"
 
 # Up to that many bytes of a regular file; undef if it is none.
 sub content {
-    my ($path, $max_bytes) = @_;
-    return undef unless lstat($path) && -f _;
-    sysopen(my $file, $path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK) or return undef;
+    my ($path, $max_bytes, $follows_link) = @_;
+    return undef unless ($follows_link ? stat $path : lstat $path) && -f _;
+    sysopen(my $file, $path, O_RDONLY | O_NONBLOCK | ($follows_link ? 0 : O_NOFOLLOW)) or return undef;
     my $data = '';
     while ((my $left = $max_bytes - length $data) > 0) {
         my $count = sysread $file, $data, $left < 2**20 ? $left : 2**20, length $data;
@@ -111,13 +112,25 @@ sub read_files {
     return inside("/proc/$pid/root", sub { print_snapshot($_) for @paths; 1 });
 }
 
+sub print_start {
+    my ($path) = @_;
+    my $data = content($path, $limit, 1) // return;
+    print 'data ', encoded($path), ' ', length($data), "\n", $data;
+}
+
+sub match_files {
+    my ($pid, @patterns) = @_;
+    return inside("/proc/$pid/root", sub { print_start($_) for map { bsd_glob($_, 0) } @patterns; 1 });
+}
+
+my %VERBS = (list => \&list_files, read => \&read_files, match => \&match_files);
 binmode STDOUT;
 for my $request (@requests) {
     my ($id, @paths) = map { decoded($_) } split / /, $request;
     my ($pid) = (content("$tasks/$id/init.pid", 16) // '') =~ /(\d+)/ or next;
     next unless readlink "/proc/$pid/root";
     print "begin $id\n";
-    my $is_complete = $verb eq 'list' ? list_files($pid, @paths) : read_files($pid, @paths);
+    my $is_complete = $VERBS{$verb}->($pid, @paths);
     # The volumes of a container that has ended meanwhile look empty.
     print "\nend\n" if $is_complete && readlink "/proc/$pid/root";
 }

@@ -19,7 +19,7 @@ from sim.errors import RigError
 Run = Callable[..., bytes]
 """A node's name and a command → its standard output."""
 
-_TASKS = "/run/containerd/io.containerd.runtime.v2.task/k8s.io"
+TASKS = "/run/containerd/io.containerd.runtime.v2.task/k8s.io"
 _MAX_FILES_OF_A_MOUNT = 50_000
 _MAX_ARGUMENT_BYTES = 100_000
 _MAX_COMMAND_BYTES = 1_000_000
@@ -30,7 +30,7 @@ _MIN_TIMEOUT_S = 0.1
 class NodeFiles:
     """See :class:`sim.backends.kubernetes.written_files.FileReader`."""
 
-    def __init__(self, run: Run, tasks: str = _TASKS) -> None:
+    def __init__(self, run: Run, tasks: str = TASKS) -> None:
         self._run = run
         self._tasks = tasks
 
@@ -50,6 +50,13 @@ class NodeFiles:
             for container_id, read in _contents_in(output):
                 contents[container_id] |= read
         return {container: contents[container.id] for container in paths}
+
+    def match_files(
+        self, container: NodeContainer, patterns: Sequence[str], max_bytes: int, timeout_s: float
+    ) -> Mapping[str, bytes]:
+        """The start of each file that a glob pattern matches, also in the image and behind a link. Raises RigError."""
+        outputs = self._ask("match", max_bytes, {container: patterns}, timeout_s)
+        return {path: data for output in outputs for _, read in _contents_in(output) for path, data in read.items()}
 
     def _ask(
         self, verb: str, limit: int, paths: Mapping[NodeContainer, Sequence[str]], timeout_s: float

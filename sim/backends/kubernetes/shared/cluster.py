@@ -15,6 +15,7 @@ from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.drilled import ON_EXISTING_WORKLOADS, KeptCluster, Provided, Undo, Work, is_stand_in
 from sim.backends.kubernetes.permissions import RBAC, Disruption
 from sim.backends.kubernetes.probing import own_pods
+from sim.backends.kubernetes.processes import ShellProcesses
 from sim.backends.kubernetes.resources import (
     NAMESPACES,
     NETWORK_POLICIES,
@@ -111,6 +112,9 @@ class SharedCluster:
 
     def file_reader(self) -> NoReturn:
         raise RigError("sim does not read the files of pods in your cluster.")
+
+    def process_reader(self) -> ShellProcesses:
+        return ShellProcesses(self.api)
 
 
 @contextmanager

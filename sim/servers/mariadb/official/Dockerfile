@@ -14,6 +14,13 @@ RUN chmod 755 /usr/local/bin/*.sh && rm -rf /etc/mysql \
  && install -d -o mysql -g mysql -m 750 /usr/share/mysql-initialised \
  && setpriv --reuid=mysql --regid=mysql --init-groups initialise.sh /usr/share/mysql-initialised \
  && chmod -R a+rX /usr/share/mysql-initialised
+# From 11.0 on the official image has no program named mysql*. The scripts that are shared with MySQL use the new names.
+ARG MYSQL_NAMES
+RUN [ "$MYSQL_NAMES" = yes ] || { cd /usr/local/bin \
+ && sed -i -E 's/\bmysqld\b/mariadbd/g; s/ mysql --protocol/ mariadb --protocol/' \
+      mysql-docker-entrypoint.sh initialise.sh \
+ && sed -i '/set -- mysqld/d' docker-entrypoint.sh \
+ && find /usr/bin /usr/sbin /usr/local/bin -name 'mysql*' ! -name '*.sh' -delete; }
 ARG IGNORED_FLAG
 ENV SIM_IGNORED_FLAG=${IGNORED_FLAG}
 EXPOSE 3306
