@@ -74,6 +74,7 @@ def test_mariadb_sets_a_database_up_and_its_connection_limit_is_no_damage():
             == "2"
         )
         assert _user_of_server(server) == "999"
+        assert _answer(server, "sh", "-c", "which mysql mysqld mysqladmin mysqldump || true") == ""
 
 
 @pytest.mark.parametrize(

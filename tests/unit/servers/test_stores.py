@@ -188,3 +188,57 @@ def test_a_rate_is_listed_only_for_the_server_that_was_measured():
     (result,) = judge_fast(history, inventory_of(one, twin))
     assert result.subject == subject(one)
     assert "not measured, with the same image, settings and limits: twin" in result.evidence
+
+
+def test_the_port_in_a_sentinels_file_is_not_that_of_the_redis_beside_it():
+    objects = _configured("bitnami/redis:8", "/etc/sentinel.conf", "port 26379\nsentinel monitor main db 6379 2")
+    assert server_of(*objects).port == 6379
+
+
+@pytest.mark.parametrize(
+    ("image", "variables", "password"),
+    [
+        ("valkey/valkey:8", {"VALKEY_PASSWORD": "ignored"}, None),
+        ("public.ecr.aws/docker/library/redis:7", {"REDIS_PASSWORD": "ignored"}, None),
+        ("bitnami/valkey:8", {"VALKEY_PASSWORD": "read"}, "read"),
+        ("valkey/valkey:8", {"VALKEY_EXTRA_FLAGS": "--requirepass read"}, "read"),
+        ("redis/redis-stack:7", {"REDIS_ARGS": "--requirepass read"}, "read"),
+    ],
+)
+def test_a_password_counts_only_in_a_variable_that_the_image_reads(image, variables, password):
+    credentials = server_of(deployment("db", image, env=env(**variables))).credentials
+    assert (credentials.password and credentials.password.text) == password
+    assert credentials.asks_no_password is (password is None)
+
+
+def test_a_replica_of_mysql_has_the_root_password_of_its_primary():
+    server = server_of(deployment("db", "bitnami/mysql:9", env=env(MYSQL_MASTER_ROOT_PASSWORD="of-the-primary")))
+    assert server.credentials.root_password.text == "of-the-primary"
+
+
+@pytest.mark.parametrize(
+    ("command", "port", "serves_s3"),
+    [
+        ("server -dir=/data -s3", 8333, True),
+        ("exec /usr/bin/weed \\\n -v=1 \\\n server \\\n -s3 \\\n -s3.port=9100", 9100, True),
+        ("s3 -port=9100 -filer=filer:8888", 9100, True),
+        ("exec weed -logtostderr=true volume -port=8081", 8081, False),
+        ("master", 9333, False),
+    ],
+)
+def test_seaweedfs_has_the_port_of_its_role(command, port, serves_s3):
+    server = server_of(deployment("db", "chrislusf/seaweedfs:4", args=[command]))
+    assert (server.port, not server.obstacle) == (port, serves_s3)
+
+
+def test_seaweedfs_is_used_with_the_keys_of_an_administrator():
+    identities = """{"identities": [{"name": "anonymous", "actions": ["Read"]},
+        {"name": "admin", "actions": ["Admin"], "credentials": [{"accessKey": "key", "secretKey": "its-secret"}]}]}"""
+    credentials = server_of(*_configured("chrislusf/seaweedfs:4", "/etc/sw/s3_config", identities)).credentials
+    assert (credentials.user.text, credentials.password.text) == ("key", "its-secret")
+
+
+def test_postgresql_under_an_own_name_is_known_by_its_variables_and_the_volume_over_pgdata():
+    variables = env(POSTGRES_PASSWORD="a-password", PGDATA="/srv/db/pgdata")
+    assert server_of(on_pvc("shop/store:1", "/srv/db", env=variables)).software == "postgresql"
+    assert inventory_of(on_pvc("shop/store:1", "/uploads", env=variables)).servers == ()

@@ -107,3 +107,12 @@ def test_a_copy_of_a_database_in_use_has_every_committed_row(container, tmp_path
             stop.set()
             writer.join()
     assert committed
+
+
+def test_a_pattern_matches_files_of_the_image_and_follows_links_only_inside_the_container(container, tmp_path):
+    (tmp_path / "of-the-node").write_text("of the node")
+    (container.root / "data/inside.conf").symlink_to("/settings/read-only")
+    (container.root / "data/outside.conf").symlink_to(tmp_path / "of-the-node")
+    os.mkfifo(container.root / "data/pipe.conf")
+    matched = container.files.match_files(APP, ["/data/*.conf", "/of-the-image", "/gone"], 99, 10)
+    assert matched == {"/data/inside.conf": b"x", "/of-the-image": b"x"}
