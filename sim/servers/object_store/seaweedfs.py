@@ -47,4 +47,5 @@ def _administrators(container: Container) -> Iterator[Credentials]:
         with suppress(ValueError, RecursionError, TypeError, KeyError, AttributeError):  # any other file
             for identity in json.loads(text_of(file))["identities"]:
                 for keys in identity.get("credentials", ()) if "Admin" in identity["actions"] else ():
-                    yield Credentials(*(replace(file, text=str(keys[name])) for name in ("accessKey", "secretKey")))
+                    user, password = (replace(file, text=str(keys[name])) for name in ("accessKey", "secretKey"))
+                    yield Credentials(user, password)

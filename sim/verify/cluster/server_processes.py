@@ -111,10 +111,8 @@ def _recognised(state: ContainerState) -> Iterator[tuple[Store, Process]]:
 
 
 def _is_offered(store: Store, process: Process, service_ports: frozenset[int], workload: Workload) -> bool:
-    """Whether it is what its container is for. One that runs beside an application, in its container, is not."""
+    """Whether a Service leads to it. One that runs beside an application, in its container, is a part of that."""
     own = set(process.ports).difference(store.other_ports)
     others = set(process.ports_of_pod).difference(process.ports, store.other_ports)
-    if not service_ports:
-        return bool(own) and not others
     has_sidecar = sum(not container.init for container in workload.containers) > 1
     return bool(own & service_ports) and (has_sidecar or not others & service_ports)

@@ -38,7 +38,7 @@ class NodeProcesses:
             on_node = _on_node(container)
             by_node[on_node.node][on_node.id] = container
         command = ("timeout", str(_TIMEOUT_S), "sh", "-c", describing_script(), "sh", " ".join(names), self._tasks)
-        states = {}
+        states: dict[PodContainer, ContainerState] = {}
         for node, by_id in by_node.items():
             try:
                 output = self._run(node, *command, *by_id).decode(errors="replace")

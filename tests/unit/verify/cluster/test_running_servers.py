@@ -23,6 +23,7 @@ from tests.unit.samples.verify_live_sample import deployment, env, inventory_of,
 
 _REDIS = Process(name="redis-server", ports=(7001,), ports_of_pod=(7001,), mount_points=("/",))
 _OWN_IMAGE = on_pvc("shop/sessions:1", "/srv")
+_SERVICE = service("db", 6379, 7001)
 
 
 def _running(inventory, process, **state):
@@ -47,7 +48,7 @@ def _logins(candidates):
 
 
 def test_a_server_under_an_own_name_is_known_by_its_process():
-    inventory = inventory_of(_OWN_IMAGE, service("db", 6379, 7001))
+    inventory = inventory_of(_OWN_IMAGE, _SERVICE)
     process = replace(_REDIS, working_directory="/srv/state", mount_points=("/", "/srv"))
     assert inventory.servers == ()
 
@@ -65,7 +66,7 @@ def test_a_server_under_an_own_name_is_known_by_its_process():
         (replace(_REDIS, ports=(), ports_of_pod=(80,)), [80]),
         (replace(_REDIS, ports_of_pod=(80, 7001)), [80]),
         (replace(_REDIS, ports_of_pod=(80, 7001)), [80, 7001]),
-        (replace(_REDIS, ports_of_pod=(80, 7001)), []),
+        (_REDIS, []),
         (replace(_REDIS, name="beam.smp", words=("beam.smp", "-s", "elixir", "start_cli")), [7001]),
         (None, [7001]),
     ],
@@ -76,7 +77,7 @@ def test_a_sentinel_or_a_server_inside_an_application_is_none(process, ports):
 
 
 def test_mariadb_is_told_from_mysql_by_its_executable():
-    inventory, process = inventory_of(_OWN_IMAGE), replace(_REDIS, name="mysqld")
+    inventory, process = inventory_of(_OWN_IMAGE, _SERVICE), replace(_REDIS, name="mysqld")
     assert _running(inventory, replace(process, executable="/usr/sbin/mysqld")).guess.software == "mysql"
     assert _running(inventory, replace(process, executable="/usr/sbin/mariadbd")).guess.software == "mariadb"
 
@@ -101,7 +102,7 @@ def test_rabbitmq_shows_its_data_directory_by_its_open_files():
     files = ("/var/log/rabbit@db-0.log", "/srv/mq/rabbit@db-0/quorum/rabbit@db-0/00000001.wal")
     process = replace(_REDIS, name="beam.smp", words=("-s", "rabbit", "boot"), open_files=files)
     process = replace(process, mount_points=("/", "/srv"))
-    assert _running(inventory_of(_OWN_IMAGE), process).data_directory == ("/srv/mq", "/srv")
+    assert _running(inventory_of(_OWN_IMAGE, _SERVICE), process).data_directory == ("/srv/mq", "/srv")
 
 
 def test_reported_settings_replace_those_of_the_manifests():
@@ -117,7 +118,9 @@ def test_a_password_is_followed_from_the_images_command_through_a_script_and_an_
         "/opt/cache.conf": "# requirepass foobared\ninclude /run/auth.conf",
         "/run/auth.conf": "requirepass made-at-start",
     }
-    running = _running(inventory_of(_OWN_IMAGE), _REDIS, words=("/opt/start.sh",), variables={"PWD": "/srv/state"})
+    running = _running(
+        inventory_of(_OWN_IMAGE, _SERVICE), _REDIS, words=("/opt/start.sh",), variables={"PWD": "/srv/state"}
+    )
     candidates = _candidates(running, files)
     assert _logins(candidates)[0] == ("", "made-at-start")
     assert candidates.secrets == {"made-at-start"}
@@ -169,7 +172,7 @@ _SEEMS_PROTECTED = deployment("db", "bitnami/redis:7", env=env(REDIS_PASSWORD="a
     ],
 )
 def test_a_server_is_open_if_it_accepts_a_write_without_a_password(workload, account, expected):
-    inventory = _saved(inventory_of(workload), _REDIS, Answer(7001, account))
+    inventory = _saved(inventory_of(workload, _SERVICE), _REDIS, Answer(7001, account))
     written = [seen(ops.LEDGER, workload, kind="redis", message="")]
     assert outcomes(judge_open_servers(written, inventory), "server-password-weak") == expected
     assert list(judge_open_servers([], inventory)) == []
