@@ -95,7 +95,7 @@ def run(tmp_path_factory):
 
 
 def _results(run, rule):
-    return {result["subject"].rpartition("/")[2]: result for result in run[1]["results"] if result["rule"] == rule}
+    return {result["subject"].split()[-1]: result for result in run[1]["results"] if result["rule"] == rule}
 
 
 def test_each_server_is_drilled_and_only_the_one_beside_its_volume_loses_writes(run):
