@@ -26,6 +26,7 @@ from tests.docker.deadlines import DEADLINE_S
 from tests.docker.journey_manifests import journey_in, shop_with_worker
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
+from tests.docker.test_verify_running_servers import hidden_server
 from tests.recordings.kept_runs import keep_run
 
 _LISTEN = """
@@ -321,6 +322,16 @@ def test_an_operators_pod_runs_the_check_and_its_overrides_reach_nothing_outside
     assert "db-vlan" not in json.dumps(pod)
     spec = json.loads(resource)["spec"]
     assert (spec["override"]["service"], spec["persistence"]["storageClassName"]) == ({"spec": {}}, "standard")
+
+
+def test_a_shell_in_its_container_shows_a_server_that_the_manifests_hide(theirs: _Theirs) -> None:
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "accounts"}}
+    options = ("--only", "3,5", "--drills", "delete", "--image", "shop/keys=redis:7")
+
+    code, said = theirs.verify([secret, *hidden_server("sessions")], *options)
+
+    assert code == 0, said
+    assert "1 of 1 stateful server was drilled" in said
 
 
 def test_no_workload_starts_where_policies_have_no_effect(theirs: _Theirs) -> None:

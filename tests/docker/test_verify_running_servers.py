@@ -54,7 +54,8 @@ _SERVERS = {
 }
 
 
-def _objects(name):
+def hidden_server(name):
+    """Its StatefulSet and its Service. It needs the Secret ``accounts``."""
     image, port, prepare, start = _SERVERS[name]
     mounts = [{"name": "made", "mountPath": "/run/made"}]
     init = {"name": "prepare", "image": image, "command": ["sh", "-c", prepare]}
@@ -84,7 +85,10 @@ def run(tmp_path_factory):
     skip_without_cluster()
     folder = tmp_path_factory.mktemp("running")
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "accounts"}}
-    objects = [secret | {"stringData": {"shop": _IN_A_SECRET}}, *(one for name in _SERVERS for one in _objects(name))]
+    objects = [
+        secret | {"stringData": {"shop": _IN_A_SECRET}},
+        *(one for name in _SERVERS for one in hidden_server(name)),
+    ]
     (folder / "servers.yaml").write_text(yaml.safe_dump_all(json.loads(json.dumps(objects))))
     command = [*SIM, "verify", str(folder / "servers.yaml"), "--no-topology", "--only", "starts,survives", "--json"]
     command += [f"--image={name}={image}" for name, image in _IMAGES.items()]

@@ -46,6 +46,7 @@ def _administrators(container: Container) -> Iterator[Credentials]:
     for file in container.files.values():
         with suppress(ValueError, RecursionError, TypeError, KeyError, AttributeError):  # any other file
             for identity in json.loads(text_of(file))["identities"]:
-                for keys in identity.get("credentials", ()) if "Admin" in identity["actions"] else ():
+                if "Admin" in identity["actions"] and identity.get("credentials"):
+                    keys = identity["credentials"][0]
                     user, password = (replace(file, text=str(keys[name])) for name in ("accessKey", "secretKey"))
                     yield Credentials(user, password)

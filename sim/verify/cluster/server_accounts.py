@@ -24,7 +24,7 @@ _WORD = re.compile(r"\S{1,256}")
 
 @dataclass(frozen=True, slots=True)
 class Candidates:
-    """``secrets``: what may be a password among the things that were read, and is in no Secret or ConfigMap."""
+    """``secrets``: what may be a password among the things that were read, and is not the whole of a Secret's key."""
 
     accounts: Sequence[Credentials] = field(repr=False)
     secrets: frozenset[str] = field(repr=False)

@@ -74,10 +74,12 @@ def _texts_of(account: Credentials) -> tuple[str, ...]:
 
 def has_both_roles(access: LedgerAccess, logins: Iterable[Login]) -> bool:
     """Whether one of these pods says that it is a primary, and another that it is a replica."""
+    if access.is_replica is None:
+        return False
     roles = set()
-    for login in logins if access.is_replica else ():
+    for login in logins:
         with suppress(SimError), expecting_known_answers(login.server):
-            roles.add(access.is_replica and access.is_replica(login))
+            roles.add(access.is_replica(login))
     return roles == {True, False}
 
 

@@ -79,7 +79,8 @@ class _Inspector:
         return replace(observed, has_own_replicas=has_both_roles(server.store.ledger.access, logins))
 
     def _answer_of(self, running: RunningServer) -> Answer | None:
-        ledger = running.guess.store.ledger
+        if (ledger := running.guess.store.ledger) is None:
+            return None
         read_accounts = cache(partial(self._read_accounts, running))
 
         def accounts() -> Iterator[Credentials]:
@@ -88,8 +89,6 @@ class _Inspector:
             yield running.guess.credentials
             yield from read_accounts()
 
-        if ledger is None:
-            return None
         ask = partial(find_login, running, ledger.access, partial(self._login, running.place.pod), accounts)
         may_be_loading = running.process and running.ports and not running.guess.obstacle
         try:

@@ -1,4 +1,4 @@
-"""Step 5: whether a server asks for a password, where the running server contradicts what step 1 has read."""
+"""Step 5: whether a server asks for a password, where step 1 could not tell or was wrong."""
 
 from __future__ import annotations
 
