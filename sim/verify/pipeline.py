@@ -138,7 +138,7 @@ def _conclude(prepared: _Prepared, outcome: _Outcome) -> Report:
         inputs, why_no_inputs = prepared.tracker.inputs()
     saved = replace(
         prepared.saved,
-        heading=_final_heading(prepared, outcome, notes),
+        heading=_final_heading(prepared, outcome, notes, evidence),
         steps=tuple(map(_without_derived_results, outcome.runs) if evidence else outcome.runs),
         today=today,
         old=_old_side(prepared, outcome),
@@ -166,7 +166,7 @@ def _heading(context: Verification, request: Request) -> Report:
         why_no_topology=request.why_no_topology,
         command=request.command,
         units=unit_rows(context.units),
-        servers=server_rows(context.units[0].inventory),
+        servers=server_rows(context.inventory),
         supplied=context.supplies.rows,
     )
 
@@ -218,7 +218,7 @@ def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, to
         yield from prepared.comparison.notes()
 
 
-def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str]) -> Report:
+def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str], evidence: Evidence | None) -> Report:
     """The heading with what the run has added to it, redacted."""
     heading, inventory, redact = prepared.saved.heading, prepared.context.units[0].inventory, outcome.redactor.text
     replacements = prepared.context.state.replacements
@@ -228,6 +228,7 @@ def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str])
         workloads=len(inventory.workloads),
         workload_rows=workload_rows(prepared.context.inventory),
         supplied=tuple(replace(row, detail=redact(row.detail)) for row in heading.supplied),
+        servers=server_rows(evidence.inventory if evidence else inventory),
         replacements=tuple(replace(replacement, reason=redact(replacement.reason)) for replacement in replacements),
         notes=tuple(map(redact, dict.fromkeys(notes))),
         interrupted=outcome.interrupted,

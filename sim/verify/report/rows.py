@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.units.finding import Unit
 from sim.result import Place
 from sim.support.wording import counted
@@ -66,4 +67,5 @@ def server_rows(inventory: Inventory) -> tuple[ServerRow, ...]:
             place=inventory.locate(server.workload.id),
         )
         for server in inventory.stateful
+        if not is_supplied(server.workload.id)
     )
