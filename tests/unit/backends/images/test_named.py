@@ -8,6 +8,7 @@ from sim.backends.images.candidate import candidates
 from sim.backends.images.lock import LOCK_FILE, load_lock, parse_lock, with_digests
 from sim.backends.images.resolution import Found
 from sim.backends.images.store import LocalImages
+from sim.backends.kubernetes.documented_images import component_of
 from sim.errors import BadInput
 from sim.topology.software import component_images, software_of
 from sim.verdict import Fidelity
@@ -20,6 +21,13 @@ _DIGEST = "sha256:" + "0123456789abcdef" * 4
 def test_naming_a_packaged_image_explicitly_changes_no_candidate() -> None:
     for component, image in component_images(packaged()).items():
         assert candidates(load_lock(), component, image) == candidates(load_lock(), component)
+
+
+@pytest.mark.parametrize(
+    ("name", "component"), [("postgres", "postgresql"), ("mariadb", "mariadb"), ("mysql", "mysql")]
+)
+def test_an_official_image_is_known_on_its_mirrors_too(name: str, component: str) -> None:
+    assert component_of(f"public.ecr.aws/docker/library/{name}:16.1", load_lock(), packaged()) == component
 
 
 def test_image_with_another_tag_is_pulled_by_that_tag_not_by_the_locked_digest() -> None:
