@@ -91,6 +91,7 @@ SQL
 read_variables
 mkdir -p "$PGDATA" ${POSTGRES_INITDB_WALDIR:+"$POSTGRES_INITDB_WALDIR"}
 chmod 700 "$PGDATA" || true # another user's directory: initdb then says what is wrong
+mkdir -p /run/postgresql || true # for the socket; with a read-only root filesystem, charts mount an emptyDir above it
 if ((EUID == 0)); then
   find "$PGDATA" /run/postgresql ${POSTGRES_INITDB_WALDIR:+"$POSTGRES_INITDB_WALDIR"} ! -user postgres -exec chown postgres {} +
   HOME=/var/lib/postgresql exec setpriv --reuid=postgres --regid=postgres --init-groups "$0" "$@"
