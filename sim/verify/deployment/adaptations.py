@@ -22,6 +22,7 @@ from sim.support.wording import listed
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.workloads import WORKLOADS
 from sim.verdict import Fidelity
+from sim.verify.deployment.kernel_tuning import only_tunes_the_kernel
 from sim.verify.images import wanted_image
 
 _NOT_APPLIED = {
@@ -217,6 +218,9 @@ def _set_images(adapted: Adapted, inventory: Inventory, workload: Workload, supp
         if not image:
             continue  # the API server says what is wrong with that
         spec["image"] = image if provided else STAND_IN
+        if provided and only_tunes_the_kernel(workload, container):
+            spec["image"] = STAND_IN
+            adapted.note(workload.id, f"init container {container.name} does nothing: it would change the kernel")
         if mapping_at(spec, "securityContext").pop("privileged", False):
             adapted.note(workload.id, "privileged dropped: it could change the machine")
         if provided is None:
