@@ -20,6 +20,7 @@ from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.supplied import is_supplied
+from sim.report.printable import printable
 from sim.support.contention import Contention, Meter, NoMeter
 from sim.support.waiting_text import waiting_text
 from sim.topology.object_id import ObjectId
@@ -216,7 +217,7 @@ class Deployed:
                 answer = self.cluster.api.request("GET", PODS.path(workload.namespace, pod, "log"), parameters=query)
             except Refused:
                 continue
-            return answer.text.strip().splitlines()
+            return printable(answer.text).strip().splitlines()
         return []
 
     def _may_quote(self, workload: Workload) -> bool:

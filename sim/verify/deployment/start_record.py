@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import asdict
 
 from sim.backends.kubernetes.resources import Object, name_of
-from sim.manifests.discover.dependencies import is_program, probe_paths
+from sim.manifests.discover.dependencies import dependencies, is_program, probe_paths
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
@@ -88,7 +88,7 @@ def _start_time_s(
 def _evidence(platform: Deployed, workload: Workload, pods: Sequence[Object], cause: Cause | None) -> Object:
     """The details of its cause; without one, a Job's log or a server's earlier crash."""
     if cause is not None:
-        detail = platform.described(workload, cause)
+        detail = platform.described(workload, cause) | {"skipped_jobs": _skipped_jobs(platform, workload)}
         if not platform.cluster.capabilities.has_operators:
             detail |= made_by_operators(platform.inventory, workload, cause.message)
         if guesses := platform.supplies.guesses.get(workload.id):
@@ -97,6 +97,17 @@ def _evidence(platform: Deployed, workload: Workload, pods: Sequence[Object], ca
     if workload.runs_to_completion and pods:  # a script may succeed although its commands have failed
         return {"log": platform.log(workload, name_of(pods[-1]), workload.containers[0].name)}
     return _earlier_crash(platform, workload, pods)
+
+
+def _skipped_jobs(platform: Deployed, workload: Workload) -> list[str]:
+    """The other Jobs that name one of its servers, and that had a stand-in."""
+    named = dependencies(platform.inventory)
+    servers = named[workload.id] & {server.workload.id for server in platform.inventory.servers}
+    return [
+        job.name
+        for job in platform.workloads
+        if job.runs_to_completion and job.id != workload.id and named[job.id] & servers and platform.has_stand_in(job)
+    ]
 
 
 def _earlier_crash(platform: Deployed, workload: Workload, pods: Iterable[Object]) -> Object:

@@ -109,6 +109,8 @@ class Start(Awaited):
     """If it did not start: what sim has supplied for it without knowing it."""
     withheld_hosts: tuple[str, ...] = ()
     """Its variables with a host outside the cluster that sim has not supplied, because it is probably misspelt."""
+    skipped_jobs: tuple[str, ...] = ()
+    """The names of the Jobs that use one of its servers, and in which a stand-in did nothing."""
     is_application: bool = False
     """It runs a program of the user's for good, and is no recognised server."""
     probe_paths: tuple[str, ...] = ()

@@ -8,7 +8,7 @@ from sim.report.findings_text import FindingsText, styled
 from sim.report.groups import Alike, carried_from, whose
 from sim.report.labels import LABELS
 from sim.report.printable import printable
-from sim.result import Severity
+from sim.result import Result, Severity
 from sim.verify.report.causes import Cause, advice_of, causes_of, summary_of
 from sim.verify.report.fixes import Fix, FixState
 from sim.verify.report.model import Report
@@ -34,8 +34,15 @@ class CausesText(FindingsText):
         self.add(summary, "  Measured: " if first.was_measured else "  ", "    ")
         fix_refers_to_evidence = first.was_measured and bool(first.facts.quotes) and cause.rule == first.rule.name
         if with_evidence or fix_refers_to_evidence:
-            for line in first.evidence[:_EVIDENCE_LINES]:
-                self.evidence(line)
+            self.chief_evidence(first, _EVIDENCE_LINES)
+
+    def chief_evidence(self, result: Result, count: int) -> None:
+        """Adds its first lines. For a pod that is not Ready: the event, and the end of the log, which says why."""
+        lines = result.evidence[:count]
+        if result.facts.reason:
+            lines = (*result.evidence[:1], *result.evidence[1:][-_EVIDENCE_LINES:])
+        for line in lines:
+            self.evidence(line)
 
     def evidence(self, line: str) -> None:
         self.add(line, "    | ", "    |   ", dim=True)

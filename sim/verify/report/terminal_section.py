@@ -72,8 +72,7 @@ class Section(CausesText):
         first = group.results[0]
         self.add(group.title, styled(LABELS["unknown"], "unknown") + "  ", "  ")
         self.add(": ".join(text for text in (first.subject, first.message) if text), "  ", "    ")
-        if first.evidence:
-            self.evidence(first.evidence[0])
+        self.chief_evidence(first, 1)
         if first.mend:
             self.add(first.mend, f"  {styled('Try:', 'pass')} ", "    ")
         self.explain(group.rule.name)

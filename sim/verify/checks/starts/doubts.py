@@ -11,6 +11,7 @@ from sim.manifests.discover.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Workload
 from sim.servers.container import parse_image
+from sim.support.wording import listed
 from sim.verify.checks.contention import shortage_behind
 from sim.verify.checks.subjects import container_named
 from sim.verify.events.common import NotReady
@@ -28,6 +29,8 @@ NETWORK_ERROR = re.compile(
 """How programs say that they could not reach something."""
 _NO_FILE = re.compile(r"no such file|not found|ENOENT|does not exist", re.IGNORECASE)
 """A stand-in for an init container writes none of the files that the real one would."""
+_NO_SCHEMA = re.compile(r"does ?n.t exist|no such table|unknown (?:database|table|column)|migrat", re.IGNORECASE)
+"""Nor does one for a Job create any table."""
 _MAKE_SECRETS = ("ExternalSecret", "SealedSecret", "Certificate")
 
 
@@ -81,6 +84,8 @@ class FailedStart:
             yield "it ran with values that sim generated or does not know"
         if self._may_miss_a_replaced_container():
             yield "its pod has a stand-in for an image"
+        if self.start.skipped_jobs and _NO_SCHEMA.search(self._log):
+            yield f"a stand-in ran for the Job {listed(self.start.skipped_jobs)}, which may set its database up"
 
     def _what_it_needs(self) -> Iterator[str]:
         for host in self.inventory.hosts:

@@ -141,6 +141,8 @@ def _started(start: Start, subjects: Subjects) -> Result:
     details: Details = {"place": subjects.place(subject), "fidelity": start.fidelity}
     if start.stand_ins:
         message = "Its pod starts, with a stand-in for its image: the real application was not tested."
+        if start.own_program:
+            message = f"It starts, but a stand-in ran for {listed(start.stand_ins)} in its pod: that was not tested."
         return NOT_STARTED.unknown(subject, message, **details | ONLY_A_STAND_IN)
     message = "Completed" if workload.runs_to_completion else f"{counted(start.wanted, 'pod')} Ready"
     if start.after_s is not None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from typing import Any
 
+import click
 import pytest
 
 from sim.backends.kubernetes.drilled import STAND_IN, Provided
@@ -16,6 +17,7 @@ from sim.verify.cluster.not_ready import cause_of
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.events import operations as ops
+from sim.verify.report.causes_text import CausesText
 from tests.unit.samples.verify_live_sample import (
     Object,
     deployment,
@@ -59,12 +61,41 @@ def test_a_ready_stand_in_proves_nothing_of_the_program() -> None:
     assert (real.status, stand_in.status, stand_in.beyond_fidelity) == (Status.PASS, Status.UNKNOWN, True)
 
 
+def test_a_stand_in_beside_the_real_program_is_named() -> None:
+    (result,) = judge_starts([start(WEB, stand_ins=["metrics"], own_program=True)], inventory_of(WEB))
+    assert (result.status, "a stand-in ran for metrics" in result.message) == (Status.UNKNOWN, True)
+
+
+@pytest.mark.parametrize(
+    ("log", "skipped_jobs", "status"),
+    [
+        ('relation "orders" does not exist', ["migrate"], Status.UNKNOWN),
+        ('relation "orders" does not exist', [], Status.FAIL),
+        ("TypeError: x is undefined", ["migrate"], Status.FAIL),
+    ],
+)
+def test_a_missing_table_is_excused_if_a_stand_in_ran_for_a_job(log: str, skipped_jobs: list, status: Status) -> None:
+    (result,) = judge_starts([start(WEB, ok=False, log=log, skipped_jobs=skipped_jobs)], inventory_of(WEB))
+    assert result.status is status
+
+
 def test_a_server_that_came_up_after_a_crash_is_named_with_its_log() -> None:
     database = deployment("db", "mysql:8.0")
     crashed = start(database, restarts=1, exit_code=1, log="init.sh\nERROR 1410 (42000) at line 4")
     _, warning = judge_starts([crashed], inventory_of(database))
     assert (warning.rule.name, warning.status) == ("server-crashed-at-start", Status.FAIL)
     assert "log: ERROR 1410 (42000) at line 4" in warning.evidence
+
+
+def test_the_terminal_quotes_the_end_of_a_crash_log() -> None:
+    (result,) = judge_starts([start(WEB, ok=False, log="loading\nloaded\nFATAL: no file\nbye")], inventory_of(WEB))
+    text = CausesText(80, everything=False)
+    text.chief_evidence(result, 1)
+    assert [line.strip(" |") for line in click.unstyle(str(text)).splitlines()] == [
+        "exit code 1",
+        "log: FATAL: no file",
+        "log: bye",
+    ]
 
 
 def test_a_failure_has_its_log_and_the_field_to_change() -> None:
