@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
 from sim.backends.kubernetes.api import NOT_FOUND, KubernetesApi
 from sim.backends.kubernetes.applying import Applier, in_order
-from sim.backends.kubernetes.resources import NAMESPACES, Object, name_of
+from sim.backends.kubernetes.resources import JOBS, NAMESPACES, Object, name_of
 from sim.errors import Refused
 from sim.history import Outcome
+from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.support.waiting import poll
@@ -20,6 +22,7 @@ from sim.verify.deployment import egress_block
 from sim.verify.deployment.reuse import Earlier
 from sim.verify.events import operations as ops
 
+_TTL = "ttlSecondsAfterFinished"
 _APPLY_RETRY_TIMEOUT_S = 10.0
 """A new kind is served, and a new namespace has the ServiceAccount for a bare pod, a moment later."""
 
@@ -37,6 +40,7 @@ class Manifests:
     applied_s: dict[ObjectId, float] = field(default_factory=dict)
     """When each was sent, whether it was accepted or not."""
     rejected: set[ObjectId] = field(default_factory=set)
+    _withheld_ttls_s: dict[ObjectId, int] = field(default_factory=dict)
 
     def prepare_cluster(self) -> None:
         """Reads which API groups there are, and creates the namespaces that the manifests lack."""
@@ -54,7 +58,8 @@ class Manifests:
             object_id = ids_by_identity[id(body)]
             self.applied_s[object_id] = clock.now_s()
             deadline_s = _APPLY_RETRY_TIMEOUT_S if object_id.kind in retried_kinds else 0.0
-            create = partial(poll, partial(applier.create, body), clock, deadline_s=deadline_s, retry=Refused)
+            sent = self._without_ttl(object_id, body)
+            create = partial(poll, partial(applier.create, sent), clock, deadline_s=deadline_s, retry=Refused)
             try:
                 if self.earlier:
                     self.earlier.apply(object_id, body, create)
@@ -62,6 +67,21 @@ class Manifests:
                     create()
             except Refused as error:
                 self._record_rejection(object_id, error)
+
+    def release_jobs(self) -> None:
+        """Gives the Jobs their TTL back, once their results and logs have been recorded."""
+        while self._withheld_ttls_s:
+            job, ttl_s = self._withheld_ttls_s.popitem()
+            with suppress(Refused):  # it is not there, or your cluster does not let sim patch Jobs
+                self.platform.cluster.api.patch(JOBS, job.created_in, job.name, {"spec": {_TTL: ttl_s}})
+
+    def _without_ttl(self, object_id: ObjectId, body: Object) -> Object:
+        """A Job without its TTL: it might delete itself before sim has seen how it ended."""
+        ttl_s = at(body, "spec", _TTL)
+        if object_id.kind != JOBS.kind or not isinstance(ttl_s, int) or ttl_s < 0:
+            return body
+        self._withheld_ttls_s[object_id] = ttl_s
+        return body | {"spec": {key: value for key, value in body["spec"].items() if key != _TTL}}
 
     def require_admission(self, object_id: ObjectId, refusal: str) -> None:
         """Raises RigError if the refusal comes from a quota or a policy of the cluster, not from the manifests."""

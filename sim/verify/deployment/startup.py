@@ -17,6 +17,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import secrets_of
 from sim.verify.context import Verification
 from sim.verify.deployment.applying import Manifests
+from sim.verify.deployment.install_order import stages_of
 from sim.verify.deployment.start_record import closed_port, record_start
 from sim.verify.events import operations as ops
 
@@ -42,22 +43,37 @@ class Startup:
         platform, manifests = self.platform, self.manifests
         servers = {server.workload.id: server.workload for server in platform.real_servers()}
         programs = {
-            workload.id
+            workload.id: workload
             for workload in platform.workloads
             if workload.id not in servers and any(platform.provided[workload.id].values())
         }
         platform.say(f"applying {len(manifests.objects) - len(self.unstarted)} objects")
         manifests.prepare_cluster()
-        manifests.apply(manifests.objects.keys() - programs - manifests.applied_s.keys() - self.unstarted.keys())
+        manifests.apply(manifests.objects.keys() - {*programs, *manifests.applied_s, *self.unstarted})
         self._admit_relay()
         if programs:
-            self._apply_after(self._accepted(servers.values()), programs)
+            self._apply_in_order(self._accepted(servers.values()), list(programs.values()))
         self._wait_and_record()
+        manifests.release_jobs()
 
     def only_wait(self) -> None:
         """Waits for workloads that somebody else has applied."""
         self._admit_relay()
         self._wait_and_record()
+
+    def _apply_in_order(self, servers: Sequence[Workload], programs: Sequence[Workload]) -> None:
+        """Applies the programs after their servers, and as their hooks and sync waves say.
+
+        One that fails holds nothing back, so that a run finds all failures. It is waited for only once.
+        """
+        first, *later = stages_of(programs, self.platform.inventory)
+        self._apply_after(servers, [program.id for program in first.programs])
+        waited_for: set[ObjectId] = set()
+        for stage in later:
+            awaited = [program for program in self._accepted(stage.awaited) if program.id not in waited_for]
+            self.platform.wait_for(awaited, self._is_up, "starting in the order of hooks and sync waves")
+            waited_for |= {program.id for program in awaited}
+            self.manifests.apply({program.id for program in stage.programs} - self.manifests.applied_s.keys())
 
     def _apply_after(self, servers: Sequence[Workload], programs: Collection[ObjectId]) -> None:
         """Applies each program once the servers that it may need are up; the rest when waiting is of no use."""

@@ -202,7 +202,8 @@ class _UpgradeDrill:
         causes = after.wait_for(applied, update.is_done, "upgrade", goal="to be rolled out")
         update.prune()
         return causes | after.wait_for(
-            [workload for workload in applied if workload.id not in causes],
+            # A Job that has completed may have deleted itself by now.
+            [workload for workload in applied if workload.id not in causes and not workload.runs_to_completion],
             update.is_done,
             "upgrade",
             goal="to be rolled out",
