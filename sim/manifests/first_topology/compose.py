@@ -6,6 +6,7 @@ import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from io import StringIO
 from pathlib import Path
 
 from dotenv import dotenv_values
@@ -26,6 +27,8 @@ _SERVICES = re.compile(r"^(?:services|include)\s*:", re.MULTILINE)
 _INTERPOLATION = re.compile(r"\$(?:\$|(\w+)|\{(\w+)(?:(:?[-?+])((?:[^{}]|\{[^{}]*\})*))?\})")
 _LOCAL_URL = re.compile(r"(?:https?://)?(?:localhost|127\.0\.0\.1|0\.0\.0\.0)(?::([0-9]{1,5}))?(/[!#-&(-{}~]*)?")
 _EXPOSE = re.compile(r"^\s*EXPOSE\s+(.*)", re.MULTILINE | re.IGNORECASE)
+_NAME_AND_COLON = re.compile(r"^(\w+):[ \t]", re.MULTILINE)
+"""Compose accepts ``NAME: value`` in an env file, too."""
 _MEMORY = re.compile(r"([0-9]{1,12}(?:\.[0-9]+)?)\s*([kmg]?)b?", re.IGNORECASE)
 _NOT_TAKEN = (
     "volumes",
@@ -270,7 +273,8 @@ def _mounted(service: Mapping[str, Plain]) -> Iterator[str]:
 
 def _env_file(path: Path) -> Mapping[str, str | None]:
     try:
-        return dotenv_values(path, interpolate=False) if path.is_file() else {}
+        text = path.read_text(encoding="utf-8") if path.is_file() else ""
+        return dotenv_values(stream=StringIO(_NAME_AND_COLON.sub(r"\1=", text)), interpolate=False)
     except (OSError, ValueError) as error:
         raise BadInput(f"{path}: cannot be read: {getattr(error, 'strerror', None) or 'not UTF-8'}.") from error
 

@@ -75,7 +75,7 @@ def team(tmp_path: Path) -> None:
     files = {
         "compose.yaml": _COMPOSE,
         ".env": "DB_PASSWORD=hunter2-db\n",
-        "shop.env": "STRIPE=sk_hunter2\nAPP_DEBUG=true\nAPP_KEY=hunter2-key\n",
+        "shop.env": "STRIPE=sk_hunter2\nAPP_DEBUG: true\nAPP_KEY=hunter2-key\n",
         "shop/artisan": "<?php",
         "carts.yaml": _MANIFESTS,
     }
