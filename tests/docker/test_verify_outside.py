@@ -14,6 +14,7 @@ import yaml
 from tests.docker.client_manifests import READY, Object, web
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
+from tests.recordings.kept_runs import keep_run
 
 _PASSWORD = secrets.token_hex(12)
 _SETTINGS = """
@@ -89,6 +90,7 @@ def test_what_comes_from_outside_is_supplied_and_a_typo_is_not(tmp_path: Path) -
 
     assert done.returncode == 1, done.stderr
     folder = tmp_path / "reports" / "latest"
+    keep_run("outside", folder)
     assert_judged_alike(folder, 1, _PASSWORD)
     report = json.loads(done.stdout)
     results = {(r["status"], r["rule"], r["subject"].rpartition("/")[2]): r for r in report["results"]}

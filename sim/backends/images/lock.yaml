@@ -589,7 +589,6 @@ components:
     image: mariadb:11.8
     software: mariadb
     digest: null
-    mirrors: [public.ecr.aws/docker/library/mariadb:11.8, mirror.gcr.io/library/mariadb:11.8]
     version: [mariadbd, --version]
     optional: true
     build:
@@ -599,7 +598,6 @@ components:
     image: postgres:17
     software: postgres
     digest: null
-    mirrors: [public.ecr.aws/docker/library/postgres:17, mirror.gcr.io/library/postgres:17]
     version: [postgres, --version]
     optional: true
     build:

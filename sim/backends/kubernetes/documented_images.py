@@ -80,9 +80,17 @@ def component_of(reference: str, lock: Lock, topology: Topology) -> str | None:
             return _INSTEAD.get(name, name)
     for name in _ANY_TAG:
         entry = lock.components[name]
-        if repository_of(wanted) in {repository_of(image) for image in (entry.image, *entry.mirrors) if image}:
+        repositories = {repository_of(image) for image in (entry.image, *entry.mirrors) if image}
+        if not repositories.isdisjoint(map(repository_of, (wanted, _without_mirror(wanted, lock)))):
             return name
     return None
+
+
+def _without_mirror(reference: str, lock: Lock) -> str:
+    """A registry that mirrors one Docker Official Image mirrors all of them."""
+    path, library, name = reference.partition("/library/")
+    mirrors = (mirror for entry in lock.components.values() for mirror in entry.mirrors)
+    return name if library and any(mirror.startswith(path + library) for mirror in mirrors) else reference
 
 
 def _references(name: str, entry: Component, topology: Topology) -> set[str]:

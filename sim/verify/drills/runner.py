@@ -16,7 +16,7 @@ from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
-from sim.support.wording import counted
+from sim.support.wording import counted, listed
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.durability import lost_with_its_pod
@@ -56,7 +56,10 @@ def take_survey(platform: Deployed, consent: Consent | None, workloads: Sequence
 
     def has_caught_up(survey: Survey) -> bool:
         pdbs = (pdb for workload in workloads for pdb in survey.pdbs_of(workload))
-        return all(pdb.disruptions_allowed or pdb.never_allows for pdb in pdbs)
+        behind = [pdb.name for pdb in pdbs if not (pdb.disruptions_allowed or pdb.never_allows)]
+        if behind:
+            platform.say(f"waiting for the status of the PDB {listed(behind)}")
+        return not behind
 
     return poll(read, platform.recorder.clock, deadline_s=_PDB_STATUS_TIMEOUT_S, satisfied=has_caught_up, poll_s=1.0)
 

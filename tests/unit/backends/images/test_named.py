@@ -27,7 +27,10 @@ def test_naming_a_packaged_image_explicitly_changes_no_candidate() -> None:
     ("name", "component"), [("postgres", "postgresql"), ("mariadb", "mariadb"), ("mysql", "mysql")]
 )
 def test_an_official_image_is_known_on_its_mirrors_too(name: str, component: str) -> None:
-    assert component_of(f"public.ecr.aws/docker/library/{name}:16.1", load_lock(), packaged()) == component
+    lock = load_lock()
+    mirror = lock.components["redis"].mirrors[0].rpartition("/")[0]
+    assert component_of(f"{mirror}/{name}:16.1", lock, packaged()) == component
+    assert component_of(f"example.org/library/{name}:16.1", lock, packaged()) is None
 
 
 def test_image_with_another_tag_is_pulled_by_that_tag_not_by_the_locked_digest() -> None:
