@@ -155,14 +155,16 @@ class _Comparison:
             self.unchanged += 1
 
     def add_note(self, before: Result | None, now: Result) -> None:
-        """A note is never worse. Nor is it better than a warning, which is what earlier releases made of it."""
+        """A note is no better than a warning, which is what earlier releases made of it."""
         if before and before.severity.is_error:
             self.better.append(_with_evidence(before, f"now: {now.found or now.message}"))
         elif before:
             self.unchanged += 1
+        elif _needs_an_object(now):
+            self.add_new(now)
 
     def add_gone(self, failure: Result) -> None:
-        if failure.severity is Severity.NOTE:
+        if failure.severity is Severity.NOTE and not _needs_an_object(failure):
             return
         if doubt := self.new.doubt_about_gone(failure):
             self.undecided.append(_with_evidence(failure, doubt))
@@ -250,6 +252,11 @@ def _is_of_the_change(result: Result) -> bool:
     Such a failure is worse whatever the old side shows. One in an earlier report was of another change.
     """
     return result.rule.name.startswith(upgrade.PREFIX)
+
+
+def _needs_an_object(note: Result) -> bool:
+    """The one note that counts in a change: somebody has to create the object before the change is deployed."""
+    return note.rule.name == "reference-missing"
 
 
 def _is_unchecked(result: Result) -> bool:

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 
 from sim.cli.verify.command import verify_manifests
 from sim.result import Result, Rule
-from sim.verify.report.causes import causes_of
+from sim.verify.report.causes import causes_of, expected_causes
 from sim.verify.report.model import Report
 from sim.verify.saved.folder import EVIDENCE_FILE, judge_folder, read_folder
 from tests.recordings.archive import RECORDINGS, SUFFIX, read_archive, recorded_names
@@ -105,7 +105,7 @@ def test_manifests_get_the_same_causes_and_the_same_patch(tmp_path: Path, monkey
     subprocess.run(["git", "init", "-q"], check=True)
     Path("all.yaml").write_text(_faulty_manifests())
     report, patch = _verified_with_fixes()
-    assert {cause.key for cause in causes_of(report)} >= {
+    assert {cause.key for cause in (*causes_of(report), *expected_causes(report))} >= {
         "api-not-served/policy/v1beta1",
         "bucket-public/invoices",
         "data-not-persistent/mysql",

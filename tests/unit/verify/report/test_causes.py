@@ -222,8 +222,8 @@ def test_the_last_screen_says_why_there_is_no_verdict() -> None:
 
 
 def test_a_cause_is_news_again_only_when_it_is_measured(audited: list[Result]) -> None:
-    news, later = News(80), _report(*audited, _crash('secret "tokens" not found'))
-    assert "Secret tokens does not exist" in news.text(_report(*audited))
+    news, later = News(80), _report(*audited, _crash("log: getaddrinfo ENOTFOUND cache.shop.svc"))
+    assert "A host name matches no Service" in news.text(_report(*audited))
     assert click.unstyle(news.text(later)).splitlines()[-1] == "  Measured: It crashes (CrashLoopBackOff)."
     assert not news.text(later)
 
