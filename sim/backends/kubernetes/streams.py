@@ -8,7 +8,7 @@ import ssl
 import threading
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import closing, suppress
+from contextlib import closing, contextmanager, suppress
 from importlib import import_module
 from typing import Any
 from urllib.parse import urlencode
@@ -49,11 +49,35 @@ class Channels:
                 raise Unreachable(f"No stream to {self._pod} was opened.", evidence=str(error)[:300]) from error
 
         self._socket = api.persisting(connect)
-        self._socket.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self._connection: socket.socket = self._socket.sock
+        self._connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        # While a file of it is open, closing a socket does not free its descriptor.
+        self._descriptor = self._connection.makefile("rb", buffering=0)
+        self._lock = threading.Lock()
+        self._users = 0
+        self._is_closed = False
+
+    @contextmanager
+    def _in_use(self) -> Iterator[None]:
+        """The last thread to leave a closed stream frees its descriptor.
+
+        The next connection of this process gets that number. A thread that was still about to read or write would
+        take that connection's bytes, or add its own.
+        """
+        with self._lock:
+            self._users += 1
+        try:
+            yield
+        finally:
+            with self._lock:
+                self._users -= 1
+                if self._is_closed and not self._users:
+                    self._descriptor.close()
 
     def send(self, data: bytes, channel: int = _INPUT) -> None:
         try:
-            self._socket.send_binary(bytes([channel]) + data)
+            with self._in_use():
+                self._socket.send_binary(bytes([channel]) + data)
         except Exception as error:  # as above
             raise Unreachable(f"The stream to {self._pod} was interrupted.", evidence=str(error)[:300]) from error
 
@@ -68,8 +92,9 @@ class Channels:
     def receive(self, timeout_s: float | None) -> tuple[int, bytes] | None:
         """The next channel and data; None once the other side has closed."""
         try:
-            self._socket.settimeout(timeout_s)
-            message = self._socket.recv()
+            with self._in_use():
+                self._socket.settimeout(timeout_s)
+                message = self._socket.recv()
         except Exception as error:  # as above
             if not self._socket.connected:
                 return None
@@ -77,9 +102,12 @@ class Channels:
         return (message[0], message[1:]) if message else None
 
     def close(self) -> None:
-        with suppress(OSError, AttributeError):  # it wakes a thread that reads
-            self._socket.sock.shutdown(socket.SHUT_RDWR)
-        self._socket.shutdown()
+        """From any thread."""
+        with self._in_use():
+            self._is_closed = True
+            with suppress(OSError):  # it wakes a thread that reads
+                self._connection.shutdown(socket.SHUT_RDWR)
+            self._socket.shutdown()
 
 
 def _websocket(login: Login, url: str) -> Any:
@@ -195,7 +223,8 @@ def forward(api: KubernetesApi, pod: Object, port: int, local: socket.socket, fi
                     channels.send(data)
             channels.close()
 
-        threading.Thread(target=upwards, name=f"to {name_of(pod)}", daemon=True).start()
+        sender = threading.Thread(target=upwards, name=f"to {name_of(pod)}", daemon=True)
+        sender.start()
         with suppress(OSError, Unreachable):
             for _ in range(2):  # the data channel and the error channel each begin with the port's number
                 channels.receive(_COMMAND_S)
@@ -203,3 +232,5 @@ def forward(api: KubernetesApi, pod: Object, port: int, local: socket.socket, fi
                 local.sendall(message[1])
         with suppress(OSError):
             local.shutdown(socket.SHUT_RDWR)
+        channels.close()
+        sender.join()  # before the descriptor of ``local`` is freed
