@@ -89,6 +89,8 @@ def _prove_edits(report: Report, context: Verification, sources: Sources, redact
             output.files[PATCH_FILE] = prover.patch()
             fixes = _as_fixes(prover.candidates, tree, lambda text: redactor.text(tree.as_given(text)))
             output.fixes = fixes + output.fixes
+            if of_steps := [*scratch.glob("*-traceback.txt"), *scratch.glob("old/*-traceback.txt")]:
+                output.files[_TRACEBACK_FILE] = redactor.text(of_steps[0].read_text(encoding="utf-8"))
 
 
 def _patch_root(sources: Sources) -> str:
