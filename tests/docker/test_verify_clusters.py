@@ -79,12 +79,11 @@ def test_an_old_primary_that_cannot_follow_the_new_one_is_an_error(of_redis):
 def of_brokers(tmp_path_factory):
     folder = tmp_path_factory.mktemp("brokers")
     queues = ({"name": "tasks"}, {"name": "hints", "durable": False}, _QUORUM)
-    mirroring = {"name": "all", "pattern": "^tasks$", "definition": {"ha-mode": "all", "ha-sync-mode": "automatic"}}
     results = _verified(
         folder,
         "partition,full-stop",
         broker("faulty", policy="OrderedReady", handling="ignore", queues=queues, waits_for_all=False),
-        broker("healthy", queues=({"name": "tasks"}, _QUORUM), policies=(mirroring,)),
+        broker("healthy", queues=(_QUORUM,)),
     )
     keep_run("brokers", folder / "reports" / "latest")
     return results
@@ -104,3 +103,12 @@ def test_a_healthy_broker_gets_none(of_brokers):
     assert _errors(of_brokers, "healthy") == {}
     for rule in ("queue-on-one-node", "split-brain", "restart-deadlock"):
         assert {result["status"] for result in _of(of_brokers, "healthy", rule)} == {"PASS"}
+
+
+def test_a_mirrored_queue_survives_a_partition(tmp_path):
+    """It is no healthy twin for a full stop, after which it can lack what the last nodes had confirmed."""
+    mirroring = {"name": "all", "pattern": "^tasks$", "definition": {"ha-mode": "all", "ha-sync-mode": "automatic"}}
+    results = _verified(tmp_path, "partition", broker("mirrored", queues=({"name": "tasks"},), policies=(mirroring,)))
+    assert _errors(results, "mirrored") == {}
+    for rule in ("queue-on-one-node", "split-brain", "writes-lost"):
+        assert {result["status"] for result in _of(results, "mirrored", rule)} == {"PASS"}
