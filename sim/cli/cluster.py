@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import click
 
 from sim.backends.kubernetes.backend import Kubernetes
-from sim.backends.kubernetes.protocol import REAL_CONTROLLERS
+from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.cli import options
 from sim.cli.cluster_power import power
 from sim.cli.spinner import say, spinner
@@ -50,7 +50,7 @@ cluster.add_command(power)
     "controllers",
     default="",
     metavar="NAME,…",
-    help=f"Also install the real {' or '.join(REAL_CONTROLLERS)}; each is compiled once, which takes minutes.",
+    help=f"Also install the real {' or '.join(REAL_OPERATORS)}; each is compiled once, which takes minutes.",
 )
 @options.topology_option
 @options.server_versions_option
@@ -71,8 +71,8 @@ def up(
 
     options.check_stack_name(name)
     wanted = options.split_names(controllers)
-    for unknown in (each for each in wanted if each not in REAL_CONTROLLERS):
-        raise BadInput(f"sim cannot build {unknown!r}.", next_step=f"--with {','.join(REAL_CONTROLLERS)}")
+    for unknown in (each for each in wanted if each not in REAL_OPERATORS):
+        raise BadInput(f"sim cannot build {unknown!r}.", next_step=f"--with {','.join(REAL_OPERATORS)}")
     default = ClusterSpec(name or DEFAULT_ID, read_topology_file(topology_path, say).text)
     count = nodes or default.nodes
     spec = ClusterSpec(default.name, default.topology, count, default.zones if zones is None else _zones(zones, count))
@@ -97,12 +97,13 @@ def up(
 
 def _install(running: RunningCluster, controllers: Sequence[str]) -> None:
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - as above
-    from sim.backends.images.ensure import ensure_images  # noqa: PLC0415
-    from sim.backends.kubernetes.operators.real import install  # noqa: PLC0415
+    from sim.backends.kubernetes.operators.real.installing import install  # noqa: PLC0415
+    from sim.backends.kubernetes.operators.real.preparing import prepare  # noqa: PLC0415
 
-    for name, image in ensure_images(controllers, say=say).items():
-        say(f"installing {name} {image.version}")
-        install(connect(), running, image)
+    for name in controllers:
+        prepared = prepare(connect(), REAL_OPERATORS[name], say)
+        say(f"installing {name} {prepared.image.version}")
+        install(running.api, prepared)
 
 
 @cluster.command()

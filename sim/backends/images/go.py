@@ -69,19 +69,27 @@ def recipe_programs(entry: BuildEntry, say: Say, stop: threading.Event) -> dict[
         with _becoming(kept) as folder, tempfile.TemporaryDirectory(dir=folder) as place:
             source = Path(place)
             if entry.go_source:
-                _copy(_downloaded(go, entry.go_source, source), source)
+                _copy(_downloaded(go, entry, source), source)
             _copy(own, source)
             for name, package in entry.go_programs.items():
-                _run(go, source, "build", *flags, "-o", str(folder / name), package)
+                _run(go, source, "build", *flags, "-o", str(folder / name), package, toolchain=entry.go_toolchain)
             for file in entry.go_files:
                 shutil.copy(source / file, folder)
     return {path.name: path for path in kept.iterdir()}
 
 
-def _downloaded(go: Path, module: str, empty: Path) -> Path:
-    """Go checks it against its checksum database."""
-    _run(go, empty, "mod", "download", module)
-    return Path(_run(go, empty, "list", "-m", "-f", "{{.Dir}}", module).strip())
+def copy_module_files(entry: BuildEntry, folder: Path) -> None:
+    """Puts the entry's ``go_files`` into an empty folder, and compiles nothing. Raises ImageUnavailableError."""
+    module = _downloaded(_fetched_go(), entry, folder)
+    for file in entry.go_files:
+        shutil.copyfile(module / file, folder / Path(file).name)
+
+
+def _downloaded(go: Path, entry: BuildEntry, empty: Path) -> Path:
+    """The folder of ``go_source``. Go checks it against its checksum database."""
+    module, toolchain = str(entry.go_source), entry.go_toolchain
+    _run(go, empty, "mod", "download", module, toolchain=toolchain)
+    return Path(_run(go, empty, "list", "-m", "-f", "{{.Dir}}", module, toolchain=toolchain).strip())
 
 
 def _copy(source: Path, target: Path) -> None:
@@ -104,9 +112,11 @@ def _becoming(kept: Path) -> Iterator[Path]:
             folder.rename(kept)
 
 
-def _run(go: Path, folder: Path, *arguments: str) -> str:
+def _run(go: Path, folder: Path, *arguments: str, toolchain: str | None = None) -> str:
     # A GOROOT of the user's belongs to another toolchain.
     environment = {name: value for name, value in os.environ.items() if name != "GOROOT"} | _SETTINGS
+    if toolchain:
+        environment["GOTOOLCHAIN"] = toolchain  # Go fetches and verifies it like a module
     command = [str(go), "-C", str(folder), *arguments]
     return run_tool(command, _DEADLINE_S, f"go {arguments[0]} failed for {arguments[-1]}", environment)
 

@@ -9,7 +9,7 @@ from typing import Annotated, Literal
 
 from pydantic import BaseModel, ConfigDict, StringConstraints, ValidationError, model_validator
 
-from sim.backends.images.reference import REFERENCE
+from sim.backends.images.reference import REFERENCE, repository_of
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
 from sim.topology.marked_yaml import MarkedDocument, read_marked
@@ -56,8 +56,9 @@ class BuildEntry(_Strict):
     names one program. ``series`` is the start of the version that the build gives, and ``newer`` marks the build of
     ``--server-versions newer``. ``go_programs`` (name → package) are built in the recipe's folder ``go``, which is laid
     over a copy of the module ``go_source`` if there is one; ``go_files`` of that module are added, too; without
-    ``go_optimised`` they compile sooner and run slower. On the processors in ``superseded_on``, the build is made only
-    to open saved data. ``released_as`` are images of earlier releases that do the same job.
+    ``go_optimised`` they compile sooner and run slower; ``go_toolchain`` is for a module that needs a later Go than
+    sim's. On the processors in ``superseded_on``, the build is made only to open saved data.
+    ``released_as`` are images of earlier releases that do the same job.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
@@ -90,6 +91,7 @@ class BuildEntry(_Strict):
     go_programs: Mapping[Name, Annotated[str, StringConstraints(pattern=r"^[a-z.][A-Za-z0-9./_-]*$")]] = {}
     go_files: tuple[InnerPath, ...] = ()
     go_optimised: bool = True
+    go_toolchain: Annotated[str, StringConstraints(pattern=r"^go1\.[0-9]+\.[0-9]+$")] | None = None
     go_ldflags: Annotated[str, StringConstraints(pattern=r"^-X [A-Za-z0-9./_-]+=[A-Za-z0-9.:_-]+$")] | None = None
     put: Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_-]*$")] | None = None
 
@@ -115,9 +117,11 @@ class Component(_Strict):
 
     ``image`` is None when it is always built locally. ``version`` is the command that prints the version.
     ``newer_image`` is the image of ``--server-versions newer``. ``tested`` are the versions that sim's tests ran on.
+    ``repository`` is for an image that manifests name: its path on any registry, with any tag.
     """
 
     image: Reference | None = None
+    repository: Reference | None = None
     section: str | None = None
     software: str
     digest: Digest | None = None
@@ -133,6 +137,9 @@ class Component(_Strict):
     def documented(self) -> str:
         """The documented image, empty where the documentation names none."""
         return self.image if self.image and self.section else ""
+
+    def is_repository_of(self, reference: str) -> bool:
+        return self.repository is not None and f"/{repository_of(reference)}".endswith(f"/{self.repository}")
 
     @model_validator(mode="after")
     def _obtainable(self) -> Component:

@@ -602,6 +602,22 @@ components:
     optional: true
     build:
       - {recipe: postgresql, software: postgres, series: [17], fidelity: same-software, from: Debian trixie packages}
+  cloudnative-pg:
+    repository: cloudnative-pg/cloudnative-pg
+    software: cloudnative-pg
+    version: [/manager, version]
+    tested: [1.31.0]
+    optional: true
+    build:
+      - recipe: cloudnative-pg
+        software: cloudnative-pg
+        fidelity: same-software
+        from: its Go module
+        go_source: github.com/cloudnative-pg/cloudnative-pg@v1.31.0
+        go_toolchain: go1.27.3
+        go_optimised: false
+        go_programs: {manager: ./cmd/manager}
+        go_files: [releases/cnpg-1.31.0.yaml]
 
   busybox:
     image: busybox:latest

@@ -45,7 +45,8 @@ def builds_for(component: str, entry: Component, reference: str) -> Iterator[tup
         yield from ((build, build.fidelity) for build in entry.build)
         return
     software = software_of(component, reference)
-    if repository_of(reference) in map(repository_of, (entry.image or "", *entry.mirrors)):
+    known = map(repository_of, (entry.image or "", *entry.mirrors))
+    if repository_of(reference) in known or entry.is_repository_of(reference):
         software = entry.software
     same = sorted((b for b in entry.build if b.software == software), key=lambda b: _distance(b, version_in(reference)))
     yield from ((build, Fidelity.SAME_SOFTWARE) for build in same)

@@ -76,7 +76,7 @@ def component_of(reference: str, lock: Lock, topology: Topology) -> str | None:
     """The lock's component that the reference names: by its image, a mirror, the topology's image or ``sim/NAME``."""
     wanted = short_reference(reference)
     for name, entry in lock.components.items():
-        if wanted in _references(name, entry, topology):
+        if wanted in _references(name, entry, topology) or entry.is_repository_of(wanted):
             return _INSTEAD.get(name, name)
     for name in _ANY_TAG:
         entry = lock.components[name]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from sim import __version__
 from sim.backends.images.ensure import resolve_present
 from sim.backends.kubernetes.control_plane.prerequisites import COMPONENT, NODE_COMPONENT
-from sim.backends.kubernetes.protocol import REAL_CONTROLLERS
+from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 
@@ -29,7 +29,7 @@ _OF_THE_NODES = {
 
 
 def cluster_parts(client: docker.DockerClient) -> tuple[ResolvedImage, ...]:
-    present = dict(resolve_present((COMPONENT, NODE_COMPONENT, *REAL_CONTROLLERS), client=client))
+    present = dict(resolve_present((COMPONENT, NODE_COMPONENT, *REAL_OPERATORS), client=client))
     node = present.pop(NODE_COMPONENT, None)
     of_nodes = [replace(node, component=name, reason=reason) for name, reason in _OF_THE_NODES.items()] if node else []
     return (*present.values(), *of_nodes, *(each for each in stand_ins() if each.component not in present))

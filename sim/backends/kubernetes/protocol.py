@@ -11,9 +11,6 @@ from typing import Protocol
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.resources import Object
 
-REAL_CONTROLLERS = ("gatekeeper", "external-secrets")
-"""Those that sim can build."""
-
 
 class ClusterUnderTest(Protocol):
     """The scenarios of a run share it, so each removes what it creates."""

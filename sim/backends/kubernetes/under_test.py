@@ -19,7 +19,9 @@ from sim.backends.kubernetes.manifests import Manifests, read_manifests
 from sim.backends.kubernetes.nodes.power import set_power
 from sim.backends.kubernetes.operators.external_secrets import target_secret
 from sim.backends.kubernetes.operators.objects import secret_values
-from sim.backends.kubernetes.operators.real import installed
+from sim.backends.kubernetes.operators.real.installing import installed
+from sim.backends.kubernetes.operators.real.preparing import prepare
+from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.backends.kubernetes.operators.secret_store import NAMESPACE as STORE_NAMESPACE
 from sim.backends.kubernetes.operators.secret_store import entry_name, stored_secrets
 from sim.backends.kubernetes.parts import cluster_parts
@@ -79,7 +81,7 @@ class ClusterAccess:
     def real_controller(self, name: str) -> Iterator[bool]:
         client = connect()
         image = resolve_present((name,), client=client).get(name)
-        with installed(client, self.running, image) if image else nullcontext():
+        with installed(self.api, prepare(client, REAL_OPERATORS[name], lambda _: None)) if image else nullcontext():
             yield image is not None
 
     def keys_out_of_date(self, external: Object) -> list[str] | None:

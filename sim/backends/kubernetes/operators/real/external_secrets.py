@@ -1,0 +1,46 @@
+"""The External Secrets Operator."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from sim.backends.kubernetes.operators.real.operator import RealOperator, read_objects
+from sim.backends.kubernetes.probing.containers import restricted
+from sim.backends.kubernetes.resources import Object
+
+_RBAC = "rbac.authorization.k8s.io"
+
+
+def _objects(folder: Path) -> list[Object]:
+    """Without the webhook, which only validates."""
+    name = "external-secrets"
+    own, labels = {"name": name, "namespace": name}, {"app.kubernetes.io/name": name}
+    container = {"name": name, "image": f"sim/{name}", "args": ["--concurrent=4"], "securityContext": restricted()}
+    pod = {"metadata": {"labels": labels}, "spec": {"serviceAccountName": name, "containers": [container]}}
+    return [
+        *read_objects(folder / "bundle.yaml"),
+        {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}},
+        {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": own},
+        {
+            "apiVersion": f"{_RBAC}/v1",
+            "kind": "ClusterRoleBinding",
+            "metadata": {"name": name},
+            "roleRef": {"apiGroup": _RBAC, "kind": "ClusterRole", "name": "cluster-admin"},
+            "subjects": [{"kind": "ServiceAccount", **own}],
+        },
+        {
+            "apiVersion": "apps/v1",
+            "kind": "Deployment",
+            "metadata": own,
+            "spec": {"selector": {"matchLabels": labels}, "template": pod},
+        },
+    ]
+
+
+OPERATOR = RealOperator(
+    name="external-secrets",
+    product="the External Secrets Operator",
+    groups=("external-secrets.io",),
+    components=("external-secrets",),
+    objects=_objects,
+)

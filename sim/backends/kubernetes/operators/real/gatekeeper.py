@@ -1,0 +1,30 @@
+"""Gatekeeper."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from sim.backends.kubernetes.operators.real.operator import RealOperator, read_objects
+from sim.backends.kubernetes.resources import DEPLOYMENTS, Object
+
+
+def _objects(folder: Path) -> list[Object]:
+    """Its makers' manifests, with one replica, and time for a busy machine: a late answer would admit the pod."""
+    upstream = read_objects(folder / "gatekeeper.yaml")
+    for found in upstream:
+        if found["kind"] == DEPLOYMENTS.kind:
+            found["spec"]["replicas"] = 1
+            found["spec"]["template"]["spec"]["containers"][0]["image"] = "sim/gatekeeper"
+            found["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 5
+        for webhook in found.get("webhooks", ()):
+            webhook["timeoutSeconds"] = 20
+    return [found for found in upstream if found["kind"] != "PodDisruptionBudget"]  # it would block every drain
+
+
+OPERATOR = RealOperator(
+    name="gatekeeper",
+    product="Gatekeeper",
+    groups=("templates.gatekeeper.sh", "constraints.gatekeeper.sh"),
+    components=("gatekeeper",),
+    objects=_objects,
+)

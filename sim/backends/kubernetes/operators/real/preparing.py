@@ -1,0 +1,91 @@
+"""Gets an operator's manifests and images. This is the slow part, and it needs no cluster."""
+
+from __future__ import annotations
+
+import io
+import tarfile
+import tempfile
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from sim.backends.images.ensure import Say, resolve_present
+from sim.backends.images.go import copy_module_files
+from sim.backends.images.layers import exported
+from sim.backends.images.leftovers import task_labels
+from sim.backends.images.lock import Lock, load_lock
+from sim.backends.images.resolution import ImageUnavailableError
+from sim.backends.kubernetes.applying import in_order
+from sim.backends.kubernetes.documented_images import component_of, resolve_documented
+from sim.backends.kubernetes.operators.real.operator import RealOperator
+from sim.backends.kubernetes.resources import DEPLOYMENTS, Object
+from sim.errors import RigError
+from sim.topology.load import load_topology
+from sim.topology.resolved_image import ResolvedImage
+
+if TYPE_CHECKING:
+    import docker
+
+
+@dataclass(frozen=True, slots=True)
+class Prepared:
+    """An operator that can be installed. ``image`` is that of its first component."""
+
+    operator: RealOperator
+    objects: Sequence[Object]
+    image: ResolvedImage
+
+
+def prepare(client: docker.DockerClient, operator: RealOperator, say: Say) -> Prepared:
+    """Pulls the images that its makers' manifests name, or builds them. Raises RigError."""
+    lock, topology = load_lock(), load_topology()
+    with tempfile.TemporaryDirectory(prefix="sim-operator-") as folder:
+        _copy_manifests(client, lock, operator, Path(folder))
+        objects = in_order(operator.objects(Path(folder)))
+    references = {component_of(word, lock, topology): word for word in _possible_images(objects)}
+    images = []
+    for component in operator.components:
+        if image := resolve_documented(client, topology, references.get(component, f"sim/{component}"), say):
+            exported(client, image.digest)
+            images.append(image)
+    return Prepared(operator, objects, images[0])
+
+
+def _possible_images(objects: Sequence[Object]) -> Iterator[str]:
+    """An operator takes the images of the pods that it creates as arguments."""
+    for deployment in (found for found in objects if found["kind"] == DEPLOYMENTS.kind):
+        for container in deployment["spec"]["template"]["spec"]["containers"]:
+            yield from (argument.partition("=")[2] for argument in container.get("args", ()))
+            yield container["image"]
+
+
+def _copy_manifests(client: docker.DockerClient, lock: Lock, operator: RealOperator, folder: Path) -> None:
+    """From sim's build, which an image archive brings to a machine without a network; else from the Go module."""
+    component = operator.components[0]
+    build = lock.component(component).build[0]
+    if not build.go_files:
+        return
+    if built := resolve_present((component,), client=client, lock=lock).get(component):
+        _copy_from_image(client, built.digest, [Path(file).name for file in build.go_files], folder)
+        return
+    try:
+        copy_module_files(build, folder)
+    except ImageUnavailableError as error:
+        raise RigError(
+            f"No manifests for {operator.product}: {error.reason}.",
+            evidence=error.evidence,
+            next_step="reach a Go module proxy, or sim images import FILE",
+        ) from error
+
+
+def _copy_from_image(client: docker.DockerClient, image: str, names: Sequence[str], folder: Path) -> None:
+    container = client.api.create_container(image, labels=task_labels("manifests"), network_disabled=True)
+    try:
+        for name in names:
+            chunks, _ = client.api.get_archive(container, f"/{name}")
+            with tarfile.open(fileobj=io.BytesIO(b"".join(chunks))) as archive:
+                file = archive.extractfile(name)
+                (folder / name).write_bytes(file.read() if file else b"")
+    finally:
+        client.api.remove_container(container, force=True)

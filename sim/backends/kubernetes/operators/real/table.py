@@ -1,0 +1,17 @@
+"""The real operators, in the order in which they are installed."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from sim.backends.kubernetes.operators.real import cloudnative_pg, external_secrets, gatekeeper
+from sim.backends.kubernetes.operators.real.operator import RealOperator
+
+REAL_OPERATORS: Mapping[str, RealOperator] = {
+    operator.name: operator
+    for operator in (
+        gatekeeper.OPERATOR,
+        external_secrets.OPERATOR,
+        cloudnative_pg.OPERATOR,
+    )
+}
