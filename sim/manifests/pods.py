@@ -50,12 +50,12 @@ class Pods:
         self._index = LabelIndex((each.namespace, pod_labels(each), each) for each in self.workloads)
         self._operated: dict[str, set[str]] = defaultdict(set)
         self._filled = {"kube-system"}
-        known_pods = {each.id for each in self.workloads[len(workloads) :]}
+        known_pods = {each.id for each in self.workloads[len(workloads) :]} | {each.created_for for each in workloads}
         for known, data in objects.items():
             if is_custom(known) and known.kind in _INSTALLED_INTO:
                 if known not in self._beyond.followed:
                     self._filled.add(str(at(data, *_INSTALLED_INTO[known.kind]) or known.created_in))
-            elif is_custom(known) and known not in known_pods and not _WITHOUT_PODS.fullmatch(known.kind):
+            elif may_lead_to_pods(known) and known not in known_pods:
                 self._operated[known.created_in] |= {known.name, known.kind.lower()}
 
     def select(self, namespace: str, wanted: LabelSelector) -> Sequence[Workload]:
@@ -116,6 +116,11 @@ class Pods:
             known: budget_over(spec, sum(each.replicas for each in selected if not each.runs_to_completion))
             for known, spec, selected in self.under_budgets()
         }
+
+
+def may_lead_to_pods(resource: ObjectId) -> bool:
+    """Whether it is a custom resource for which an operator may create pods."""
+    return is_custom(resource) and not _WITHOUT_PODS.fullmatch(resource.kind)
 
 
 def _beginnings_and_ends(name: str) -> set[str]:

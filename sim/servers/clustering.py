@@ -102,6 +102,8 @@ class Clustering:
     """Of any container, also of one that is no server."""
     monitor_sign: str = ""
     """A regular expression for a client's variable, as ``NAME=value``, with which it finds the primary by itself."""
+    rejected_write: str = ""
+    """One for the line that a replica logs when it rejects a write."""
 
     stays_split: Callable[[Container, str], str] = lambda _container, _text: ""
     """The setting for which it does not heal after a partition."""

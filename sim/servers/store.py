@@ -21,6 +21,7 @@ from sim.servers.ledger_store import LedgerAccess
 from sim.servers.login import Credentials
 from sim.servers.managed import Managed
 from sim.servers.operand import Operand
+from sim.servers.operator import Operator
 from sim.servers.tuning import SettingValues, Tuning
 from sim.topology.resolved_image import ResolvedImage
 
@@ -127,20 +128,6 @@ class ImageRecipe:
     """Further arguments, each with the component whose image it gets."""
     borrowed: tuple[Path, ...] = ()
     """Files of another kind's layout. The Dockerfile has them as ``KIND-NAME``."""
-
-
-@dataclass(frozen=True, slots=True)
-class Operator:
-    """A custom resource from which an operator makes such servers. Its paths are dotted, and begin below ``spec``.
-
-    Its data is on PVCs, unless it has the field ``ephemeral`` (``path`` or ``path=value``), or lacks ``persistent``.
-    """
-
-    group: str
-    kind: str
-    replicas: str = "replicas"
-    ephemeral: str = ""
-    persistent: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -6,7 +6,8 @@ from collections.abc import Callable
 
 from sim.servers import undrilled_capacity as capacity
 from sim.servers.container import Container, Value, text_of
-from sim.servers.store import DataDirectory, Durability, Operator, Pod, Store, directory_of
+from sim.servers.operator import Operator
+from sim.servers.store import DataDirectory, Durability, Pod, Store, directory_of
 
 _Given = Callable[[Container], Value | None]
 

@@ -45,6 +45,8 @@ class RunState:
 
     secrets: set[str] = field(default_factory=set, repr=False)
     """The values to redact. Steps add those that they generate or read."""
+    deployed_inventories: list[Inventory] = field(default_factory=list, repr=False)
+    """For redaction, with what operators have created: the name of a Service is no secret, although a Secret has it."""
     notes: list[str] = field(default_factory=list)
     replacements: list[Replacement] = field(default_factory=list)
     """What ran in place of something else."""

@@ -200,6 +200,7 @@ def _reporting_hook(
 
 def _redactor_of(sides: Sequence[Verification]) -> Redactor:
     inventories = [unit.inventory for side in sides for unit in side.units]
+    inventories += (each for side in sides for each in side.state.deployed_inventories if each.created)
     return Redactor.of(inventories, {secret for side in sides for secret in side.state.secrets})
 
 
@@ -226,7 +227,9 @@ def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str],
         heading,
         objects=len(inventory.objects),
         workloads=len(inventory.workloads),
-        workload_rows=workload_rows(prepared.context.inventory),
+        workload_rows=workload_rows(
+            next(iter(prepared.context.state.deployed_inventories), prepared.context.inventory)
+        ),
         supplied=tuple(replace(row, detail=redact(row.detail)) for row in heading.supplied),
         servers=server_rows(evidence.inventory if evidence else inventory),
         replacements=tuple(replace(replacement, reason=redact(replacement.reason)) for replacement in replacements),

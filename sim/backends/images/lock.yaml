@@ -618,6 +618,20 @@ components:
         go_optimised: false
         go_programs: {manager: ./cmd/manager}
         go_files: [releases/cnpg-1.31.0.yaml]
+  cloudnative-pg-postgresql:
+    repository: cloudnative-pg/postgresql
+    software: postgresql
+    version: [postgres, --version]
+    optional: true
+    build:
+      - {recipe: cloudnative-pg-postgresql, software: postgresql, fidelity: same-software, from: Debian trixie packages}
+  cloudnative-pg-pgbouncer:
+    repository: cloudnative-pg/pgbouncer
+    software: pgbouncer
+    version: [pgbouncer, --version]
+    optional: true
+    build:
+      - {recipe: cloudnative-pg-pgbouncer, software: pgbouncer, fidelity: same-software, from: Debian trixie packages}
 
   busybox:
     image: busybox:latest

@@ -10,6 +10,7 @@ from sim.cli.verify.options import VerifyOptions
 from sim.errors import BadInput
 from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.pods import may_lead_to_pods
 from sim.result import Step
 from sim.topology.object_id import ObjectId
 from sim.topology.problems import suggest
@@ -77,6 +78,9 @@ def chosen_workloads(options: VerifyOptions, steps: Sequence[Step], inventory: I
     if Step.SURVIVES not in steps:
         raise BadInput("--workload is for step 5, which is skipped.", next_step="add it to --only")
     drillable = [workload.id for workload in inventory.workloads if not workload.runs_to_completion]
+    drillable += [
+        resource for resource in inventory.objects if may_lead_to_pods(resource) and resource not in drillable
+    ]
     chosen: set[ObjectId] = set()
     for name in split_names(*options.workloads) or ("",):  # an empty value must not select all
         chosen.update(_workloads_called(name, drillable))

@@ -81,6 +81,7 @@ def clusters_of(inventory: Inventory) -> list[Cluster]:
         has_own_replicas = server.workload.replicas > 1 and (followed[known] is not None or server.has_own_replicas)
         has_peers = bool(followers) or server.workload.replicas > 1
         manages = any(_matches(own.manages_itself, texts[each.workload.id]) for each in (server, *followers))
+        manages |= server.fails_over_by_operator
         if followers or has_own_replicas or (has_peers and manages):
             found.append(Cluster(server, followers, (), has_own_replicas, manages, text))
     return [replace(each, watchers=tuple(_watchers(each, found, inventory))) for each in found]
@@ -138,8 +139,13 @@ def _watchers(cluster: Cluster, clusters: Sequence[Cluster], inventory: Inventor
                     break
 
 
-def writers_to(server: Server, inventory: Inventory) -> list[Written]:
-    """The Services that may lead to this server, and that an application names without evidently only reading."""
+def writers_to(server: Server, inventory: Inventory, *, with_readers: bool = False) -> list[Written]:
+    """The Services that may lead to this server, and that an application names without evidently only reading.
+
+    An operator's Service for reading is no such evidence if nobody names the one for writes.
+    """
+    named = {host.service.id for host in inventory.hosts if host.service}
+    trusts_service_names = not server.has_write_service or server.services[0].id in named
     no_writers = {each.workload.id for each in inventory.servers if each.software == server.software}
     # One that names a pod writes to that.
     no_writers |= {
@@ -155,7 +161,8 @@ def writers_to(server: Server, inventory: Inventory) -> list[Written]:
         )
         port = next((each for each in ports if each.target_in(server.workload) == server.port), None)
         container = next(each for each in client.containers if each.name == host.container)
-        if port and not _only_reads(host, service, container) and not _finds_the_primary(container, server):
+        only_reads = _only_reads(host, service.id.name if trusts_service_names else "", container)
+        if port and (with_readers or not only_reads) and not _finds_the_primary(container, server):
             before = found[service.id].hosts if service.id in found else ()
             found[service.id] = Written(service, port, (*before, host))
     return list(found.values())
@@ -169,8 +176,8 @@ def _names_a_pod(host: HostReference) -> bool:
     )
 
 
-def _only_reads(host: HostReference, service: Service, container: Container) -> bool:
-    words = re.split(r"[^a-z0-9]+", f"{service.id.name} {host.variable}".lower())
+def _only_reads(host: HostReference, service_name: str, container: Container) -> bool:
+    words = re.split(r"[^a-z0-9]+", f"{service_name} {host.variable}".lower())
     if any(map(_READING.fullmatch, words)) and not any(map(_WRITING.fullmatch, words)):
         return True
     named = f"{parse_image(container.image).name} {container.name} {host.workload.name}"

@@ -3,10 +3,17 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.manifests.discover.containers import Sources, at
+from sim.manifests.discover.created import (
+    Created,
+    as_its_operator_runs_it,
+    as_written,
+    with_created_backends,
+    with_created_workloads,
+)
 from sim.manifests.discover.hosts import by_name, host_references, namespaces_of
 from sim.manifests.discover.model import HostReference, Server, Service, Workload
 from sim.manifests.discover.observed import Observed, corrected_servers
@@ -40,6 +47,8 @@ class Inventory:
     beyond: Beyond = field(default_factory=Beyond)
     observed: tuple[Observed, ...] = field(default=(), repr=False)
     """What the running servers have shown. ``servers`` have it already."""
+    created: tuple[Created, ...] = field(default=(), repr=False)
+    """What running operators have created. The other fields have it already."""
 
     @property
     def stateful(self) -> tuple[Server, ...]:
@@ -50,7 +59,7 @@ class Inventory:
 
     def locate(self, known: ObjectId, *path: str | int) -> Place:
         """Where an object is written; with ``path``, where that field is, or the nearest above it."""
-        return self.locator(known, path)
+        return self.locator(*as_written(self.created, known, path))
 
     def locate_variable(self, workload: Workload, container: Container, variable: str) -> Place:
         """Where the variable is written; the container, if it is not in its ``env``."""
@@ -68,7 +77,16 @@ class Inventory:
             ): each
             for each in more
         }
-        return replace(discover(self.objects | added, self.locator), beyond=self.beyond).with_observed(self.observed)
+        return self._discovered_again(added, self.created)
+
+    def with_created(self, more: Sequence[Created]) -> Inventory:
+        """Discovered again with what operators have created for its custom resources."""
+        added = {object_id: body for each in more for object_id, body in each.objects.items()}
+        return self._discovered_again(added, (*self.created, *more))
+
+    def _discovered_again(self, added: Objects, created: tuple[Created, ...]) -> Inventory:
+        discovered = discover(self.objects | added, self.locator, created)
+        return replace(discovered, beyond=self.beyond).with_observed(self.observed)
 
     def with_observed(self, more: Iterable[Observed]) -> Inventory:
         """With its servers as they run. A later observation of a container replaces an earlier one."""
@@ -79,15 +97,26 @@ class Inventory:
         return replace(self, servers=servers, observed=observed)
 
 
-def discover(objects: Objects, locator: Locator = lambda _known, _path: NOWHERE) -> Inventory:
-    workloads = tuple(read_workloads(objects))
+def discover(
+    objects: Objects, locator: Locator = lambda _known, _path: NOWHERE, created: tuple[Created, ...] = ()
+) -> Inventory:
+    sources = Sources(objects if created else {})
+    workloads = tuple(with_created_workloads(read_workloads(objects), created, sources))
     services = tuple(read_services(objects, workloads))
+    if created:
+        services = tuple(with_created_backends(service, objects, workloads, created) for service in services)
     selecting: dict[ObjectId, list[Service]] = defaultdict(list)
     for service in services:
         for workload in service.workloads:
             selecting[workload.id].append(service)
-    servers = tuple(server for each in workloads for server in servers_of(each, selecting[each.id]))
+    servers = tuple(
+        as_its_operator_runs_it(server, objects, sources)
+        for each in workloads
+        for server in servers_of(each, selecting[each.id])
+    )
     named, namespaces = by_name(services), namespaces_of(objects)
     hosts = tuple(host for each in workloads for host in host_references(each, named, namespaces))
     secrets = frozenset(filter(None, secret_values(objects, workloads, servers)))
-    return Inventory(objects, workloads, services, servers, hosts, secrets, locator, tuple(operated_servers(objects)))
+    running = {server.workload.created_for for server in servers} | {workload.id for workload in workloads}
+    operated = tuple(server for server in operated_servers(objects) if server.workload.id not in running)
+    return Inventory(objects, workloads, services, servers, hosts, secrets, locator, operated, created=created)

@@ -46,6 +46,8 @@ class Workload:
     spec: Mapping[str, Plain] = field(repr=False)
     path: FieldPath
     traits: Traits = field(default_factory=Traits, repr=False)
+    created_for: ObjectId | None = None
+    """The custom resource for which a running operator has created it. That is its own id if the pods are bare."""
 
     @property
     def name(self) -> str:
@@ -130,6 +132,8 @@ class Server:
     """What the running server has shown, if its manifests do not say the same."""
     has_own_replicas: bool = False
     """Some of its running pods have said that they replicate another."""
+    has_write_service: bool = False
+    """Its operator keeps the first of its ``services`` on the primary."""
 
     @property
     def store(self) -> Store:
@@ -139,6 +143,10 @@ class Server:
     def is_operated(self) -> bool:
         """Whether an absent operator makes its pods, so that the path of its volume is not known."""
         return self.data is not None and not self.data.path
+
+    @property
+    def fails_over_by_operator(self) -> bool:
+        return self.workload.created_for is not None and self.has_own_replicas
 
     @property
     def has_unread_settings(self) -> bool:

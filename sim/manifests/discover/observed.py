@@ -68,7 +68,9 @@ def _with_login(server: Server, seen: Observed, selecting: Sequence[Service], so
         server,
         port=seen.port,
         port_is_guess=False,
-        services=services_leading_to(server.workload, seen.port, selecting),
+        services=server.services
+        if seen.port == server.port
+        else services_leading_to(server.workload, seen.port, selecting),
         credentials=_as_in(sources, seen.credentials) if seen.credentials else server.credentials,
         obstacle="" if seen.has_answered else server.obstacle,
         asks_no_password=seen.asks_no_password,

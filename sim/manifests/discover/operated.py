@@ -10,11 +10,18 @@ from sim.manifests.read.values import mapping
 from sim.servers.container import Container, FieldPath, Mount
 from sim.servers.kinds import STORES
 from sim.servers.login import Credentials
-from sim.servers.store import Durability, Operator, Store
+from sim.servers.operator import Operator
+from sim.servers.store import Durability, Store
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 
 _OPERATORS = {(each.group, each.kind): (store, each) for store in STORES.values() for each in store.operators}
+
+
+def operator_of(resource: ObjectId | None) -> Operator | None:
+    """The record of that kind of custom resource, if sim has one."""
+    found = _OPERATORS.get((resource.group, resource.kind)) if resource else None
+    return found[1] if found else None
 
 
 def operated_servers(objects: Objects) -> Iterator[Server]:

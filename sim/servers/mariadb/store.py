@@ -13,7 +13,8 @@ from sim.servers.mysql import tuning
 from sim.servers.mysql.inspection import INSPECTION
 from sim.servers.mysql.managed import MANAGED
 from sim.servers.mysql.plan import DATA_PATH
-from sim.servers.store import DataDirectory, ImageRecipe, Listener, Operator, directory_of, listener_at
+from sim.servers.operator import Operator
+from sim.servers.store import DataDirectory, ImageRecipe, Listener, directory_of, listener_at
 from sim.servers.tuning import SettingValues
 from sim.topology.resolved_image import ResolvedImage
 

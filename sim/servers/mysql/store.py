@@ -16,13 +16,13 @@ from sim.servers.mysql.inspection import INSPECTION
 from sim.servers.mysql.managed import MANAGED
 from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
 from sim.servers.mysql.tuning import FLUSH, TUNING
+from sim.servers.operator import Operator
 from sim.servers.store import (
     DataDirectory,
     Durability,
     ImageRecipe,
     Ledger,
     Listener,
-    Operator,
     Pod,
     Section,
     Setting,

@@ -10,13 +10,13 @@ from sim.servers.login import Credentials
 from sim.servers.object_store import seaweedfs
 from sim.servers.object_store.inspection import INSPECTION
 from sim.servers.object_store.plan import DATA_PATH
+from sim.servers.operator import Operator
 from sim.servers.store import (
     ONLY_TLS,
     DataDirectory,
     ImageRecipe,
     Ledger,
     Listener,
-    Operator,
     Section,
     Store,
     directory_of,

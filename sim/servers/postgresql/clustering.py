@@ -11,5 +11,6 @@ CLUSTERING = Clustering(
     ),
     manages_itself=r"^REPMGR_|\brepmgrd\b|patroni|pg_autoctl|\bpg_ctl\b.*\bpromote\b|\bpg_promote\b",
     monitor_sign=r"target_?(?:session_attrs|ServerType)",
+    rejected_write=r"cannot execute [A-Z ]+ in a read-only transaction",
     fencing_fix="Set synchronous_standby_names, so that a primary without a standby acknowledges no commit.",
 )

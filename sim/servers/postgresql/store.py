@@ -9,7 +9,8 @@ from pathlib import Path
 from sim.servers.container import Container, Value, text_of
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
-from sim.servers.postgresql import capacity
+from sim.servers.operator import Operator
+from sim.servers.postgresql import capacity, cloudnative_pg
 from sim.servers.postgresql.capacity import parameter
 from sim.servers.postgresql.clustering import CLUSTERING
 from sim.servers.postgresql.corrections import CORRECTIONS
@@ -23,7 +24,6 @@ from sim.servers.store import (
     ImageRecipe,
     Ledger,
     Listener,
-    Operator,
     Pod,
     Setting,
     Store,
@@ -83,7 +83,7 @@ STORE = Store(
     programs=r"(?:^|[;&\n]\s*|\bexec\s+|bin/)postgres(?:\s|$)",
     tools=("psql", "pg_dump", "pg_dumpall", "pg_restore", "pg_isready", "pg_basebackup", "pg_receivewal"),
     operators=(
-        Operator("postgresql.cnpg.io", "Cluster", "instances"),
+        cloudnative_pg.OPERATOR,
         Operator("acid.zalan.do", "postgresql", "numberOfInstances"),
         Operator("postgres-operator.crunchydata.com", "PostgresCluster", "instances.replicas"),
     ),

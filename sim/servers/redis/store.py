@@ -9,6 +9,7 @@ from pathlib import Path
 from sim.servers.container import Container, parse_image, text_of
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
+from sim.servers.operator import Operator
 from sim.servers.redis import capacity
 from sim.servers.redis.clustering import CLUSTERING, PORT, SENTINEL_PORT, is_sentinel
 from sim.servers.redis.corrections import CORRECTIONS
@@ -23,7 +24,6 @@ from sim.servers.store import (
     ImageRecipe,
     Ledger,
     Listener,
-    Operator,
     Pod,
     Section,
     Setting,

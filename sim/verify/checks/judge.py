@@ -17,6 +17,7 @@ from sim.verify.checks.isolated.buckets import judge_buckets
 from sim.verify.checks.isolated.connections import judge_isolated
 from sim.verify.checks.isolated.host_names import judge_needs
 from sim.verify.checks.left_out import left_out
+from sim.verify.checks.operated import with_operators_advice
 from sim.verify.checks.starts.doubts import failed_on_guesses
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.subjects import is_shared
@@ -93,6 +94,7 @@ def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finishe
         for omission in LeftOut.all_in(evidence.of(step))
     ]
     judged = about_applications(_JUDGES[step](evidence), evidence.observations, evidence.inventory)
+    judged = with_operators_advice(judged, evidence.inventory)
     if not finished:
         return [*skipped, *(result for result in judged if result.subject or result.status is not Status.UNKNOWN)]
     results = [*skipped, *judged]

@@ -66,8 +66,9 @@ class _RepeatFinder:
         self._behind_service = {
             str(service.id): {str(workload.id) for workload in service.workloads} for service in inventory.services
         }
-        ids = [workload.id for workload in inventory.workloads]
-        self._names = {str(object_id): shortest_name(object_id, ids) for object_id in ids}
+        written = {str(workload.id): workload.created_for or workload.id for workload in inventory.workloads}
+        ids = list(written.values())
+        self._names = {subject: shortest_name(object_id, ids) for subject, object_id in written.items()}
 
     def repeat_of(self, result: Result) -> Repeat:
         if result.rule.name.startswith(OF_AN_UPGRADE):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import re
 import time
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
@@ -77,6 +77,8 @@ class Deployed:
     meter: Meter = field(default_factory=NoMeter)
     """Measures contention. Its times are those of the clock."""
     supplies: Supplies = field(default_factory=Supplies)
+    operators: dict[ObjectId, Sequence[Workload]] = field(default_factory=dict)
+    """For each workload that an operator has created, the workloads of that operator."""
     replication: Replication = field(init=False)
     _waiting_since_s: float = 0.0
 
@@ -181,7 +183,7 @@ class Deployed:
 
     def described(self, workload: Workload, cause: Cause) -> dict[str, Any]:
         """A cause as the details of an observation. ``evidence``: the last network error in its container's log."""
-        lines = self._log_lines(workload, cause.pod, cause.container, previous=cause.previous)
+        lines = self.log_lines(workload, cause.pod, cause.container, previous=cause.previous)
         return {
             "reason": cause.reason,
             "message": self.message_of(workload, cause),
@@ -202,9 +204,9 @@ class Deployed:
 
     def log(self, workload: Workload, pod: str, container: str, *, previous: bool = False) -> str:
         """The last lines of that run of the container, or else of the other."""
-        return "\n".join(self._log_lines(workload, pod, container, previous=previous)[-_LOG_LINES:])
+        return "\n".join(self.log_lines(workload, pod, container, previous=previous)[-_LOG_LINES:])
 
-    def _log_lines(self, workload: Workload, pod: str, container: str, *, previous: bool) -> list[str]:
+    def log_lines(self, workload: Workload, pod: str, container: str, *, previous: bool) -> list[str]:
         if not container:
             return []
         if not self._may_quote(workload):

@@ -22,6 +22,8 @@ _ENDPOINT_TIMEOUT_S = 0.2
 
 def backends_of(platform: Deployed, server: Server) -> list[Backend]:
     """The pods that take its writes now: its primary, or those to which its Service leads, or those that are ready."""
+    if server.has_write_service and (service_port := _service_of(server)):
+        return platform.view.backends(*service_port)
     if (primary := platform.replication.primary(server)) is not None:
         return primary
     if service_port := _service_of(server):
@@ -67,7 +69,7 @@ def route_to(platform: Deployed, server: Server, pod: str = "", *, direct: bool 
         backend = backends[turn % len(backends)]
         if direct and (endpoint := platform.cluster.endpoint(backend.address, backend.port)):
             return endpoint
-        if turn and service_port and backends == platform.view.backends(*service_port):
+        if (turn or server.has_write_service) and service_port and backends == platform.view.backends(*service_port):
             service, port = service_port
             return platform.relay.endpoint(platform.view.address_of(service), port.number)
         return platform.relay.endpoint(backend.address, backend.port)

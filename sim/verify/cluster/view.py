@@ -18,6 +18,7 @@ from sim.backends.kubernetes.resources import (
     SERVICES,
     STATEFUL_SETS,
     Object,
+    Resource,
     name_of,
     namespace_of,
     uid_of,
@@ -110,6 +111,12 @@ class View:
     def pods(self, workload: Workload) -> list[Object]:
         """Its pods, sorted by name, including those that are ending or have ended."""
         return list(self._by_owner().get((workload.namespace, *controller_of(workload)), ()))
+
+    def objects(self, resource: Resource) -> list[Object]:
+        return self._cache.store(resource).objects()
+
+    def pods_in(self, namespace: str) -> list[Object]:
+        return sorted((pod for pod in self.objects(PODS) if namespace_of(pod) == namespace), key=name_of)
 
     def _forget_pods(self) -> None:
         # A new cache, not an emptied one: a thread may be about to store what it has read before the change.

@@ -77,14 +77,20 @@ class Adapted:
     objects: dict[ObjectId, Object] = field(default_factory=dict)
     provided: dict[ObjectId, dict[str, Provided | None]] = field(default_factory=dict)
     replacements: list[Replacement] = field(default_factory=list)
-    _names_by_change: dict[str, list[str]] = field(default_factory=dict)
+    _changes: list[tuple[ObjectId, str]] = field(default_factory=list)
 
     def note(self, subject: ObjectId, change: str) -> None:
-        self._names_by_change.setdefault(change, []).append(subject.name)
+        self._changes.append((subject, change))
+
+    def forget_notes(self, subject: ObjectId) -> None:
+        self._changes = [(other, change) for other, change in self._changes if other != subject]
 
     def notes(self) -> list[str]:
         """The changes other than those of images, each once."""
-        return [f"{change} ({listed(names)})" for change, names in self._names_by_change.items()]
+        names_by_change: dict[str, list[str]] = {}
+        for subject, change in self._changes:
+            names_by_change.setdefault(change, []).append(subject.name)
+        return [f"{change} ({listed(names)})" for change, names in names_by_change.items()]
 
 
 def adapt(inventory: Inventory, supply: Supply) -> Adapted:

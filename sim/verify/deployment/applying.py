@@ -105,6 +105,10 @@ class Manifests:
     def _record_rejection(self, object_id: ObjectId, error: Refused) -> None:
         self.require_admission(object_id, error.evidence)
         self.rejected.add(object_id)
+        if "failed calling webhook" in error.evidence:  # the API server's words
+            why = f"its operator did not answer: {error.evidence}"
+            self.platform.recorder.record(ops.NOT_OPERATED, str(object_id), Outcome.INDETERMINATE, message=why)
+            return
         no_kind = error.code == NOT_FOUND and error.evidence.startswith("no matches for kind")
         group = object_id.group
         is_built_in = "." not in group or (group in self.built_in_groups and not is_custom(object_id))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 
 from sim.backends.kubernetes.api import Context, KubernetesApi
 from sim.backends.kubernetes.control_plane.prerequisites import require_supported_machine
@@ -17,6 +17,7 @@ from sim.backends.preparing import read_topology_file
 from sim.verify.context import Verification
 from sim.verify.deployment.confinement import namespaces_for
 from sim.verify.deployment.image_supply import images_under_way
+from sim.verify.deployment.operators.preparation import Installed, install_operators, operators_under_way
 from sim.verify.deployment.requested_claims import requested_claims
 
 
@@ -32,9 +33,16 @@ def drilled_cluster(context: Verification) -> AbstractContextManager[DrilledClus
         return _new_namespaces(site, context)
     require_supported_machine()
     context.once(images_under_way)
+    context.once(operators_under_way)
     # A new cluster reads from its topology only which images sim builds, so the usual one serves.
     topology = read_topology_file(None, context.say).text
     return own_cluster(topology, context.say, keep=options.keep, purpose=options.purpose, reuse=options.reuse)
+
+
+def installed_operators(context: Verification) -> AbstractContextManager[Installed]:
+    """For ``context.once``: installs the operators that the manifests need, if the cluster is sim's own."""
+    cluster = context.once(drilled_cluster)
+    return nullcontext(install_operators(context, cluster.api) if cluster.capabilities.controls_nodes else Installed())
 
 
 def _new_namespaces(site: Site, context: Verification) -> AbstractContextManager[DrilledCluster]:

@@ -21,7 +21,7 @@ from sim.verify.context import Verification
 from sim.verify.deployment import egress_block
 from sim.verify.deployment.adaptations import adapt
 from sim.verify.deployment.applying import Manifests
-from sim.verify.deployment.cluster_source import drilled_cluster
+from sim.verify.deployment.cluster_source import drilled_cluster, installed_operators
 from sim.verify.deployment.confinement import (
     Confinement,
     confine,
@@ -31,6 +31,8 @@ from sim.verify.deployment.confinement import (
 )
 from sim.verify.deployment.image_supply import supply_for
 from sim.verify.deployment.inspection import inspect_servers
+from sim.verify.deployment.operators.adapting import adapt_to_operators, available_operators
+from sim.verify.deployment.operators.starting import Operators
 from sim.verify.deployment.placement import crowd_one_node
 from sim.verify.deployment.readiness_delays import shorten_delays
 from sim.verify.deployment.reuse import Earlier, mark_inputs
@@ -59,7 +61,8 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         view.wait_until_synced()
         cluster.image_for(cluster.probe_image)  # now, or the kubelet's pull may give up on a busy machine
         clock = SystemClock()
-        recorder = Recorder(history, clock, clock.now_s(), state.secrets, ops.STARTS, [context.inventory])
+        state.deployed_inventories.append(context.inventory)
+        recorder = Recorder(history, clock, clock.now_s(), state.secrets, ops.STARTS, state.deployed_inventories)
         platform = Deployed(
             cluster=cluster,
             relay=undo.enter_context(relay_in(cluster)),
@@ -72,7 +75,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
             supplies=context.supplies,
             meter=undo.enter_context(cluster.metering()),
         )
-        places = Places(context.inventory.locator)
+        places = Places(lambda object_id, path: platform.inventory.locate(object_id, *path))
         state.evidence = lambda: Evidence(tuple(history), reduced(platform.inventory, places), context.topology)
         if cluster.capabilities.deploys_workloads:
             _deploy(context, platform)
@@ -94,7 +97,11 @@ def _deploy(context: Verification, platform: Deployed) -> None:
     platform.provided = adapted.provided
     platform.applied = adapted.objects
     manifests = Manifests(platform, adapted.objects)
-    confinement = None
+    operators = confinement = None
+    if cluster.capabilities.controls_nodes:
+        installed = context.once(installed_operators)
+        adapt_to_operators(adapted, context.inventory, installed.running, context.options.images)
+        operators = Operators(context, manifests, installed, available_operators(adapted, context.inventory))
     if cluster.capabilities.deploys_on_foreign_nodes:
         confinement = egress_block.start_listener(cluster)
         confine(adapted, context.inventory, confinement)
@@ -112,7 +119,7 @@ def _deploy(context: Verification, platform: Deployed) -> None:
         manifests.earlier = Earlier.read(platform, cluster.kept.folder / _APPLIED_FILE)
         context.state.resources.callback(manifests.earlier.save)
         manifests.earlier.prune(adapted.objects)
-    startup = Startup(context, platform, manifests)
+    startup = Startup(context, platform, manifests, operators)
     if context.scope:
         unneeded = adapted.provided.keys() - context.scope.started
         startup.unstarted = {workload_id: adapted.provided.pop(workload_id) for workload_id in unneeded}

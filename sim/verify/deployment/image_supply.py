@@ -166,6 +166,11 @@ def obtain_images(context: Verification) -> dict[str, str]:
     return _built_images(obtained) | dict(options.images)
 
 
+def obtain_late(context: Verification, references: Collection[str]) -> dict[str, str]:
+    """Pulls images that only running pods have revealed. Returns for each why it was not pulled, or nothing."""
+    return {image: obtained.why_not for image, obtained in _obtain(context, references).items()}
+
+
 def _may_be_built_first(reference: str, options: ImageOptions) -> bool:
     """Whether the user may build the image before deploying. Skaffold and Tilt replace a bare name by a real one."""
     return reference in options.buildable or not re.search("[/:@]", reference)

@@ -11,7 +11,7 @@ from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import outcome_of
-from sim.verify.deployment.operators import made_by_operators
+from sim.verify.deployment.operators.absent import made_by_operators
 from sim.verify.events import operations as ops
 from sim.verify.events.pods import STOPPED_BY_KUBELET
 

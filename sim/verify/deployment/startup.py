@@ -19,6 +19,7 @@ from sim.verify.context import Verification
 from sim.verify.deployment.applying import Manifests
 from sim.verify.deployment.inspection import PortFinder
 from sim.verify.deployment.install_order import stages_of
+from sim.verify.deployment.operators.starting import Operators
 from sim.verify.deployment.start_record import record_start
 from sim.verify.events import operations as ops
 
@@ -35,6 +36,8 @@ class Startup:
     context: Verification
     platform: Deployed
     manifests: Manifests
+    operators: Operators | None = None
+    """None except on sim's own cluster."""
     unstarted: dict[ObjectId, dict[str, Provided | None]] = field(default_factory=dict)
     """With ``--since``, the workloads that nothing seems to need, and what would run in them."""
     _ready_s: dict[ObjectId, float] = field(default_factory=dict)
@@ -51,7 +54,12 @@ class Startup:
         }
         platform.say(f"applying {len(manifests.objects) - len(self.unstarted)} objects")
         manifests.prepare_cluster()
-        manifests.apply(manifests.objects.keys() - {*programs, *manifests.applied_s, *self.unstarted})
+        operators, self.operators = self.operators, None  # they start once
+        operated = operators.resources if operators else ()
+        manifests.apply(manifests.objects.keys() - {*programs, *operated, *manifests.applied_s, *self.unstarted})
+        if operators:
+            operators.start()
+            servers |= {server.workload.id: server.workload for server in platform.real_servers()}
         self._admit_relay()
         if programs:
             self._apply_in_order(self._accepted(servers.values()), list(programs.values()))

@@ -89,7 +89,7 @@ def stands_alone(survey: Survey, workload: Workload) -> bool:
 def can_be_scaled_to_zero(survey: Survey, workload: Workload) -> bool:
     """Whether it can be scaled to 0 and back, without a failover or the loss of its data."""
     policy = at(survey.view.controller(workload), "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled")
-    if workload.id.kind not in {"Deployment", "StatefulSet"} or policy == "Delete":
+    if workload.id.kind not in {"Deployment", "StatefulSet"} or policy == "Delete" or workload.created_for:
         return False
     if server := survey.server_of(workload):
         keeps_data = not server.has_no_persistent_volume and not server.durability.lost_with_pod
@@ -231,9 +231,13 @@ def tcp_ports(platform: Deployed, workload: Workload) -> list[int]:
 
 
 def _peer_addresses(platform: Deployed, workload: Workload) -> set[str]:
-    """The addresses of its own pods, and of all servers and Sentinels."""
+    """The addresses of its own pods and its operator's, and of all servers and Sentinels."""
     servers = [peer for peer in platform.workloads if not is_program(peer, platform.inventory)]
-    pods = [pod for peer in (workload, *servers) for pod in platform.view.pods(peer)]
+    pods = [
+        pod
+        for peer in (workload, *servers, *platform.operators.get(workload.id, ()))
+        for pod in platform.view.pods(peer)
+    ]
     return {address for pod in pods if (address := pod["status"].get("podIP"))}
 
 

@@ -20,7 +20,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import why_unschedulable
 from sim.verify.cluster.view import controller_of, is_ending
-from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone
+from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone, primary_pods
 from sim.verify.drills.survey import READ_PDBS, Survey
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drill_names import DRAINED, EVICTED
@@ -28,6 +28,8 @@ from sim.verify.events.drill_names import DRAINED, EVICTED
 _EVICTION_RETRY_INTERVAL_S = 1.0
 _BLOCKED_EVICTION_TIMEOUT_S = 10.0
 """An eviction that is refused for this long, while every pod is ready, is refused for good."""
+_SWITCHOVER_TIMEOUT_S = 60.0
+"""The same, where an operator may first move the primary to another pod."""
 _SCHEDULING_TIMEOUT_S = 60.0
 _RESCHEDULING_TIMEOUT_S = 15.0
 """How long the scheduler gets to try a pod again, once the pod in its way has ended."""
@@ -53,9 +55,37 @@ def _aim_at_busiest_node(
     return max(candidates, key=size, default=[])
 
 
+def _aim(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+    """Aims at the busiest node, and at each primary that an operator has to move, wherever that is by then."""
+    operated = [each for each in workloads if (server := survey.server_of(each)) and server.fails_over_by_operator]
+    others = [workload for workload in workloads if workload not in operated]
+    primaries = [Target(each, survey.ready_pod_names(each), only_primary=True, turn=1) for each in operated]
+    return [*_aim_at_busiest_node(survey, others, replaced), *primaries]
+
+
 def _each_on_its_busiest(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
     """Aims at each workload's own busiest node: on a cluster of any size, no one node has pods of them all."""
     return [target for workload in workloads for target in _aim_at_busiest_node(survey, [workload], replaced)]
+
+
+def _drain_each_node(attempt: Attempt) -> Hits:
+    """One after the other. There are several only if the primaries are on several."""
+    platform = attempt.platform
+    hits: dict[ObjectId, Hit] = {}
+    by_node: dict[str, list[Target]] = {}
+    for target in attempt.targets:
+        if node := _node_of_primary(platform, target.workload) if target.only_primary else target.node:
+            by_node.setdefault(node, []).append(replace(target, node=node))
+        else:
+            hits[target.workload.id] = Hit.refused(platform.recorder.clock.now_s(), "it had no primary")
+    for targets in by_node.values():
+        hits |= _drain(replace(attempt, targets=targets))
+    return hits
+
+
+def _node_of_primary(platform: Deployed, workload: Workload) -> str:
+    primaries = primary_pods(platform, workload)
+    return next((pod["spec"]["nodeName"] for pod in platform.view.pods(workload) if name_of(pod) in primaries), "")
 
 
 def _drain(attempt: Attempt, *, cordons: bool = True) -> Hits:
@@ -149,7 +179,9 @@ class _Eviction:
         has_progressed = len(self.evicted) > evicted_before
         if has_progressed or not self.changing_s or not self.platform.view.is_complete(self.workload):
             self.changing_s = now_s
-        self.is_blocked = bool(self.refusal) and now_s - self.changing_s > _BLOCKED_EVICTION_TIMEOUT_S
+        may_switch_over = self.workload.created_for and self.workload.replicas > 1
+        timeout_s = _SWITCHOVER_TIMEOUT_S if may_switch_over else _BLOCKED_EVICTION_TIMEOUT_S
+        self.is_blocked = bool(self.refusal) and now_s - self.changing_s > timeout_s
         return not self.refusal or self.is_blocked
 
     def _evict_remaining(self) -> str:
@@ -226,8 +258,8 @@ _DRAIN = Drill(
     does="Cordons the node, and evicts the pods",
     undo="the node is uncordoned",
     suits=lambda _survey, workload: workload.id.kind != "DaemonSet",
-    aim=_aim_at_busiest_node,
-    inject=_drain,
+    aim=_aim,
+    inject=_drain_each_node,
     tests_clients=True,
 )
 _EVICTION = replace(

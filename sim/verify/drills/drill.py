@@ -164,7 +164,7 @@ def hit_each(attempt: Attempt, hit: Callable[[Workload, Object], Hit]) -> Hits:
     def try_to_hit(workload: Workload) -> Hit:
         began_s = platform.recorder.clock.now_s()
         pods = platform.view.ready_pods(workload)
-        primaries = _primary_pods(platform, workload)
+        primaries = primary_pods(platform, workload)
         pods.sort(key=lambda pod: name_of(pod) not in primaries)
         if not pods:
             return Hit.refused(began_s, "it had no ready pod")
@@ -177,7 +177,7 @@ def hit_each(attempt: Attempt, hit: Callable[[Workload, Object], Hit]) -> Hits:
         return dict(zip((workload.id for workload in workloads), pool.map(try_to_hit, workloads), strict=True))
 
 
-def _primary_pods(platform: Deployed, workload: Workload) -> set[str]:
+def primary_pods(platform: Deployed, workload: Workload) -> set[str]:
     """The pods that its servers name as their primary. Empty if ledgers are left out, since asking takes a login."""
     if Activity.LEDGERS in platform.cluster.left_out:
         return set()

@@ -25,6 +25,8 @@ def effect_on(drill: Drill, survey: Survey, workload: Workload) -> Effect:
 def reason_to_spare(drill: Drill, survey: Survey, workload: Workload) -> Reason | None:
     if drill.needs_own_nodes and not survey.own_nodes:
         return Reason("that needs sim's own nodes")
+    if workload.id in survey.operators:
+        return Reason("it has to fail its servers over during their drills")
     if (reason := drill.spares(survey, workload)) and not reason.unless_disposable:
         return reason
     if survey.consent:

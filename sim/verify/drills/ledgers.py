@@ -81,11 +81,15 @@ class Ledgers:
         """Records what each server has of the drill's ledger, and which pod is its primary."""
 
         def take(server: Server) -> None:
-            self._failover_observers[server.workload.id].await_failover(recorder)
+            observer = self._failover_observers[server.workload.id]
+            previous = observer.last_primary
+            observer.await_failover(recorder)
             with closing(open_ledger(self.platform, server, self.name(server, recorder.part))) as store:
                 take_inventory(recorder, server, store)
             for primary in self.platform.replication.primary(server) or ():
-                recorder.record(ops.PRIMARY, str(server.workload.id), Outcome.OK, primary=primary.pod)
+                recorder.record(
+                    ops.PRIMARY, str(server.workload.id), Outcome.OK, primary=primary.pod, previous=previous
+                )
 
         list(self.pool.map(take, [self.usable[workload_id] for workload_id in workloads if workload_id in self.usable]))
 

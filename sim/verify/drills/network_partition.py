@@ -16,14 +16,16 @@ _RESET = "meta l4proto tcp counter reject with tcp reset"
 
 @contextmanager
 def cut_off(
-    cluster: DrilledCluster, pod: Object, others: Sequence[Object], *, resets: bool
+    cluster: DrilledCluster, pod: Object, others: Sequence[Object], *, resets: bool, also_from: Sequence[str] = ()
 ) -> Iterator[Callable[[], int]]:
     """Cuts ``pod`` off from the ``others``, and yields a function that counts the stopped packets. Raises RigError.
 
     Both sides have rules: a packet to a Service's address shows its peer only where it arrives. With ``resets`` their
     connections end at once, which spares the wait for a keep-alive; where the kernel cannot do that, they just hang.
+    ``also_from`` are addresses for which only ``pod`` gets rules: other partitions may need them at the same time.
     """
-    sides = [(pod, others), *((peer, [pod]) for peer in others)]
+    lost = (*(peer["status"]["podIP"] for peer in others), *also_from)
+    sides = [(pod, lost), *((peer, (pod["status"]["podIP"],)) for peer in others)]
 
     def stopped_packets() -> int:
         listings = (cluster.in_network(side, listing_command(_TABLE)) for side, _ in sides)
@@ -43,8 +45,7 @@ def cut_off(
         yield stopped_packets
 
 
-def _script(peers: Sequence[Object], *, resets: bool) -> str:
-    addresses = tuple(peer["status"]["podIP"] for peer in peers)
+def _script(addresses: tuple[str, ...], *, resets: bool) -> str:
     rules = [Rule("input", addresses, 'iifname != "lo" counter drop')]  # a reset arrives there, in the peer's name
     if resets:
         rules.append(Rule("output", addresses, _RESET))

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
+from sim.backends.kubernetes.resources import PODS, SERVICES, Object, name_of, namespace_of, uid_of
 from sim.errors import RigError, SimError
 from sim.manifests.discover.clusters import Cluster, Watcher, clusters_of
 from sim.manifests.discover.model import Workload
@@ -87,7 +87,8 @@ class _Partition:
         others = self._other_side(pod, members, watchers)
         replicas = [name for name, is_replica in roles.items() if is_replica]
         began_s = clock.now_s()
-        with cut_off(platform.cluster, pod, others, resets=are_equals) as stopped_packets:
+        control = self._control_addresses()
+        with cut_off(platform.cluster, pod, others, resets=are_equals, also_from=control) as stopped_packets:
             self._wait_for_traffic(stopped_packets)
             if are_equals:
                 self._wait_until_noticed(first, len(members))
@@ -95,6 +96,8 @@ class _Partition:
             elif takeover.wait(self.recorder, watchers, replicas):
                 clock.sleep_s(_SPLIT_DURATION_S)
             cut = f"{first} was cut off from {', '.join(sorted(map(name_of, others)))}"
+            if control:
+                cut += ", its operator and the API server"
             evidence = f"{cut} for {clock.now_s() - began_s:.0f} s; {stopped_packets()} packets were stopped"
         return Hit(began_s, evidence, is_over=self._rejoin_or_delete(pod))
 
@@ -106,6 +109,13 @@ class _Partition:
         monitors = self._pods([watcher.workload for watcher in watchers])
         separate_monitors = [monitor for monitor in monitors if monitor not in members]
         return separate_monitors + [member for member in members if member is not pod]
+
+    def _control_addresses(self) -> list[str]:
+        """Those of its operator and of the API server, if it has an operator: that is its monitor."""
+        platform = self.platform
+        operators = self._pods(platform.operators.get(self.cluster.server.workload.id, ()))
+        api_server = platform.cluster.api.get(SERVICES, "default", "kubernetes") if operators else None
+        return [api_server["spec"]["clusterIP"], *(pod["status"]["podIP"] for pod in operators)] if api_server else []
 
     def _wait_for_traffic(self, stopped_packets: Callable[[], int]) -> None:
         if not poll(stopped_packets, self.recorder.clock, deadline_s=_DETECTION_TIMEOUT_S, poll_s=0.5):

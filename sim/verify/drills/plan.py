@@ -44,7 +44,7 @@ def plan(
     """Chooses the targets of each drill. If some workloads are ``named``, only those and their supplied servers."""
     if named:
         supplied = {needed for program in named for needed in survey.needs.get(program, ()) if is_supplied(needed)}
-        workloads = [workload for workload in workloads if workload.id in {*named, *supplied}]
+        workloads = [workload for workload in workloads if {workload.id, workload.created_for} & {*named, *supplied}]
     planned = []
     replaced: set[ObjectId] = set()
     for drill in drills:

@@ -28,8 +28,9 @@ _PATCH = permissions("apps", "deployments statefulsets daemonsets", "patch")
 
 
 def _replaces_all_pods(survey: Survey, workload: Workload) -> bool:
+    """An operator would take the change of its template back."""
     controller = survey.view.controller(workload)
-    return bool(controller) and not holds_updates_back(controller)
+    return bool(controller) and not holds_updates_back(controller) and not workload.created_for
 
 
 def _two_servers_on_one_volume(survey: Survey, workload: Workload) -> Reason | None:

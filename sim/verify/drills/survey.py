@@ -67,6 +67,8 @@ class Survey:
     needs: Mapping[ObjectId, Collection[ObjectId]] = field(default_factory=dict)
     own_nodes: bool = True
     answers: Answers | None = None
+    operators: Collection[ObjectId] = ()
+    """The workloads that operate a server."""
     on_journeys: Collection[ObjectId] = ()
     """The workloads that a journey's writes may pass."""
     holders_of_work: Collection[ObjectId] = ()

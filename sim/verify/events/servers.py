@@ -112,6 +112,8 @@ class Primary(Event):
     op = ops.PRIMARY
 
     primary: str
+    previous: str = ""
+    """The primary before that drill."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -136,6 +138,8 @@ class WrittenThrough(Event):
     replicas: tuple[str, ...]
     writes: WriteCounts | None = field(default=None, metadata=inline_if("sent"))
     """None in the user's cluster, where nothing is written."""
+    log: str = ""
+    """What a replica has logged about a write of these clients."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -45,6 +45,18 @@ class ApplyRejected(Event):
 
 
 @dataclass(frozen=True, kw_only=True)
+class NotOperated(Event):
+    """A custom resource without Ready pods. FAILED if its operator ran; else that, or an image, was not available."""
+
+    op = ops.NOT_OPERATED
+
+    message: str
+    evidence: str = ""
+    """Its status."""
+    log: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
 class ImageUnavailable(Event):
     """A workload's image that could not be pulled or built."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
+from sim.manifests.discover.operated import operator_of
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Step
 from sim.topology.problems import spell_path
@@ -132,6 +133,8 @@ def candidate_for(
     object_id = next((object_id for object_id in unit.inventory.objects if str(object_id) == result.subject), None)
     if object_id is None:
         return None
+    if operator_of(object_id) and result.rule.step not in STATIC_STEPS:  # the fixes edit pod templates
+        return _advice(result, result.mend)
     is_throwaway = is_beside_others and unit.is_for_development
     try:
         change = FIXES[result.rule.name](Finding(result, object_id, unit.inventory, start_failure, is_throwaway))

@@ -16,6 +16,7 @@ from sim.result import Replacement, Step
 from sim.topology.object_id import ObjectId
 from sim.verify.context import Verification
 from sim.verify.deployment.image_supply import obtain_images
+from sim.verify.deployment.operators.choice import may_create_workloads
 from sim.verify.images import wanted_image
 from sim.verify.incremental.choice import Choice
 from sim.verify.incremental.digests import Digests, Images, Signer, code_digest, stable_objects
@@ -98,6 +99,8 @@ class Tracker:
             return "with --context, sim does not know what the cluster has changed"
         if options.reuse:
             return "with --reuse, a cluster has the data and Secrets of the runs before"
+        if may_create_workloads(self._context.inventory):
+            return "the manifests do not show what their operators create"
         return ""
 
     @cached_property

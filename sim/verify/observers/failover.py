@@ -27,6 +27,7 @@ _ELECTION_TIMEOUT_S = 40.0
 """For two elections, and for a monitor that distrusts its clock for 30 s after the machine has stalled."""
 _MAX_FAILOVER_TIMEOUT_S = 180.0
 _DEFAULT_FAILOVER_TIMEOUT_S = 45.0
+_OPERATOR_TIMEOUT_S = 120.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,14 +72,15 @@ class Takeover:
         """Returns the one of ``replicas`` that has taken over, if any. Without watchers nobody has promised that."""
         began_s = recorder.clock.now_s()
         ending = self._await_successor(recorder.clock, began_s, watchers, replicas)
-        if watchers or ending.successor:
+        operator = "its operator" if self.cluster.server.fails_over_by_operator else ""
+        if watchers or operator or ending.successor:
             recorder.record(
                 ops.FAILOVER,
                 str(self.cluster.server.workload.id),
                 Outcome.OK if ending.successor else Outcome.FAILED,
                 primary=self.primary,
                 successor=ending.successor,
-                monitor=watchers[0].monitor.title if watchers else "",
+                monitor=watchers[0].monitor.title if watchers else operator,
                 watcher=str(watchers[0].workload.id) if watchers else "",
                 waited_s=round(ending.waited_s, 1),
                 allowed_s=ending.allowed_s,
@@ -100,7 +102,8 @@ class Takeover:
             states = self._monitor_states(watchers)
             successor = self._successor(replicas)
             last_states = [state for state in states if state] or last_states
-            allowed_s = _allowed_s(last_states)
+            is_up_to_an_operator = self.cluster.server.fails_over_by_operator and not watchers
+            allowed_s = _OPERATOR_TIMEOUT_S if is_up_to_an_operator else _allowed_s(last_states)
             if _are_all_blocked(states):
                 notices_s = max((state.notices_s for state in last_states), default=0.0)
                 blocked_since_s = min(blocked_since_s, max(waited_s, notices_s))

@@ -15,7 +15,7 @@ from sim.topology.object_id import ObjectId
 from sim.topology.policy.objects import Protocol
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
-from sim.verify.deployment.operators import is_operators_host
+from sim.verify.deployment.operators.absent import is_operators_host
 from sim.verify.events import operations as ops
 from sim.verify.observers.canary import PROBE_TIMEOUT_S, SECOND_TIMEOUT_S, probe_twice
 

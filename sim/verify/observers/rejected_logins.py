@@ -19,7 +19,7 @@ from sim.servers.usage_access import LogLine, Rejection, Rejections
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.deployment.operators import has_made_up_values
+from sim.verify.deployment.operators.absent import has_made_up_values
 from sim.verify.events import operations as ops
 from sim.verify.observers.server_data import recent_log, usage_of
 from sim.verify.observers.sessions import ClientPod, Links, ask_each, client_pods, pods_of

@@ -13,7 +13,7 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
 from sim.verify.observers.cluster_membership import Rejoining, stop_check
 from sim.verify.observers.queues import read_queues
-from sim.verify.observers.service_writes import follow_failover, try_services
+from sim.verify.observers.service_writes import follow_failover, try_services, try_services_of_rejected_writes
 
 
 @dataclass(slots=True)
@@ -26,6 +26,10 @@ class FailoverObserver:
     _primaries: set[str] = field(default_factory=set)
     _services: list[Written] = field(default_factory=list)
     _was_drilled: bool = False
+
+    @property
+    def last_primary(self) -> str:
+        return min(self._primaries, default="")
 
     def record_baseline(self, recorder: Recorder) -> None:
         self._primaries = self._primaries_now()
@@ -40,6 +44,8 @@ class FailoverObserver:
         if not self._was_drilled:  # an application may declare a queue at its first request
             self._was_drilled = True
             read_queues(self.platform, recorder, self.server)
+        if self.server.fails_over_by_operator:
+            try_services_of_rejected_writes(self.platform, recorder.of(ops.SURVIVES), self.server)
         if not self._primaries or self._primaries_now() in (self._primaries, set()):
             return
         if self.platform.cluster.capabilities.may_change_workloads and not self._is_rejoin_recorded(recorder):

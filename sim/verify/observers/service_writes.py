@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
+import re
 import secrets
 from collections.abc import Sequence
 from contextlib import closing, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from sim.errors import SimError
-from sim.history import Outcome
+from sim.history import Outcome, only
 from sim.manifests.discover.clusters import Written, writers_to
-from sim.manifests.discover.model import Server
+from sim.manifests.discover.model import Server, Workload
 from sim.servers.endpoint import Endpoint
 from sim.servers.login import Login
 from sim.servers.messaging_protocol import OperationResult
@@ -22,6 +23,7 @@ from sim.verify.events import operations as ops
 from sim.verify.observers.ledgers import access_to, open_ledger
 
 _LEDGER = "service"
+_ADDRESS = re.compile(r"\d+(?:\.\d+){3}")
 _CONNECTIONS = 20
 """With one replica among two pods, all miss it once in a million runs."""
 _SERVICE_UPDATE_TIMEOUT_S = 30.0
@@ -37,15 +39,44 @@ class _Endpoints:
 def try_services(platform: Deployed, recorder: Recorder, server: Server) -> list[Written]:
     """Records where each Service for writes leads before any fault. Returns those that lead only to the primary.
 
-    One that leads only to replicas is for reading.
+    One that leads only to replicas is for reading, unless an operator has one for writes that nobody names.
     """
     services = [(written, _endpoints(platform, server, written)) for written in writers_to(server, platform.inventory)]
     to_primary = [written for written, pods in services if pods.primaries and not pods.replicas]
     for written, pods in services:
         for_writing = written if written in to_primary else written.without_clients_of(to_primary)
-        if pods.primaries and for_writing.hosts:
+        if (pods.primaries or (pods.replicas and server.has_write_service)) and for_writing.hosts:
             _record_service(platform, recorder, server, for_writing, pods)
     return to_primary
+
+
+def try_services_of_rejected_writes(platform: Deployed, recorder: Recorder, server: Server) -> None:
+    """Records each Service that seems to be for reading, but whose clients' writes are rejected in a replica's log.
+
+    A client that also names the primary may have reached that pod before it was demoted, and does not count.
+    """
+    all_named = writers_to(server, platform.inventory, with_readers=True)
+    services = [(written, _endpoints(platform, server, written)) for written in all_named]
+    to_primary = [written for written, pods in services if pods.primaries and not pods.replicas]
+    recorded = {observation.target for observation in only(recorder.history, ops.WRITTEN_THROUGH)}
+    for written, pods in services:
+        if str(written.service.id) in recorded:
+            continue
+        for host in written.without_clients_of(to_primary).hosts:
+            if rejection := _rejected_write(platform, server, pods.replicas, host.workload):
+                _record_service(platform, recorder, server, replace(written, hosts=(host,)), pods, log=rejection)
+                break
+
+
+def _rejected_write(platform: Deployed, server: Server, replicas: Sequence[str], client: Workload) -> str:
+    """The server's words, from a line of its log that has the address of one of the client's pods; else empty."""
+    pattern = server.store.clustering.rejected_write
+    addresses = {pod["status"].get("podIP") for pod in platform.view.pods(client)}
+    for replica in replicas if pattern else ():
+        for line in platform.log_lines(server.workload, replica, server.container.name, previous=False):
+            if (rejection := re.search(pattern, line)) and addresses.intersection(_ADDRESS.findall(line)):
+                return rejection[0]
+    return ""
 
 
 def follow_failover(
@@ -80,7 +111,9 @@ def _endpoints(platform: Deployed, server: Server, written: Written) -> _Endpoin
     )
 
 
-def _record_service(platform: Deployed, recorder: Recorder, server: Server, written: Written, pods: _Endpoints) -> None:
+def _record_service(
+    platform: Deployed, recorder: Recorder, server: Server, written: Written, pods: _Endpoints, *, log: str = ""
+) -> None:
     """Records where a Service leads, and on sim's own cluster what becomes of writes through it.
 
     In the user's cluster the pods' roles have to do: an administrator's write to a replica would stay there.
@@ -93,6 +126,7 @@ def _record_service(platform: Deployed, recorder: Recorder, server: Server, writ
         clients=written.clients,
         primaries=pods.primaries,
         replicas=pods.replicas,
+        log=log,
         **(_count_writes(platform, server, written) if platform.cluster.capabilities.may_change_workloads else {}),
     )
 

@@ -137,13 +137,16 @@ def _ask(context: Verification, answers: dict[str, ServerAnswers], *, on_cluster
     from sim.backends.kubernetes.control_plane.prerequisites import WITHOUT_METRICS, has_images  # noqa: PLC0415
     from sim.backends.kubernetes.dry_run.objects import dry_run  # noqa: PLC0415
     from sim.backends.kubernetes.dry_run.server import bare_api_server  # noqa: PLC0415
-    from sim.verify.deployment.cluster_source import drilled_cluster  # noqa: PLC0415
+    from sim.verify.deployment.cluster_source import drilled_cluster, installed_operators  # noqa: PLC0415
+    from sim.verify.deployment.operators.preparation import operators_under_way  # noqa: PLC0415
 
     if on_cluster and context.manifests.read:
-        if Step.DOCUMENTED in context.steps and context.topology and not has_images(WITHOUT_METRICS):
+        may_build = context.once(operators_under_way) or not has_images(WITHOUT_METRICS)
+        if Step.DOCUMENTED in context.steps and context.topology and may_build:
             with suppress(SimError):  # step 2 reports it in its turn
-                context.hooks.on_results(Step.DOCUMENTED, as_documented(context))  # the cluster's images take minutes
+                context.hooks.on_results(Step.DOCUMENTED, as_documented(context))  # a build takes minutes
         api = context.once(drilled_cluster).api
+        context.once(installed_operators)
         context.say("asking the API server about every object")
         answers[context.units[0].name] = dry_run(api, context.manifests)
     if others := [unit for unit in context.units if unit.manifests.read and unit.name not in answers]:

@@ -62,6 +62,9 @@ def _run_drills(context: Verification, platform: Deployed, running: list[Workloa
         survey,
         needs=needs_of(platform),
         own_nodes=capabilities.controls_nodes,
+        operators={
+            operator.id for server in survey.servers for operator in platform.operators.get(server.workload.id, ())
+        },
         holders_of_work={holder for path in journeys.paths for holder in path.holders_of_work & programs},
         on_journeys={workload for path in journeys.paths for workload in path.workloads},
     )

@@ -26,6 +26,7 @@ from sim.verify.supplied.editing import Edits
 from sim.verify.supplied.given import Given, table_names
 from sim.verify.supplied.model import Supplies
 from sim.verify.supplied.node_pools import supply_node_pools
+from sim.verify.supplied.operator_accounts import absent_accounts, settle_accounts
 from sim.verify.supplied.outside import Outside
 from sim.verify.supplied.routing import relax_tls, route_to
 from sim.verify.supplied.server_objects import SuppliedServer, named_servers
@@ -42,8 +43,9 @@ _SPECS_OF_OTHER_KINDS: dict[str, Object] = {
 def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
     """Raises BadInput for a file of the settings that cannot be used."""
     written, given = unit.inventory, Given.read(settings)
-    absent = list(_absent_by_design(unit, given))
+    absent = [*_absent_by_design(unit, given), *absent_accounts(written)]
     drafts = Drafts(written, absent, given)
+    settle_accounts(written, drafts)
     addressing = Addressing(written, drafts, settings.servers)
     addressing.fill_in()
     complete = addressing.with_drafts()

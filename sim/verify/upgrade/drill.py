@@ -25,6 +25,8 @@ from sim.verify.context import Verification
 from sim.verify.deployment.adaptations import adapt
 from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.image_supply import supply_for
+from sim.verify.deployment.operators.adapting import adapt_to_operators
+from sim.verify.deployment.operators.preparation import install_operators
 from sim.verify.drills.upgrade import DRILL
 from sim.verify.events import operations as ops
 from sim.verify.observers.http_requests import Routes, find_routes, requesting
@@ -55,9 +57,13 @@ def upgrade_over_old_data(old: Verification, new: Verification, released: Invent
     new.state.secrets |= old.state.secrets
     recorder = fresh.recorder.of(ops.UPGRADE)
     adapted = adapt(released, supply_for(new, before.cluster, released))
+    if before.cluster.capabilities.controls_nodes:
+        installed = install_operators(new, before.cluster.api)
+        adapt_to_operators(adapted, released, installed.running, new.options.images)
     mark_hidden_changes(old.inventory, released, adapted.objects, always_reload=is_proof)
     inventory = released.with_objects(_operators_secrets(before, (old.inventory, released)))
-    inventory = inventory.with_observed(fresh.inventory.observed)
+    inventory = inventory.with_created(fresh.inventory.created).with_observed(fresh.inventory.observed)
+    adapted.provided |= {each.id: dict(fresh.provided[each.id]) for each in fresh.workloads if each.created_for}
     after = replace(before, inventory=inventory, provided=adapted.provided, say=new.say, recorder=recorder)
     fresh_start = fresh.recorder.observations(ops.STARTS)
     rejected = {rejection.target for rejection in only(fresh_start, ops.APPLY)}
@@ -213,7 +219,7 @@ class _UpgradeDrill:
     def _record_rollout(self, workload: Workload, cause: Cause | None) -> None:
         after = self.transition.after
         replaced = self.transition.is_replaced(workload)
-        if cause is None and not replaced and not self.transition.update.changes(workload.id):
+        if cause is None and not replaced and not self.transition.update.changes(workload.created_for or workload.id):
             return
         if cause is not None and after.view.is_complete(workload) and cause.reason == "NoPod":
             cause = Cause("NotListening", "its pods are Ready, but it does not listen, or its rollout does not end")
@@ -227,6 +233,8 @@ class _UpgradeDrill:
 
     def _why_not_shown(self, workload: Workload) -> str:
         """Why it proves nothing that this workload runs."""
+        if workload.created_for:
+            return "sim does not follow an operator's rollout, or read its data back"
         live = self.transition.after.view.controller(workload)
         if live and holds_updates_back(live):
             return "its update strategy does not replace the old pods"

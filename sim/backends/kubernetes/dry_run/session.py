@@ -24,8 +24,11 @@ _WARNING = re.compile(r'299 - "((?:[^"\\]|\\.)*)"')
 _SET_BY_CLUSTER = frozenset(
     {"creationTimestamp", "generation", "managedFields", "ownerReferences", "resourceVersion", "selfLink", "uid"}
 )
-# What is valid here depends on the address ranges of the real cluster.
-_OF_THE_CLUSTER = re.compile(r"not configured on this cluster|not configured for dual-stack|failed to allocate IP")
+# What is valid here depends on the address ranges or the controllers of the real cluster.
+_OF_THE_CLUSTER = re.compile(
+    r"not configured on this cluster|not configured for dual-stack|failed to allocate IP"
+    r"|missing VolumeSnapshot CRD|failed calling webhook"
+)
 _NO_VERDICT = frozenset(str(code.value) for code in HTTPStatus if code in {401, 408, 429} or code >= 502)
 
 

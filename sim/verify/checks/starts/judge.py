@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
+from sim.verify.checks.operated import judge_not_operated
 from sim.verify.checks.starts.objects import judge_images, judge_rejections
 from sim.verify.checks.starts.service_ports import judge_service_ports
 from sim.verify.checks.starts.workloads import NOT_STARTED, judge_workloads
@@ -18,6 +19,7 @@ def judge_starts(observations: Sequence[Observation], inventory: Inventory) -> I
     subjects = Subjects(inventory)
     starts = Start.all_in(observations)
     yield from judge_rejections(observations, subjects)
+    yield from judge_not_operated(observations, subjects)
     yield from judge_images(observations, subjects)
     yield from judge_workloads(starts, subjects, shared=is_shared(observations))
     yield from judge_service_ports(observations, subjects)

@@ -10,7 +10,7 @@ from sim.manifests.discover.model import Workload
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.container import FieldPath
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects
-from sim.verify.events.start import ApplyRejected, ImageUnavailable
+from sim.verify.events.start import ApplyRejected, ImageUnavailable, NotOperated
 
 NOT_APPLIED = Rule(
     "not-applied",
@@ -36,7 +36,10 @@ NO_IMAGE = Rule(
 
 
 def judge_rejections(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
+    explained = {event.target for event in NotOperated.all_in(observations)}
     for rejection in ApplyRejected.all_in(observations):
+        if rejection.no_operator and rejection.target in explained:
+            continue
         subject, error = rejection.target, rejection.message
         details: Details = {"place": subjects.place(subject)}
         if rejection.no_operator:

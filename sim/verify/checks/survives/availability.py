@@ -19,7 +19,7 @@ from sim.verify.checks.survives.drill_runs import DrillRun
 from sim.verify.events.drill_names import ROLLOUT
 from sim.verify.events.drills import DrillSubject
 from sim.verify.events.files import DATABASE, DataFiles, FilesCompared
-from sim.verify.events.servers import LedgerOpened
+from sim.verify.events.servers import LedgerOpened, Primary
 
 SINGLE_POINT = Rule(
     "single-point-of-failure",
@@ -39,13 +39,16 @@ INTERRUPTED = Rule(
     "A workload with several pods stops answering",
     promise="Workloads with several pods keep answering",
     finds="During a drill, all pods of a replicated workload stopped at once, or it did not answer for 2 s although "
-    "a pod was left. If other work on the machine kept the run waiting, such a gap is measured again.",
+    "a pod was left; for 60 s if an operator has to fail it over. If other work on the machine kept the run waiting, "
+    "such a gap is measured again.",
     reason="The replicas do not give the availability that they are there for: one drain or rollout still causes "
     "downtime.",
     mend="Add a PodDisruptionBudget and topologySpreadConstraints, and let a rollout replace one pod at a time.",
 )
 _DOWNTIME_THRESHOLD_S = 2.0
 """While a pod is left, a shorter gap is the time that a client or an endpoint takes to move to it."""
+_FAILOVER_THRESHOLD_S = 60.0
+"""An operator has to notice the loss of a primary, wait out its lease, and promote a replica."""
 _WITH_PODS_LEFT = "Add a readiness probe that depends on nothing but the pod itself, and a preStop pause."
 _WITH_REPLICAS_LEFT = "Configure failover, so that another of its pods takes over."
 
@@ -115,7 +118,12 @@ def _judge_several_pods(workload: DrillSubject, drill: DrillRun, subjects: Subje
         details["facts"] = Facts(problem=Problem.ALL_PODS_DOWN, drills=(drill.name,))
         message = f"{what}; all {workload.wanted} pods were down at once."
         return INTERRUPTED.failed(subject, message, *evidence, **details)
-    if outage_s < _DOWNTIME_THRESHOLD_S:
+    server = subjects.servers.get(subject)
+    is_operated = server is not None and server.fails_over_by_operator
+    if is_operated and math.isfinite(outage_s) and (takeover := _takeover_in(drill)):
+        what += f" until {takeover.primary} had taken over from {takeover.previous}"
+        details["numbers"] = {**details["numbers"], "failover_s": round(outage_s, 2)}
+    if outage_s < (_FAILOVER_THRESHOLD_S if is_operated else _DOWNTIME_THRESHOLD_S):
         if workload.mesh and not only(drill.history, ledger_ops.WRITE):
             message = f"{drill.name.capitalize()}: a pod stayed Ready, but no request was sent."
             return INTERRUPTED.unknown(subject, message, *evidence, **details | NOT_CHECKED)
@@ -126,6 +134,10 @@ def _judge_several_pods(workload: DrillSubject, drill: DrillRun, subjects: Subje
     details["facts"] = Facts(problem=Problem.DOWN_WITH_A_POD_LEFT, drills=(drill.name,))
     details["mend"] = _WITH_REPLICAS_LEFT if subject in subjects.servers else _WITH_PODS_LEFT
     return INTERRUPTED.failed(subject, f"{what}, although a pod was left.", *evidence, **details)
+
+
+def _takeover_in(drill: DrillRun) -> Primary | None:
+    return next((role for role in Primary.all_in(drill.history) if role.previous not in {"", role.primary}), None)
 
 
 def _all_at_once_fix(drill: DrillRun, subjects: Subjects) -> str:

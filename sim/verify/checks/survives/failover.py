@@ -32,6 +32,9 @@ def _judge(failover: Failover, details: Details) -> Result:
         message = f"{failover.successor} took over {waited_s:.0f} s after {failover.primary} was cut off."
         return _RULE.passed(subject, message, **details | {"numbers": {"failover_s": waited_s}})
     cut_off = f"{failover.primary} was cut off from its replicas and from {monitor} for {waited_s:.0f} s"
+    if not failover.watcher:
+        message = "No replica took over. Its operator may wait for the node to fail, and that stayed Ready."
+        return _RULE.unknown(subject, message, cut_off, **details | NOT_CHECKED)
     if failover.message:
         obstacle = f"{monitor} cannot fail over: {failover.message}"
         details = details | {"mend": failover.fix}

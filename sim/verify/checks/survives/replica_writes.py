@@ -40,6 +40,8 @@ def _judge_routing(routing: WrittenThrough, subjects: Subjects) -> Result:
     if writes:
         details["numbers"] = {"sent": writes.sent, "refused": writes.refused, "astray": writes.astray}
         evidence += _describe_writes(writes)
+    if routing.log:
+        evidence.append(f"a replica has rejected the application's own write: {routing.log}")
     if not routing.replicas:
         if writes and not writes.acknowledged:
             return _RULE.unknown(subject, f"No write to {server} was acknowledged through it.", *evidence, **details)
@@ -47,7 +49,11 @@ def _judge_routing(routing: WrittenThrough, subjects: Subjects) -> Result:
     replicas = f"read-only replicas of {server}: {listed(routing.replicas)}"
     if writes and not writes.refused and not writes.astray:
         return _RULE.unknown(subject, f"No write was seen to fail, but it routes to {replicas}.", *evidence, **details)
-    if routing.part == ops.SURVIVES:  # before any drill
+    if (known := subjects.servers.get(routing.server)) and known.has_write_service and routing.part == ops.SURVIVES:
+        details["mend"] = f"Point {listed(routing.clients)} at the Service {known.services[0].id.name}."
+        if not routing.log:
+            details["mend"] += " If it only reads, say so in the variable's name, as in DB_READ_HOST."
+    if routing.part == ops.SURVIVES:  # not after a failover
         return _RULE.failed(subject, f"Writes through it reach {replicas}.", *evidence, **details)
     details |= {"mend": _AFTER_FAILOVER, "facts": Facts(drills=(routing.part,))}
     message = f"After a failover ({routing.part}), writes through it reach {replicas}."

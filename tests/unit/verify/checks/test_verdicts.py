@@ -24,7 +24,7 @@ from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.applying import Manifests
-from sim.verify.deployment.operators import is_operators_host, made_by_operators
+from sim.verify.deployment.operators.absent import is_operators_host, made_by_operators
 from sim.verify.events import operations as ops
 from sim.verify.observers.host_names import is_udp
 from tests.unit.samples.verify_cluster_sample import Sample

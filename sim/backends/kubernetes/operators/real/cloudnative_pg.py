@@ -21,7 +21,7 @@ OPERATOR = RealOperator(
     name="cloudnative-pg",
     product="CloudNativePG",
     groups=("postgresql.cnpg.io",),
-    components=("cloudnative-pg",),
+    components=("cloudnative-pg", "cloudnative-pg-postgresql"),
     objects=_objects,
     canary={
         "apiVersion": "postgresql.cnpg.io/v1",

@@ -1,0 +1,61 @@
+"""Pulls or builds sim's operators in the background, and installs them once there is a cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+
+from sim.backends.containers.engine import connect
+from sim.backends.images.building import stop_builds
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.operators.real.installing import install
+from sim.backends.kubernetes.operators.real.preparing import Prepared, prepare
+from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
+from sim.errors import SimError
+from sim.verify.context import Verification
+from sim.verify.deployment.operators.choice import operators_to_install
+
+
+@dataclass(slots=True)
+class Installed:
+    """By API group: sim's operator that runs, or why it does not."""
+
+    running: dict[str, Prepared] = field(default_factory=dict)
+    why_not: dict[str, str] = field(default_factory=dict)
+
+
+@contextmanager
+def operators_under_way(context: Verification) -> Iterator[Mapping[str, Future[Prepared]]]:
+    """For ``context.once``. One at a time, because a compiler takes all cores."""
+    pool = ThreadPoolExecutor(1, thread_name_prefix="operators")
+    under_way = {
+        operator.name: pool.submit(prepare, connect(), operator, context.say)
+        for operator in operators_to_install(context.inventory)
+    }
+    try:
+        yield under_way
+    finally:
+        pool.shutdown(wait=False, cancel_futures=True)
+        if not all(future.done() for future in under_way.values()):
+            stop_builds()
+
+
+def install_operators(context: Verification, api: KubernetesApi) -> Installed:
+    """Only for a cluster of sim's own. One that fails ends nothing: its resources are not checked."""
+    installed = Installed()
+    for name, under_way in context.once(operators_under_way).items():
+        operator = REAL_OPERATORS[name]
+        try:
+            context.say(f"getting {operator.product}")
+            prepared = under_way.result()
+            context.say(f"installing {operator.product} {prepared.image.version}")
+            install(api, prepared)
+        except SimError as error:
+            why = f"{operator.product} was not installed: {error.what} {error.evidence}".strip()
+            installed.why_not |= dict.fromkeys(operator.groups, why)
+        else:
+            installed.running |= dict.fromkeys(operator.groups, prepared)
+            context.note(f"sim installed {operator.product} {prepared.image.version} on its cluster; yours may differ")
+    return installed
