@@ -54,7 +54,7 @@ def _verify(folder: Path, objects: list[Object], exit_code: int, *options: str) 
     command = [*SIM, "verify", "k8s", "--no-topology", "--json", "--report", "reports", *options]
     done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
     assert done.returncode == exit_code, done.stderr
-    assert_judged_alike(folder / "reports" / "latest", exit_code)
+    assert_judged_alike(folder / "reports" / "latest", exit_code, "PRIVATE KEY")
     return json.loads(done.stdout)
 
 

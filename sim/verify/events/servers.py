@@ -165,7 +165,7 @@ class QueueModel(Event):
 
 @dataclass(frozen=True, kw_only=True)
 class Failover(Event, Timed):
-    """Whether a replica took over while the primary was cut off."""
+    """Whether a replica took over while the primary was cut off. INDETERMINATE: its operator promoted none."""
 
     op = ops.FAILOVER
 

@@ -73,11 +73,12 @@ class Takeover:
         began_s = recorder.clock.now_s()
         ending = self._await_successor(recorder.clock, began_s, watchers, replicas)
         operator = "its operator" if self.cluster.server.fails_over_by_operator else ""
+        without_successor = Outcome.FAILED if watchers else Outcome.INDETERMINATE
         if watchers or operator or ending.successor:
             recorder.record(
                 ops.FAILOVER,
                 str(self.cluster.server.workload.id),
-                Outcome.OK if ending.successor else Outcome.FAILED,
+                Outcome.OK if ending.successor else without_successor,
                 primary=self.primary,
                 successor=ending.successor,
                 monitor=watchers[0].monitor.title if watchers else operator,

@@ -7,8 +7,7 @@ from collections.abc import Iterator, Sequence
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
-from sim.verify.checks.operated import judge_not_operated
-from sim.verify.checks.starts.objects import judge_images, judge_rejections
+from sim.verify.checks.starts.objects import judge_images, judge_not_operated, judge_rejections
 from sim.verify.checks.starts.service_ports import judge_service_ports
 from sim.verify.checks.starts.workloads import NOT_STARTED, judge_workloads
 from sim.verify.checks.subjects import Subjects, is_shared

@@ -1,15 +1,16 @@
-"""Step 3: objects that the API server has rejected, and images that are not available."""
+"""Step 3: objects that the API server has rejected or no operator has started, and images that are not available."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
 from sim.facts import Facts
-from sim.history import Observation
+from sim.history import Observation, Outcome
 from sim.manifests.discover.model import Workload
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.container import FieldPath
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.starts.workloads import NOT_STARTED
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines
 from sim.verify.events.start import ApplyRejected, ImageUnavailable, NotOperated
 
 NOT_APPLIED = Rule(
@@ -48,6 +49,23 @@ def judge_rejections(observations: Sequence[Observation], subjects: Subjects) ->
         else:
             details["facts"] = Facts(quotes=(error,))
             yield NOT_APPLIED.failed(subject, "The API server rejected it.", error, **details)
+
+
+def judge_not_operated(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
+    """Never an error: the user's operator may have another version, other settings and plugins."""
+    for event in NotOperated.all_in(observations):
+        subject = event.target
+        details: Details = {"place": subjects.place(subject)}
+        if event.outcome is not Outcome.FAILED:
+            details["mend"] = "Make that operator or image available: --pull, --image, or sim images import FILE."
+            yield NOT_STARTED.unknown(subject, f"It did not run: {event.message.rstrip('.')}.", **details | NOT_CHECKED)
+            continue
+        details["mend"] = "Run again with --keep, and read its status and its operator's log."
+        namespace = subjects.ids[subject].created_in
+        if any(policy.created_in == namespace for policy, _ in subjects.inventory.of("NetworkPolicy")):
+            details["mend"] += " The NetworkPolicies must let the operator reach its pods, and those the API server."
+        evidence = filter(None, (event.message, event.evidence, *log_lines(event.log)))
+        yield NOT_STARTED.unknown(subject, "Its operator runs, but it did not become Ready.", *evidence, **details)
 
 
 def judge_images(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:

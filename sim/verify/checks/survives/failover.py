@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from sim.history import Observation
+from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
 from sim.verify.checks.contention import shortage_in
@@ -32,7 +32,7 @@ def _judge(failover: Failover, details: Details) -> Result:
         message = f"{failover.successor} took over {waited_s:.0f} s after {failover.primary} was cut off."
         return _RULE.passed(subject, message, **details | {"numbers": {"failover_s": waited_s}})
     cut_off = f"{failover.primary} was cut off from its replicas and from {monitor} for {waited_s:.0f} s"
-    if not failover.watcher:
+    if failover.outcome is Outcome.INDETERMINATE:
         message = "No replica took over. Its operator may wait for the node to fail, and that stayed Ready."
         return _RULE.unknown(subject, message, cut_off, **details | NOT_CHECKED)
     if failover.message:
