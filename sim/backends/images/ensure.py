@@ -24,6 +24,7 @@ from sim.backends.images.fetching import fetch
 from sim.backends.images.lock import Lock, load_lock
 from sim.backends.images.offline import is_offline
 from sim.backends.images.recipe import context_tar, large_temporary_folder, recipe_files, steps_before_files
+from sim.backends.images.reference import version_in
 from sim.backends.images.registry import Registries
 from sim.backends.images.resolution import Found, ImageUnavailableError, eligible_candidates, find_present, obtain_best
 from sim.backends.images.server_versions import ServerVersions, chosen_versions
@@ -211,8 +212,9 @@ class _Supply:
 
     def _pulled(self, candidate: Candidate) -> Found:
         digest = self.local.pulled_before(candidate) or self.registries.pull(candidate.pull)
+        tagged = ".".join(map(str, version_in(candidate.pull))) or "unknown"
         try:
-            version = self.builder.measure(digest, candidate.version)
+            version = self.builder.measure(digest, candidate.version) if candidate.version else tagged
         except ImageUnavailableError as error:
             if candidate.component not in self.given:
                 raise
@@ -243,7 +245,7 @@ class _Supply:
         ):
             base = beside.submit(self._base_with, steps_before_files(entry))
             with context_tar({**recipe_files(entry), **fetch(entry, Path(folder), say, self.builder.stop)}) as context:
-                plain = self.builder.build(context, "", {"BASE": base.result()})
+                plain = self.builder.build(context, "", {"BASE": base.result(), "COMPONENT": component})
         version = self.builder.measure(plain, candidate.version)
         labels = {LABEL_COMPONENT: component, LABEL_VERSION: version}
         with context_tar({}, {"Dockerfile": f"FROM {plain}\n"}) as context:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
+import tarfile
 import tempfile
 import threading
 from collections.abc import Callable, Iterator
@@ -56,11 +58,13 @@ def recipe_programs(entry: BuildEntry, say: Say, stop: threading.Event) -> dict[
     """The entry's ``go_programs`` and ``go_files``, by name. Raises ImageUnavailableError."""
     own = RECIPES / entry.recipe / "go"
     inputs = [conda_forge.sha256_of(path) for path in sorted(own.rglob("*")) if path.is_file()]
+    if entry.go_ldflags:
+        inputs.append(entry.go_ldflags)
     key = short_key([*inputs, str(entry.go_source), *entry.go_programs.values(), *entry.go_files])
     kept = conda_forge.cache_folder() / "go" / f"{entry.recipe}-{key}"
     if not kept.is_dir():
         go = _fetched_go()
-        flags = ["-ldflags=-s -w"]
+        flags = [f"-ldflags=-s -w {entry.go_ldflags or ''}"]
         if not entry.go_optimised:
             flags.append(_UNOPTIMISED)
         if stop.is_set():
@@ -71,10 +75,12 @@ def recipe_programs(entry: BuildEntry, say: Say, stop: threading.Event) -> dict[
             if entry.go_source:
                 _copy(_downloaded(go, entry, source), source)
             _copy(own, source)
+            if entry.go_source and _drop_absent_replacements(go, source, entry.go_toolchain):
+                flags.append("-mod=mod")  # go.sum lacks them; Go asks its checksum database
             for name, package in entry.go_programs.items():
                 _run(go, source, "build", *flags, "-o", str(folder / name), package, toolchain=entry.go_toolchain)
             for file in entry.go_files:
-                shutil.copy(source / file, folder)
+                _copy_as_file(source / file, folder)
     return {path.name: path for path in kept.iterdir()}
 
 
@@ -82,7 +88,29 @@ def copy_module_files(entry: BuildEntry, folder: Path) -> None:
     """Puts the entry's ``go_files`` into an empty folder, and compiles nothing. Raises ImageUnavailableError."""
     module = _downloaded(_fetched_go(), entry, folder)
     for file in entry.go_files:
-        shutil.copyfile(module / file, folder / Path(file).name)
+        _copy_as_file(module / file, folder)
+
+
+def _copy_as_file(source: Path, folder: Path) -> None:
+    """A folder becomes a gzipped tar of the same name, which is how Helm packages a chart."""
+    if source.is_dir():
+        with tarfile.open(folder / source.name, "w:gz") as archive:
+            archive.add(source, source.name)
+    else:
+        shutil.copyfile(source, folder / source.name)
+
+
+def _drop_absent_replacements(go: Path, source: Path, toolchain: str | None) -> bool:
+    """A module is served without the modules nested in it, so their releases are used. Returns whether it has any."""
+    replacements = json.loads(_run(go, source, "mod", "edit", "-json", toolchain=toolchain)).get("Replace") or ()
+    absent = [
+        f"-dropreplace={each['Old']['Path']}"
+        for each in replacements
+        if "Version" not in each["New"] and not (source / each["New"]["Path"]).is_dir()
+    ]
+    if absent:
+        _run(go, source, "mod", "edit", *absent, toolchain=toolchain)
+    return bool(absent)
 
 
 def _downloaded(go: Path, entry: BuildEntry, empty: Path) -> Path:

@@ -30,6 +30,7 @@ CondaFile = Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]+/[a-z0-9][a-z0
 GoModule = Annotated[str, StringConstraints(pattern=r"^[a-z0-9.-]+(/[A-Za-z0-9._-]+)+@v[0-9A-Za-z.+-]+$")]
 # Only paths inside the project.
 InnerPath = Annotated[str, StringConstraints(pattern=r"^[a-z0-9_]+(/[A-Za-z0-9_.-]*[A-Za-z0-9_-])+$")]
+FileName = Annotated[str, StringConstraints(pattern=r"^[a-z0-9_][A-Za-z0-9_.-]*$")]
 
 
 def recipe_folder(recipe: str) -> Path:
@@ -89,7 +90,7 @@ class BuildEntry(_Strict):
     go_module: GoModule | None = None
     go_source: GoModule | None = None
     go_programs: Mapping[Name, Annotated[str, StringConstraints(pattern=r"^[a-z.][A-Za-z0-9./_-]*$")]] = {}
-    go_files: tuple[InnerPath, ...] = ()
+    go_files: tuple[InnerPath | FileName, ...] = ()
     go_optimised: bool = True
     go_toolchain: Annotated[str, StringConstraints(pattern=r"^go1\.[0-9]+\.[0-9]+$")] | None = None
     go_ldflags: Annotated[str, StringConstraints(pattern=r"^-X [A-Za-z0-9./_-]+=[A-Za-z0-9.:_-]+$")] | None = None
@@ -115,7 +116,8 @@ class BuildEntry(_Strict):
 class Component(_Strict):
     """One component.
 
-    ``image`` is None when it is always built locally. ``version`` is the command that prints the version.
+    ``image`` is None when it is always built locally. ``version`` is the command that prints the version; it is
+    empty where the makers' image has none, and the tag then tells the version.
     ``newer_image`` is the image of ``--server-versions newer``. ``tested`` are the versions that sim's tests ran on.
     ``repository`` is for an image that manifests name: its path on any registry, with any tag.
     """
