@@ -552,6 +552,29 @@ components:
         go_source: github.com/external-secrets/external-secrets@v0.16.2
         go_programs: {external-secrets: .}
         go_files: [deploy/crds/bundle.yaml]
+  cert-manager:
+    repository: jetstack/cert-manager-controller
+    software: cert-manager
+    version: []
+    tested: [1.21.3]
+    optional: true
+    build: &cert-manager
+      - recipe: cert-manager
+        software: cert-manager
+        fidelity: same-software
+        from: its Go module with a main package of sim's, without DNS-01, Venafi, the Gateway API and leader election
+        version: [echo, 1.21.3]
+        go_source: github.com/cert-manager/cert-manager@v1.21.3
+        go_toolchain: go1.27.3
+        go_optimised: false
+        go_programs: {cert-manager-programs: ./cmd/sim}
+        go_files: [deploy/charts/cert-manager]
+  cert-manager-webhook:
+    {repository: jetstack/cert-manager-webhook, software: cert-manager, version: [], optional: true, build: *cert-manager}
+  cert-manager-cainjector:
+    {repository: jetstack/cert-manager-cainjector, software: cert-manager, version: [], optional: true, build: *cert-manager}
+  cert-manager-acmesolver:
+    {repository: jetstack/cert-manager-acmesolver, software: cert-manager, version: [], optional: true, build: *cert-manager}
   # For load from pods (`sim verify --workers`).
   locust:
     image: locustio/locust:2.32.10
