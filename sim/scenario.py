@@ -205,7 +205,18 @@ class Scenario:
     own_stack: bool = False
     cluster: Literal["", "bare", "platform"] = ""
     stand_ins: tuple[
-        Literal["kubelet", "pod-network", "operators", "argocd", "gatekeeper", "external-secrets"], ...
+        Literal[
+            "kubelet",
+            "pod-network",
+            "operators",
+            "argocd",
+            "gatekeeper",
+            "external-secrets",
+            "cert-manager",
+            "prometheus-operator",
+            "traefik-provider",
+        ],
+        ...,
     ] = ()
     long_form: LongForm | None = None
     about: Subject | None = None

@@ -6,7 +6,6 @@ import json
 import os
 import re
 import shlex
-from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -14,7 +13,6 @@ from typing import TYPE_CHECKING
 import click
 
 from sim.backends.kubernetes.backend import Kubernetes
-from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.cli import options
 from sim.cli.cluster_power import power
 from sim.cli.spinner import say, spinner
@@ -22,7 +20,6 @@ from sim.cli.stacks import remove_stack
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 
 if TYPE_CHECKING:
-    from sim.backends.kubernetes.running import RunningCluster
     from sim.backends.kubernetes.status import ClusterStatus
 
 _MOST_NODES = 20
@@ -50,7 +47,9 @@ cluster.add_command(power)
     "controllers",
     default="",
     metavar="NAME,…",
-    help=f"Also install the real {' or '.join(REAL_OPERATORS)}; each is compiled once, which takes minutes.",
+    # Not from their table, which would load the drivers for every subcommand.
+    help="Also install these real operators: traefik, gatekeeper, external-secrets, cert-manager, prometheus-operator,"
+    " cloudnative-pg. Building one takes minutes, once.",
 )
 @options.topology_option
 @options.server_versions_option
@@ -67,17 +66,16 @@ def up(
         from sim.backends.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster  # noqa: PLC0415
         from sim.backends.kubernetes.status import cluster_status  # noqa: PLC0415
         from sim.backends.preparing import read_topology_file  # noqa: PLC0415
+        from sim.cli.cluster_operators import install_all, operators_named, preparing  # noqa: PLC0415
         from sim.topology.load import same_platform  # noqa: PLC0415
 
     options.check_stack_name(name)
-    wanted = options.split_names(controllers)
-    for unknown in (each for each in wanted if each not in REAL_OPERATORS):
-        raise BadInput(f"sim cannot build {unknown!r}.", next_step=f"--with {','.join(REAL_OPERATORS)}")
+    wanted = operators_named(options.split_names(controllers))
     default = ClusterSpec(name or DEFAULT_ID, read_topology_file(topology_path, say).text)
     count = nodes or default.nodes
     spec = ClusterSpec(default.name, default.topology, count, default.zones if zones is None else _zones(zones, count))
     client = connect()
-    with spinner(f"starting cluster {spec.name}"):
+    with preparing(wanted) as under_way, spinner(f"starting cluster {spec.name}") as starting:
         if cluster_state.is_kept(spec.name):
             running = open_cluster(spec.name)
             other_nodes = (nodes or zones) and spec.node_zones != running.cluster.nodes
@@ -91,19 +89,13 @@ def up(
         else:
             with start_cluster(client, spec, say) as running:
                 running.keep = True
-        _install(running, wanted)
-    return _print_status(cluster_status(client, running), as_json=as_json)
-
-
-def _install(running: RunningCluster, controllers: Sequence[str]) -> None:
-    from sim.backends.containers.engine import connect  # noqa: PLC0415 - as above
-    from sim.backends.kubernetes.operators.real.installing import install  # noqa: PLC0415
-    from sim.backends.kubernetes.operators.real.preparing import prepare  # noqa: PLC0415
-
-    for name in controllers:
-        prepared = prepare(connect(), REAL_OPERATORS[name], say)
-        say(f"installing {name} {prepared.image.version}")
-        install(running.api, prepared)
+        starting.stop()
+        failed = install_all(running, under_way)
+    code = _print_status(cluster_status(client, running), as_json=as_json)
+    if failed:
+        names = ",".join(failed)
+        say(f"Not installed: {names}. Try again: sim cluster up --stack {spec.name} --with {names}")
+    return EXIT_UNKNOWN if failed else code
 
 
 @cluster.command()
@@ -202,6 +194,8 @@ def _status_lines(found: ClusterStatus) -> list[str]:
     for node in found.nodes:
         state = "Ready" if node.ready else "NotReady"
         lines.append(f"{'✓' if node.ready else '✗'} {node.name:<24} {state}, zone {node.zone}, pods: {node.pods}")
+    for operator, state in found.operators.items():
+        lines.append(f"{'✓' if state == 'ready' else '✗'} {operator:<24} {state}  [real operator]")
     if set(found.programs.values()) != {"running"}:
         lines += ["", f"Start it again: sim cluster up --stack {found.cluster}", f"The agent's log: {found.agent_log}"]
     else:

@@ -20,6 +20,7 @@ from sim.backends.kubernetes.lifecycle import (
     resume_cluster,
     start_cluster,
 )
+from sim.backends.kubernetes.operators.real.installing import installed_operators
 from sim.backends.kubernetes.operators.traefik import traefik_location
 from sim.backends.kubernetes.platform.planning import check_options, checked_plan, prepare_plan
 from sim.backends.kubernetes.platform.raising import heal_platform, open_platform, raise_platform
@@ -88,11 +89,12 @@ def print_platform(stack: ClusterStack, *, as_json: bool) -> int:
         https = {"https": {"url": shop.url, "resolve": shop.resolve, "authority": str(shop.authority)}} if shop else {}
         click.echo(json.dumps(status | {"on": "kubernetes", "next": {"kubeconfig": kubeconfig, **https}}, indent=2))
     else:
-        named = f"--stack {stack.id}"
+        named, real = f"--stack {stack.id}", ", ".join(installed_operators(stack.cluster.api))
+        exceptions = f", except for {real}" if real else ""
         lines = [
             f"cluster {stack.id}: {status['state']} ({status['environment']}, {status['namespace']})",
             *server_lines(stack.saved, rows, addresses=True),
-            "The control plane and the nodes are real; the operators are stand-ins.",
+            f"The control plane and the nodes are real; the operators are stand-ins{exceptions}.",
             *(shop.lines("/api/products?limit=3" if stack.plan.of_kind("service") else "/health") if shop else ()),
             "Ports        on the pods' own addresses, which only this machine reaches",
             f"Scenarios    sim run PATTERN --on kubernetes --reuse {named}",

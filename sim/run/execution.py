@@ -15,6 +15,7 @@ from sim import __version__
 from sim.backends.containers.host import describe_without_engine
 from sim.backends.containers.startup import Progress
 from sim.backends.images.server_versions import chosen_versions
+from sim.backends.kubernetes.protocol import OPERATOR_PARTS
 from sim.backends.preparing import TopologyFile
 from sim.backends.stack_under_test import StackUnderTest
 from sim.checks.judging import judge_history, overall
@@ -239,6 +240,8 @@ class Run:
             for runtime, environment in (self._elsewhere(account),)
             for result in account.results
         }
+        asked = {part for scenario in self.scenarios if scenario.name in played for part in scenario.stand_ins}
+        images = {name: image for name, image in images.items() if name in asked or name not in OPERATOR_PARTS}
         unplayed = [scenario for scenario in self.scenarios if scenario.name not in played]
         if unplayed:
             played |= {result.name: result for result in self.judged(self.history, unplayed, images)}

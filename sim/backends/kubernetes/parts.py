@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from sim import __version__
 from sim.backends.images.ensure import resolve_present
+from sim.backends.images.lock import load_lock
+from sim.backends.images.store import local_images
 from sim.backends.kubernetes.control_plane.prerequisites import COMPONENT, NODE_COMPONENT
+from sim.backends.kubernetes.operators.real.operator import RealOperator
+from sim.backends.kubernetes.operators.real.preparing import present_image
 from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
+from sim.backends.kubernetes.protocol import OPERATOR_PARTS
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 
@@ -16,10 +22,8 @@ if TYPE_CHECKING:
     import docker
 
 _STAND_INS = {
-    "operators": ("the operators", "their images are not available"),
+    "operators": ("the operators", "the real ones run on request: sim cluster up --with"),
     "argocd": ("Argo CD", "its image is not available"),
-    "gatekeeper": ("Gatekeeper", "it is built on request: sim images ensure gatekeeper"),
-    "external-secrets": ("the External Secrets Operator", "it is built on request: sim images ensure external-secrets"),
 }
 """Names of ``Scenario.stand_ins`` → what the agent stands in for, and why."""
 _OF_THE_NODES = {
@@ -29,14 +33,35 @@ _OF_THE_NODES = {
 
 
 def cluster_parts(client: docker.DockerClient) -> tuple[ResolvedImage, ...]:
-    present = dict(resolve_present((COMPONENT, NODE_COMPONENT, *REAL_OPERATORS), client=client))
+    present = dict(resolve_present((COMPONENT, NODE_COMPONENT), client=client))
+    lock, local = load_lock(), local_images(client)
+    for part, operator in _on_request().items():
+        if image := present_image(operator, lock, local):
+            reason = f"only in the scenarios that install it; {image.reason}".removesuffix("; ")
+            present[part] = replace(image, component=part, reason=reason)
     node = present.pop(NODE_COMPONENT, None)
     of_nodes = [replace(node, component=name, reason=reason) for name, reason in _OF_THE_NODES.items()] if node else []
     return (*present.values(), *of_nodes, *(each for each in stand_ins() if each.component not in present))
 
 
+def with_installed(parts: Sequence[ResolvedImage], operators: Collection[str]) -> tuple[ResolvedImage, ...]:
+    """For a cluster that has these real operators. RabbitMQ's is always a stand-in, so the fidelity stays."""
+    reason = f"except for {', '.join(operators)}, which ran for real"
+    return tuple(
+        replace(each, reason=reason) if operators and each.component == "operators" else each for each in parts
+    )
+
+
+def _on_request() -> dict[str, RealOperator]:
+    return {part: REAL_OPERATORS[name] for part, name in OPERATOR_PARTS.items() if name in REAL_OPERATORS}
+
+
 def stand_ins() -> tuple[ResolvedImage, ...]:
+    absent = {
+        part: (operator.product, f"it is built on request: sim images ensure {' '.join(operator.components)}")
+        for part, operator in _on_request().items()
+    }
     return tuple(
         ResolvedImage(name, real, "sim's agent", "", "sim", __version__, Fidelity.STAND_IN, reason)
-        for name, (real, reason) in _STAND_INS.items()
+        for name, (real, reason) in (_STAND_INS | absent).items()
     )

@@ -6,10 +6,18 @@ from collections.abc import Mapping
 from contextlib import AbstractContextManager
 from pathlib import Path
 from subprocess import CompletedProcess
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
-from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.resources import Object
+
+if TYPE_CHECKING:
+    from sim.backends.kubernetes.api import KubernetesApi
+
+OPERATOR_PARTS = {
+    **{name: name for name in ("gatekeeper", "external-secrets", "cert-manager", "prometheus-operator")},
+    "traefik-provider": "traefik",  # the part "traefik" is the server, which also runs with the stand-in
+}
+"""Names of ``Scenario.stand_ins`` → what such a scenario passes to ``real_controller``."""
 
 
 class ClusterUnderTest(Protocol):
@@ -39,7 +47,7 @@ class ClusterUnderTest(Protocol):
         ...
 
     def real_controller(self, name: str) -> AbstractContextManager[bool]:
-        """That program runs for the duration of the block. False if its image has not been built: nothing changes."""
+        """That operator runs during the block; one that was installed before stays. False if an image is missing."""
         ...
 
     def keys_out_of_date(self, external: Object) -> list[str] | None:

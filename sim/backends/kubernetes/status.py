@@ -14,6 +14,7 @@ from sim.backends.kubernetes.agent_process import agent_log, agent_unready
 from sim.backends.kubernetes.cluster import Cluster
 from sim.backends.kubernetes.control_plane.containers import ControlPlane
 from sim.backends.kubernetes.control_plane.programs import API_SERVER
+from sim.backends.kubernetes.operators.real.installing import installed_operators
 from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import NODES, PODS, name_of
 from sim.backends.kubernetes.running import RunningCluster
@@ -46,6 +47,8 @@ class ClusterStatus:
     agent_pid: int | None
     agent_log: str
     nodes: tuple[NodeStatus, ...]
+    operators: Mapping[str, str]
+    """The real ones → ready or not ready. ``state`` does not depend on them."""
 
 
 def program_states(client: docker.DockerClient, cluster: Cluster) -> dict[str, str]:
@@ -62,7 +65,7 @@ def program_states(client: docker.DockerClient, cluster: Cluster) -> dict[str, s
 def cluster_status(client: docker.DockerClient, running: RunningCluster) -> ClusterStatus:
     cluster, api = running.cluster, running.api
     programs = program_states(client, cluster)
-    version = ""
+    version, operators = "", {}
     nodes: tuple[NodeStatus, ...] = ()
     if programs[API_SERVER] == "running":
         with suppress(Unreachable, Refused):
@@ -70,6 +73,7 @@ def cluster_status(client: docker.DockerClient, running: RunningCluster) -> Clus
             pods = Counter(pod["spec"].get("nodeName", "") for pod in api.items(PODS))
             version = api.request("GET", "/version").json()["gitVersion"]
             nodes = tuple(NodeStatus(name, zone, name in ready, pods[name]) for name, zone in cluster.nodes.items())
+            operators = {name: "ready" if works else "not ready" for name, works in installed_operators(api).items()}
     healthy = set(programs.values()) == {"running"} and {node.ready for node in nodes} == {True}
     return ClusterStatus(
         cluster=cluster.id,
@@ -81,4 +85,5 @@ def cluster_status(client: docker.DockerClient, running: RunningCluster) -> Clus
         agent_pid=cluster_state.agent_pid(cluster.id),
         agent_log=str(agent_log(cluster)),
         nodes=nodes,
+        operators=operators,
     )

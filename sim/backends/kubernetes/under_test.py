@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
@@ -13,14 +13,15 @@ from subprocess import CompletedProcess
 
 from sim.backends.containers.engine import connect
 from sim.backends.containers.host import describe
-from sim.backends.images.ensure import resolve_present
+from sim.backends.images.lock import load_lock
+from sim.backends.images.store import local_images
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.manifests import Manifests, read_manifests
 from sim.backends.kubernetes.nodes.power import set_power
 from sim.backends.kubernetes.operators.external_secrets import target_secret
 from sim.backends.kubernetes.operators.objects import secret_values
-from sim.backends.kubernetes.operators.real.installing import installed
-from sim.backends.kubernetes.operators.real.preparing import prepare
+from sim.backends.kubernetes.operators.real.installing import installed, installed_operators
+from sim.backends.kubernetes.operators.real.preparing import for_cluster, prepare, present_image
 from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.backends.kubernetes.operators.secret_store import NAMESPACE as STORE_NAMESPACE
 from sim.backends.kubernetes.operators.secret_store import entry_name, stored_secrets
@@ -79,10 +80,14 @@ class ClusterAccess:
 
     @contextmanager
     def real_controller(self, name: str) -> Iterator[bool]:
-        client = connect()
-        image = resolve_present((name,), client=client).get(name)
-        with installed(self.api, prepare(client, REAL_OPERATORS[name], lambda _: None)) if image else nullcontext():
-            yield image is not None
+        client, operator = connect(), REAL_OPERATORS[name]
+        if name in installed_operators(self.api):
+            yield True
+        elif present_image(operator, load_lock(), local_images(client)):
+            with installed(self.api, for_cluster(prepare(client, operator, lambda _: None), self.running.cluster)):
+                yield True
+        else:
+            yield False
 
     def keys_out_of_date(self, external: Object) -> list[str] | None:
         made = self.api.get(SECRETS, namespace_of(external), external["spec"]["target"].get("name", name_of(external)))

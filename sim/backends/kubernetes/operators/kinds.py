@@ -102,7 +102,16 @@ CUSTOM_KINDS: Mapping[Resource, CustomKind] = {
         ),
     ),
     CERTIFICATES: CustomKind(
-        "cert-manager", _object("secretName", "issuerRef", secretName=_TEXT, dnsNames=_list(_TEXT), issuerRef=_NAMED)
+        "cert-manager",
+        _object(
+            "secretName",
+            "issuerRef",
+            secretName=_TEXT,
+            dnsNames=_list(_TEXT),
+            issuerRef=_NAMED,
+            duration=_TEXT,
+            renewBefore=_TEXT,
+        ),
     ),
     INGRESS_ROUTES: CustomKind(
         _TRAEFIK,
@@ -173,7 +182,6 @@ def is_defined_by_sim(defined: Object | None) -> bool:
 
 def definition(resource: Resource, kind: CustomKind) -> Object:
     """The CustomResourceDefinition. ``kubectl get`` shows the condition Ready and its message."""
-    group, _, version = resource.api_version.partition("/")
     columns = [
         {"name": name, "type": "string", "jsonPath": f'.status.conditions[?(@.type=="Ready")].{field}'}
         for name, field in (("Ready", "status"), ("Message", "message"))
@@ -184,21 +192,21 @@ def definition(resource: Resource, kind: CustomKind) -> Object:
         "required": ["spec"],
         "properties": {"spec": kind.spec, "status": _ANY},
     }
+    found = bare_definition(resource, schema, subresources={"status": {}}, additionalPrinterColumns=columns)
+    found["metadata"]["annotations"] = {STAND_IN: kind.product}
+    return found
+
+
+def bare_definition(resource: Resource, schema: Object, **of_version: object) -> Object:
+    group, _, version = resource.api_version.partition("/")
     return {
-        "metadata": {"name": f"{resource.plural}.{group}", "annotations": {STAND_IN: kind.product}},
+        "metadata": {"name": definition_name(resource)},
         "spec": {
             "group": group,
             "scope": "Namespaced",
             "names": {"kind": resource.kind, "plural": resource.plural, "singular": resource.kind.lower()},
             "versions": [
-                {
-                    "name": version,
-                    "served": True,
-                    "storage": True,
-                    "subresources": {"status": {}},
-                    "additionalPrinterColumns": columns,
-                    "schema": {"openAPIV3Schema": schema},
-                }
+                {"name": version, "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}, **of_version}
             ],
         },
     }

@@ -58,14 +58,13 @@ class Reconciler:
         cache.store(PODS)
         self._applied: dict[tuple[str, str, str], tuple[Object, str]] = {}
 
-    def objects(self, resource: Resource) -> list[Object]:
-        """None once the real operator has defined the kind: it does the work then."""
+    def stands_in(self, resource: Resource) -> bool:
+        """False once the real operator has defined the kind: it does the work then."""
         self._definitions.synced.wait()
-        return (
-            self._cache.store(resource).objects()
-            if is_defined_by_sim(self._definitions.get("", definition_name(resource)))
-            else []
-        )
+        return is_defined_by_sim(self._definitions.get("", definition_name(resource)))
+
+    def objects(self, resource: Resource) -> list[Object]:
+        return self._cache.store(resource).objects() if self.stands_in(resource) else []
 
     def apply(self, wanted: Object) -> None:
         """Sends nothing while neither ``wanted`` nor the live object has changed since the last time."""

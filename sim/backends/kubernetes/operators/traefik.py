@@ -5,6 +5,8 @@ This stand-in for Traefik's own provider writes the routes into a file.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from sim.backends.kubernetes.agent_context import AgentContext
 from sim.backends.kubernetes.cluster import MACHINE_HOST
 from sim.backends.kubernetes.controller import Controller
@@ -35,7 +37,6 @@ _ARGUMENTS = (
     *(f"--accessLog.fields.headers.names.{name}=keep" for name in ("Traceparent", "User-Agent")),
     "--log.format=json",
     "--log.level=INFO",
-    f"--providers.file.directory={_FOLDER}",
     # By default a second change waits for two seconds, in which requests go to pods that have ended.
     "--providers.providersThrottleDuration=100ms",
 )
@@ -50,6 +51,8 @@ def traefik_controller(context: AgentContext, topology: Topology) -> Controller:
     (name, namespace), machine = traefik_location(topology), context.cluster.address(MACHINE_HOST)
 
     def reconcile() -> None:
+        if not reconciler.stands_in(INGRESS_ROUTES):
+            return
         routes, deployment = reconciler.objects(INGRESS_ROUTES), store(DEPLOYMENTS).get(namespace, name)
         if not routes and (deployment is None or STAND_IN not in deployment["metadata"].get("annotations", {})):
             return
@@ -81,9 +84,26 @@ def traefik_location(topology: Topology) -> tuple[str, str]:
 
 
 def traefik_objects(name: str, namespace: str, dynamic: Object, load_balancer: str) -> list[Object]:
-    """The Deployment names no number of replicas, so that it can be scaled.
+    """With the routes in a file."""
+    volumes = [{"name": "routes", "secret": {"secretName": f"{name}-routes"}}]
+    pod = {"automountServiceAccountToken": False, "volumes": volumes}
+    objects = traefik_server(name, namespace, load_balancer, [f"--providers.file.directory={_FOLDER}"], pod)
+    (container,) = objects[-1]["spec"]["template"]["spec"]["containers"]
+    container["volumeMounts"] = [{"name": "routes", "mountPath": _FOLDER, "readOnly": True}]
+    # Traefik reads the file as a Go template.
+    routes = dump_yaml(dynamic).replace("{{", '{{ "{{" }}')
+    objects.insert(1, secret(f"{name}-routes", {"routes.yaml": routes}, namespace=namespace))
+    for each in objects:
+        each["metadata"]["annotations"] = {STAND_IN: CUSTOM_KINDS[INGRESS_ROUTES].product}
+    return objects
 
-    From the address ``load_balancer`` it takes a client's address in a PROXY header.
+
+def traefik_server(
+    name: str, namespace: str, load_balancer: str, providers: Sequence[str], of_pod: Object
+) -> list[Object]:
+    """The Namespace comes first. The Deployment comes last, and names no number of replicas, so that it can be scaled.
+
+    From the address ``load_balancer``, if there is one, it takes a client's address in a PROXY header.
     """
     trusting = [f"--entryPoints.{each}.proxyProtocol.trustedIPs={load_balancer}/32" for each in _SERVICE_PORTS]
     labels, selector = operator_labels(name, "ingress"), {NAME: name}
@@ -91,18 +111,12 @@ def traefik_objects(name: str, namespace: str, dynamic: Object, load_balancer: s
     container = {
         "name": KIND,
         "image": documented_image(KIND),
-        "command": ["sh", "-c", _START, "traefik", *_ARGUMENTS, *trusting],
+        "command": ["sh", "-c", _START, "traefik", *_ARGUMENTS, *providers, *(trusting if load_balancer else ())],
         "ports": [{"name": port, "containerPort": number} for port, number in _PORTS.items()],
         "readinessProbe": {**ping, "periodSeconds": 2},
         "securityContext": container_security(read_only_root=True),
-        "volumeMounts": [{"name": "routes", "mountPath": _FOLDER, "readOnly": True}],
     }
-    pod = {
-        "automountServiceAccountToken": False,
-        "securityContext": pod_security(_USER),
-        "containers": [container],
-        "volumes": [{"name": "routes", "secret": {"secretName": f"{name}-routes"}}],
-    }
+    pod = {**of_pod, "securityContext": pod_security(_USER), "containers": [container]}
 
     def service(service_name: str, kind: str, numbers: dict[str, int]) -> Object:
         ports = [{"name": port, "port": number, "targetPort": port} for port, number in numbers.items()]
@@ -110,15 +124,9 @@ def traefik_objects(name: str, namespace: str, dynamic: Object, load_balancer: s
         return kubernetes_object("Service", "v1", service_name, labels=labels, namespace=namespace, spec=spec)
 
     spec = {"selector": {"matchLabels": selector}, "template": {"metadata": {"labels": dict(labels)}, "spec": pod}}
-    # Traefik reads the file as a Go template.
-    routes = dump_yaml(dynamic).replace("{{", '{{ "{{" }}')
-    objects = [
+    return [
         kubernetes_object("Namespace", "v1", namespace),
-        secret(f"{name}-routes", {"routes.yaml": routes}, namespace=namespace),
         service(name, "LoadBalancer", _SERVICE_PORTS),
         service(f"{name}-metrics", "ClusterIP", {"metrics": _PORTS["metrics"]}),
         kubernetes_object("Deployment", "apps/v1", name, labels=labels, namespace=namespace, spec=spec),
     ]
-    for each in objects:
-        each["metadata"]["annotations"] = {STAND_IN: CUSTOM_KINDS[INGRESS_ROUTES].product}
-    return objects

@@ -47,21 +47,33 @@ def dynamic_configuration(routes: Sequence[Object], routing: Routing) -> Object:
         middlewares={_qualified(each): each["spec"] for each in sorted(routing.middlewares, key=_qualified)},
     )
     options = {_options_name(namespace_of(each), name_of(each)): each["spec"] for each in routing.tls_options}
+    if sum(name_of(each) == _DEFAULT_OPTIONS for each in routing.tls_options) > 1:
+        del options[_DEFAULT_OPTIONS]  # as Traefik does: a cluster has only one default
     return _filled(http=http, tls=_filled(certificates=list(certificates.values()), options=_filled(**options)))
 
 
 def problem_of(route: Object, routing: Routing) -> str | None:
-    """What the IngressRoute names and the cluster does not have."""
+    """What the IngressRoute names and the cluster does not have, or Traefik does not allow."""
     known = {_qualified(each) for each in routing.middlewares}
     try:
         _certificate(route, routing)
         for rule in route["spec"]["routes"]:
+            _require_own_namespace(route, rule)
             _servers(route, rule, routing)
             if missing := [name for name in _router(route, rule).get("middlewares", ()) if name not in known]:
                 return f"There is no Middleware {missing[0]}."
     except BadInput as error:
         return error.what
     return None
+
+
+def _require_own_namespace(route: Object, rule: Object) -> None:
+    options = route["spec"].get("tls", {}).get("options", {})
+    for named in (*rule.get("middlewares", ()), *rule.get("services", ()), options):
+        if named.get("namespace") not in {None, "", namespace_of(route)}:
+            raise BadInput(
+                f"{named['namespace']}/{named['name']} is in another namespace, and allowCrossNamespace is off."
+            )
 
 
 def _router(route: Object, rule: Object) -> Object:

@@ -16,7 +16,9 @@ from sim.backends.kubernetes.manifests import Manifests
 from sim.backends.kubernetes.operators import certificates
 from sim.backends.kubernetes.operators.kinds import CERTIFICATES
 from sim.backends.kubernetes.operators.objects import secret_values
+from sim.backends.kubernetes.operators.real.installing import installed_operators
 from sim.backends.kubernetes.operators.secret_store import platform_secrets
+from sim.backends.kubernetes.parts import with_installed
 from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned_objects
 from sim.backends.kubernetes.platform.stack import ClusterStack, SavedPlatform, load_platform, save_platform
 from sim.backends.kubernetes.platform.starting import wait_for_jobs, wait_for_servers
@@ -88,7 +90,9 @@ def open_platform(client: docker.DockerClient, running: RunningCluster) -> Clust
     """Raises BadInput as :func:`saved_platform` does."""
     saved = saved_platform(running)
     secrets = _secrets(running, saved.state.plan)
-    stack = ClusterStack(client, _access(running, saved.images), replace(saved.state, secrets=secrets))
+    parts = with_installed(saved.state.plan.cluster_parts, installed_operators(running.api))
+    plan = replace(saved.state.plan, cluster_parts=parts)
+    stack = ClusterStack(client, _access(running, saved.images), replace(saved.state, plan=plan, secrets=secrets))
     stack.follow_pods()
     return stack
 

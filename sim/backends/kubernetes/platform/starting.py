@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from sim.backends.containers.startup import Progress
 from sim.backends.containers.state import Span
-from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.health import DEGRADED, HEALTHY, health_of
 from sim.backends.kubernetes.platform.stack import ClusterStack
+from sim.backends.kubernetes.pod_trouble import SHOWN_LOG_LINES, is_hopeless, last_events, restarts_of, state_of
 from sim.backends.kubernetes.readiness import has_condition
-from sim.backends.kubernetes.resources import EVENTS, Object, Resource, name_of, namespace_of
+from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
 from sim.errors import NotReady, SimError
 from sim.support.redaction import redact
 from sim.support.waiting import wait_until
@@ -20,12 +20,6 @@ _JOBS = Resource("batch/v1", "jobs", "Job")
 _POLL_S = 1.0
 _STALLED_S = 300.0
 """Without any pod becoming ready. All pods start at once, so the whole may take far longer on a small machine."""
-_MOST_RESTARTS = 5
-_HOPELESS = frozenset({"ErrImagePull", "ImagePullBackOff", "InvalidImageName"})
-_TIMED_OUT = "timeout"
-"""In the message of a pull that the kubelet will try again."""
-_SHOWN_EVENTS = 6
-_SHOWN_LOG_LINES = 15
 
 
 def wait_for_servers(stack: ClusterStack, progress: Progress) -> tuple[Span, ...]:
@@ -49,7 +43,7 @@ def wait_for_servers(stack: ClusterStack, progress: Progress) -> tuple[Span, ...
                 spans.append(Span(name, created[name], started.get(name, now_s), now_s))
                 progress.server(name, "ready", now_s)
                 del waiting[name]
-            elif pod is not None and _is_hopeless(pod):
+            elif pod is not None and is_hopeless(pod):
                 progress.server(name, "failed", now_s)
                 raise _not_ready(stack, server, pod, now_s)
         if not waiting:
@@ -73,48 +67,21 @@ def wait_for_jobs(stack: ClusterStack, applied: Sequence[Object]) -> None:
             if job is None or health_of(job) == HEALTHY:  # a finished one may have been cleaned up
                 return None
             if health_of(job) == DEGRADED:
-                log = stack.cluster.kubectl("logs", "-n", namespace, f"job/{name}", f"--tail={_SHOWN_LOG_LINES}")
+                log = stack.cluster.kubectl("logs", "-n", namespace, f"job/{name}", f"--tail={SHOWN_LOG_LINES}")
                 raise SimError(f"The Job {namespace}/{name} has failed.", evidence=log.stdout or log.stderr)
-            return "\n".join(["it has not finished", *_events(api, namespace, name)])
+            return "\n".join(["it has not finished", *last_events(api, namespace, name)])
 
         what = f"The Job {namespace}/{name} is complete"
         wait_until(unfinished, what, stack.clock, deadline_s=_STALLED_S, poll_s=_POLL_S, next_step="--keep-on-failure")
 
 
-def _containers(pod: Object) -> list[Object]:
-    return [*pod["status"].get("initContainerStatuses", ()), *pod["status"].get("containerStatuses", ())]
-
-
-def _waiting(container: Object) -> Mapping[str, str]:
-    found: Mapping[str, str] = container.get("state", {}).get("waiting", {})
-    return found
-
-
-def _is_hopeless(pod: Object) -> bool:
-    return any(
-        (_waiting(each).get("reason") in _HOPELESS and _TIMED_OUT not in _waiting(each).get("message", ""))
-        or (each["restartCount"] >= _MOST_RESTARTS and not each["ready"])
-        for each in _containers(pod)
-    )
-
-
 def _not_ready(stack: ClusterStack, server: ServerSpec, pod: Object | None, waited_s: float) -> NotReady:
     api, next_step = stack.cluster.api, "--keep-on-failure (sim run: --keep on-failure), then kubectl describe"
     if pod is None:  # admission refused it, which its ReplicaSet tells
-        evidence = "\n".join(["", *_events(api, server.namespace, server.app)])
+        evidence = "\n".join(["", *last_events(api, server.namespace, server.app)])
         return NotReady(server.name, waited_s, "it has no pod", evidence=evidence, next_step=next_step)
-    reasons = [reason for each in _containers(pod) if (reason := _waiting(each).get("reason"))]
-    restarts = sum(each["restartCount"] for each in _containers(pod))
-    state = f"pod {server.namespace}/{name_of(pod)}: {reasons[0] if reasons else pod['status'].get('phase')}"
-    lines = [f"{restarts} restarts", "Events:", *_events(api, server.namespace, name_of(pod))]
+    lines = [f"{restarts_of(pod)} restarts", "Events:", *last_events(api, server.namespace, name_of(pod))]
     if stack.engine.state(server.name).state != "missing":
-        lines += ["Log:", *(f"  {line}" for line in stack.engine.logs(server.name, _SHOWN_LOG_LINES).splitlines())]
+        lines += ["Log:", *(f"  {line}" for line in stack.engine.logs(server.name, SHOWN_LOG_LINES).splitlines())]
     evidence = redact("\n".join(lines), stack.secrets.values())
-    return NotReady(server.name, waited_s, state, evidence=evidence, next_step=next_step)
-
-
-def _events(api: KubernetesApi, namespace: str, prefix: str) -> list[str]:
-    """The last ones of the objects whose names begin so."""
-    found = [each for each in api.items(EVENTS, namespace) if each["involvedObject"].get("name", "").startswith(prefix)]
-    found.sort(key=lambda each: each.get("lastTimestamp") or each.get("eventTime") or "")
-    return [f"  {each.get('type')} {each.get('reason')}: {each.get('message')}" for each in found[-_SHOWN_EVENTS:]]
+    return NotReady(server.name, waited_s, state_of(pod), evidence=evidence, next_step=next_step)

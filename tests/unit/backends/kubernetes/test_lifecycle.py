@@ -70,7 +70,7 @@ def test_nodes_are_spread_over_the_zones_in_turn() -> None:
         (("up", "--zones", "a,a"), "a zone twice"),
         (("up", "--zones", "a,b", "--nodes", "1"), "2 zones need as many nodes"),
         (("up", "--stack", "../x"), "not a valid stack name"),
-        (("up", "--with", "argocd"), "cannot build 'argocd'"),
+        (("up", "--with", "argocd"), "has no operator 'argocd'"),
         (("kubeconfig",), "No cluster is up"),
         (("down", "--stack", "x"), "No cluster 'x'"),
     ],

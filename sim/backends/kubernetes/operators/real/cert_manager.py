@@ -7,7 +7,7 @@ from pathlib import Path
 from sim.backends.images.lock import load_lock
 from sim.backends.images.resolution import ImageUnavailableError
 from sim.backends.images.tools import run_tool
-from sim.backends.kubernetes.operators.real.operator import RealOperator, read_objects
+from sim.backends.kubernetes.operators.real.operator import Platform, RealOperator, read_objects
 from sim.backends.kubernetes.resources import Object
 from sim.errors import RigError
 from sim.support.programs import program_path
@@ -48,6 +48,12 @@ def local_issuer(name: str, namespace: str = "") -> list[Object]:
     ]
 
 
+def _on_platform(objects: list[Object], platform: Platform) -> list[Object]:
+    """With the ClusterIssuer that the rendered Certificate names."""
+    ingress = platform.topology.ingress
+    return [*objects, *local_issuer(ingress.certificate_issuer)] if ingress else objects
+
+
 def _resource(kind: str, name: str, namespace: str, spec: Object) -> Object:
     metadata = {"name": name, "namespace": namespace} if namespace else {"name": name}
     return {"apiVersion": "cert-manager.io/v1", "kind": kind, "metadata": metadata, "spec": spec}
@@ -59,5 +65,6 @@ OPERATOR = RealOperator(
     groups=("cert-manager.io", "acme.cert-manager.io"),
     components=(_NAME, f"{_NAME}-webhook", f"{_NAME}-cainjector", f"{_NAME}-acmesolver"),
     objects=_objects,
+    on_platform=_on_platform,
     canary=_resource("Issuer", "sim-canary", _NAME, {"selfSigned": {}}),
 )

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from sim.backends.kubernetes.operators.real.operator import RealOperator, read_objects
+from sim.backends.kubernetes.operators.real.operator import RealOperator, read_objects, service_account
 from sim.backends.kubernetes.probing.containers import restricted
 from sim.backends.kubernetes.resources import Object
-
-_RBAC = "rbac.authorization.k8s.io"
 
 
 def _objects(folder: Path) -> list[Object]:
@@ -20,14 +18,7 @@ def _objects(folder: Path) -> list[Object]:
     return [
         *read_objects(folder / "bundle.yaml"),
         {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}},
-        {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": own},
-        {
-            "apiVersion": f"{_RBAC}/v1",
-            "kind": "ClusterRoleBinding",
-            "metadata": {"name": name},
-            "roleRef": {"apiGroup": _RBAC, "kind": "ClusterRole", "name": "cluster-admin"},
-            "subjects": [{"kind": "ServiceAccount", **own}],
-        },
+        *service_account(name, name, cluster_role="cluster-admin"),
         {
             "apiVersion": "apps/v1",
             "kind": "Deployment",

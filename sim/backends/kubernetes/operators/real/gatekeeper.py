@@ -27,4 +27,5 @@ OPERATOR = RealOperator(
     groups=("templates.gatekeeper.sh", "constraints.gatekeeper.sh"),
     components=("gatekeeper",),
     objects=_objects,
+    canary={"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "sim-canary"}},
 )

@@ -9,6 +9,17 @@ from pathlib import Path
 import yaml
 
 from sim.backends.kubernetes.resources import Object
+from sim.topology.model import Topology
+
+_RBAC = "rbac.authorization.k8s.io"
+
+
+@dataclass(frozen=True, slots=True)
+class Platform:
+    """What a cluster was made for. Its LoadBalancer Services get their connections from ``load_balancer``."""
+
+    topology: Topology
+    load_balancer: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,9 +37,25 @@ class RealOperator:
     objects: Callable[[Path], list[Object]]
     """From a folder with those files to the objects to apply."""
     canary: Object | None = None
-    """A valid custom resource. Its webhooks work once a dry run of this is accepted."""
+    """A valid object that its webhooks see. They work once a dry run of this is accepted."""
+    on_platform: Callable[[list[Object], Platform], list[Object]] | None = None
+    """Adapts the objects to the rendered tree. Custom resources among them are created once the operator is ready."""
 
 
 def read_objects(file: Path) -> list[Object]:
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     return [found for found in yaml.load_all(file.read_bytes(), loader) if found]
+
+
+def service_account(name: str, namespace: str, *, cluster_role: str) -> list[Object]:
+    own = {"name": name, "namespace": namespace}
+    return [
+        {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": own},
+        {
+            "apiVersion": f"{_RBAC}/v1",
+            "kind": "ClusterRoleBinding",
+            "metadata": {"name": name},
+            "roleRef": {"apiGroup": _RBAC, "kind": "ClusterRole", "name": cluster_role},
+            "subjects": [{"kind": "ServiceAccount", **own}],
+        },
+    ]

@@ -6,22 +6,25 @@ import io
 import tarfile
 import tempfile
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from sim.backends.images.candidate import candidates
 from sim.backends.images.ensure import Say, resolve_present
 from sim.backends.images.go import copy_module_files
 from sim.backends.images.layers import exported
 from sim.backends.images.leftovers import task_labels
 from sim.backends.images.lock import Lock, load_lock
-from sim.backends.images.resolution import ImageUnavailableError
+from sim.backends.images.resolution import ImageUnavailableError, find_present
+from sim.backends.images.store import LocalImages
 from sim.backends.kubernetes.applying import in_order
+from sim.backends.kubernetes.cluster import MACHINE_HOST, Cluster
 from sim.backends.kubernetes.documented_images import component_of, resolve_documented
-from sim.backends.kubernetes.operators.real.operator import RealOperator
+from sim.backends.kubernetes.operators.real.operator import Platform, RealOperator
 from sim.backends.kubernetes.resources import DEPLOYMENTS, Object
 from sim.errors import RigError
-from sim.topology.load import load_topology
+from sim.topology.load import load_topology, parse_topology
 from sim.topology.resolved_image import ResolvedImage
 
 if TYPE_CHECKING:
@@ -39,6 +42,14 @@ class Prepared:
 
 def prepare(client: docker.DockerClient, operator: RealOperator, say: Say) -> Prepared:
     """Pulls the images that its makers' manifests name, or builds them. Raises RigError."""
+    try:
+        return _prepared(client, operator, say)
+    except OSError as error:  # the engine's API errors are OSErrors, too
+        what = f"The manifests or images of {operator.product} could not be read."
+        raise RigError(what, evidence=str(error), next_step="sim doctor") from error
+
+
+def _prepared(client: docker.DockerClient, operator: RealOperator, say: Say) -> Prepared:
     lock, topology = load_lock(), load_topology()
     with tempfile.TemporaryDirectory(prefix="sim-operator-") as folder:
         _copy_manifests(client, lock, operator, Path(folder))
@@ -50,6 +61,30 @@ def prepare(client: docker.DockerClient, operator: RealOperator, say: Say) -> Pr
             exported(client, image.digest)
             images.append(image)
     return Prepared(operator, objects, images[0])
+
+
+def for_cluster(prepared: Prepared, cluster: Cluster) -> Prepared:
+    """With what the tree that is rendered from the cluster's topology expects of the operator."""
+    adapt = prepared.operator.on_platform
+    if adapt is None:
+        return prepared
+    platform = Platform(parse_topology(cluster.topology, "the cluster's topology"), cluster.address(MACHINE_HOST))
+    return replace(prepared, objects=in_order(adapt(list(prepared.objects), platform)))
+
+
+def present_image(operator: RealOperator, lock: Lock, local: LocalImages) -> ResolvedImage | None:
+    """That of its first component, if the engine has the images of all, pulled or built."""
+
+    def present(component: str) -> ResolvedImage | None:
+        entry = lock.component(component)
+        version = (entry.build[0].go_source or "").partition("@v")[2]
+        pulled = (
+            tag for tag in local.by_tag if entry.is_repository_of(tag) and tag.endswith((f":{version}", f":v{version}"))
+        )
+        return find_present(candidates(lock, component, next(pulled, "")), local, as_it_is=True)
+
+    images = [present(component) for component in operator.components]
+    return images[0] if all(images) else None
 
 
 def _possible_images(objects: Sequence[Object]) -> Iterator[str]:

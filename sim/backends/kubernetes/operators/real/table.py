@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.backends.kubernetes.operators.real import cert_manager, cloudnative_pg, external_secrets, gatekeeper
+from sim.backends.kubernetes.operators.real import cert_manager, cloudnative_pg, external_secrets, gatekeeper, traefik
 from sim.backends.kubernetes.operators.real.operator import RealOperator
 
 REAL_OPERATORS: Mapping[str, RealOperator] = {
     operator.name: operator
     for operator in (
+        traefik.OPERATOR,
         gatekeeper.OPERATOR,
         cert_manager.OPERATOR,
         external_secrets.OPERATOR,

@@ -1,0 +1,65 @@
+"""Hands custom resources from a stand-in to the real operator, and back. They stay, and so do Secrets and PVCs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+
+from sim.backends.kubernetes.api import JSON_PATCH, KubernetesApi
+from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, STAND_IN
+from sim.backends.kubernetes.resources import SECRETS, SERVICES, STATEFUL_SETS, Object, Resource, name_of, namespace_of
+from sim.errors import Refused
+
+
+def is_stand_in(found: Object) -> bool:
+    return STAND_IN in found["metadata"].get("annotations", {})
+
+
+def take_over(api: KubernetesApi, path: str, wanted: Object, manager: str) -> None:
+    """A server-side apply alone would keep the fields that only the stand-in's object has."""
+    unmark = {"op": "remove", "path": f"/metadata/annotations/{STAND_IN.replace('/', '~1')}"}
+    _replace(api, path, wanted, manager, [unmark])
+
+
+def give_back(api: KubernetesApi, path: str, earlier: Object) -> None:
+    metadata = [
+        {"op": "add", "path": f"/metadata/{field}", "value": earlier["metadata"].get(field, {})}
+        for field in ("annotations", "labels")
+    ]
+    _replace(api, path, earlier, "sim", metadata)
+
+
+def retire_stand_in(api: KubernetesApi, kinds: Collection[Resource]) -> None:
+    """Its status would say Ready before the real operator has done anything."""
+    for resource in kinds:
+        for found in api.items(resource):
+            with suppress(Refused):  # the real kind may have no status
+                api.patch(resource, namespace_of(found), name_of(found), {"status": None}, "status")
+    delete_servers(api, kinds)
+    products = {CUSTOM_KINDS[each].product for each in kinds}
+    for found in api.items(SECRETS):
+        if found["metadata"].get("annotations", {}).get(STAND_IN) not in products:
+            continue
+        if any(_owners(found)):
+            api.patch(SECRETS, namespace_of(found), name_of(found), {"metadata": {"annotations": {STAND_IN: None}}})
+        else:
+            api.delete(SECRETS, namespace_of(found), name_of(found))
+
+
+def delete_servers(api: KubernetesApi, kinds: Collection[Resource]) -> None:
+    """Those of these custom resources. The successor uses the same names, and a selector cannot be changed."""
+    owners = {(each.api_version, each.kind) for each in kinds}
+    for resource in (STATEFUL_SETS, SERVICES):
+        for found in api.items(resource):
+            if not owners.isdisjoint(_owners(found)):
+                api.delete(resource, namespace_of(found), name_of(found))
+
+
+def _owners(found: Object) -> Iterator[tuple[str, str]]:
+    return ((each["apiVersion"], each["kind"]) for each in found["metadata"].get("ownerReferences", ()))
+
+
+def _replace(api: KubernetesApi, path: str, wanted: Object, manager: str, metadata: list[Object]) -> None:
+    spec = [{"op": "add", "path": "/spec", "value": wanted["spec"]}] if "spec" in wanted else []
+    headers = {"Content-Type": JSON_PATCH}
+    api.request("PATCH", path, [*metadata, *spec], parameters={"fieldManager": manager}, headers=headers)

@@ -1,0 +1,68 @@
+"""Waits for an operator's Deployments, and explains the one that does not become available."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.health import HEALTHY, health_of
+from sim.backends.kubernetes.operators.kinds import REFRESHED
+from sim.backends.kubernetes.pod_trouble import SHOWN_LOG_LINES, is_hopeless, last_events, restarts_of, state_of
+from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.resources import DEPLOYMENTS, PODS, Object, name_of, namespace_of, uid_of
+from sim.clock import Clock
+from sim.errors import NotReady, Refused
+
+_READY_S = 300.0
+_POLL_S = 0.5
+
+
+def wait_for_deployments(api: KubernetesApi, deployments: Sequence[Object], clock: Clock) -> None:
+    """Raises NotReady: at the deadline, or as soon as a pod has no image or keeps crashing."""
+    began_s, earlier_restarts = clock.now_s(), dict[str, int]()
+    while waiting := [
+        each for each in deployments if health_of(api.get(DEPLOYMENTS, namespace_of(each), name_of(each))) != HEALTHY
+    ]:
+        waited_s = clock.now_s() - began_s
+        for deployment in waiting:
+            pods = _unready_pods(api, deployment)
+            for pod in pods:
+                if is_hopeless(pod, earlier_restarts.setdefault(uid_of(pod), restarts_of(pod))):
+                    raise _not_ready(api, deployment, pod, waited_s)
+                _refresh_secrets(api, pod, waited_s)
+            if waited_s > _READY_S:
+                raise _not_ready(api, deployment, next(iter(pods), None), waited_s)
+        clock.sleep_s(_POLL_S)
+
+
+def _unready_pods(api: KubernetesApi, deployment: Object) -> list[Object]:
+    selector = ",".join(f"{key}={value}" for key, value in deployment["spec"]["selector"]["matchLabels"].items())
+    pods = api.items(PODS, namespace_of(deployment), labelSelector=selector)
+    return [pod for pod in pods if not has_condition(pod, "Ready") and "deletionTimestamp" not in pod["metadata"]]
+
+
+def _refresh_secrets(api: KubernetesApi, pod: Object, waited_s: float) -> None:
+    """Some write their certificate into a Secret that they have mounted. The kubelet looks when the pod changes."""
+    if any("secret" in volume for volume in pod["spec"].get("volumes", ())):
+        with suppress(Refused):
+            change = {"metadata": {"annotations": {REFRESHED: f"{waited_s:.0f}"}}}
+            api.patch(PODS, namespace_of(pod), name_of(pod), change)
+
+
+def _not_ready(api: KubernetesApi, deployment: Object, pod: Object | None, waited_s: float) -> NotReady:
+    namespace = namespace_of(deployment)
+    lines = ["Events:", *last_events(api, namespace, name_of(pod or deployment))]
+    if pod is not None:
+        lines.insert(0, f"{restarts_of(pod)} restarts")
+        asked = {"container": pod["spec"]["containers"][0]["name"], "tailLines": str(SHOWN_LOG_LINES)}
+        # A container that has just been restarted has not failed yet.
+        for previous in ("true", "false"):
+            with suppress(Refused):
+                path = PODS.path(namespace, name_of(pod), "log")
+                log = api.request("GET", path, parameters=asked | {"previous": previous}).text
+                if log and not log.startswith("unable to retrieve container logs"):
+                    lines += ["Log:", *(f"  {line}" for line in log.splitlines())]
+                    break
+    state = state_of(pod) if pod else "it has no new pod"
+    return NotReady(name_of(deployment), waited_s, state, evidence="\n".join(lines), next_step="sim doctor")

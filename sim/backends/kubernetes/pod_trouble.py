@@ -1,0 +1,48 @@
+"""Why a pod is not ready, and whether waiting for it is useless."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.resources import EVENTS, Object, name_of, namespace_of
+
+SHOWN_LOG_LINES = 15
+_SHOWN_EVENTS = 6
+_MOST_RESTARTS = 5
+_HOPELESS = frozenset({"ErrImagePull", "ImagePullBackOff", "InvalidImageName"})
+_TIMED_OUT = "timeout"
+"""In the message of a pull that the kubelet will try again."""
+
+
+def is_hopeless(pod: Object, earlier_restarts: int = 0) -> bool:
+    return any(
+        (_waiting(each).get("reason") in _HOPELESS and _TIMED_OUT not in _waiting(each).get("message", ""))
+        or (each["restartCount"] - earlier_restarts >= _MOST_RESTARTS and not each["ready"])
+        for each in _containers(pod)
+    )
+
+
+def restarts_of(pod: Object) -> int:
+    return sum(each["restartCount"] for each in _containers(pod))
+
+
+def state_of(pod: Object) -> str:
+    reasons = [reason for each in _containers(pod) if (reason := _waiting(each).get("reason"))]
+    return f"pod {namespace_of(pod)}/{name_of(pod)}: {reasons[0] if reasons else pod['status'].get('phase')}"
+
+
+def last_events(api: KubernetesApi, namespace: str, prefix: str) -> list[str]:
+    """Of the objects whose names begin so."""
+    found = [each for each in api.items(EVENTS, namespace) if each["involvedObject"].get("name", "").startswith(prefix)]
+    found.sort(key=lambda each: each.get("lastTimestamp") or each.get("eventTime") or "")
+    return [f"  {each.get('type')} {each.get('reason')}: {each.get('message')}" for each in found[-_SHOWN_EVENTS:]]
+
+
+def _containers(pod: Object) -> list[Object]:
+    return [*pod["status"].get("initContainerStatuses", ()), *pod["status"].get("containerStatuses", ())]
+
+
+def _waiting(container: Object) -> Mapping[str, str]:
+    found: Mapping[str, str] = container.get("state", {}).get("waiting", {})
+    return found

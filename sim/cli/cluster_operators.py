@@ -1,0 +1,54 @@
+"""``sim cluster up --with``: gets the real operators while the cluster starts, and installs them."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager
+
+from sim.backends.containers.engine import connect
+from sim.backends.images.building import elapsed_text, stop_builds
+from sim.backends.kubernetes.operators.real.installing import install
+from sim.backends.kubernetes.operators.real.operator import RealOperator
+from sim.backends.kubernetes.operators.real.preparing import Prepared, for_cluster, prepare
+from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
+from sim.backends.kubernetes.running import RunningCluster
+from sim.cli.spinner import say, spinner
+from sim.errors import BadInput, SimError
+
+
+def operators_named(names: Sequence[str]) -> list[RealOperator]:
+    """In the order of their installation. Raises BadInput."""
+    for unknown in (each for each in names if each not in REAL_OPERATORS):
+        raise BadInput(f"sim has no operator {unknown!r}.", next_step=f"--with any of {','.join(REAL_OPERATORS)}")
+    return [operator for name, operator in REAL_OPERATORS.items() if name in names]
+
+
+@contextmanager
+def preparing(operators: Sequence[RealOperator]) -> Iterator[Mapping[str, Future[Prepared]]]:
+    """One after the other, because a Go build takes all cores."""
+    pool = ThreadPoolExecutor(1, thread_name_prefix="operators")
+    under_way = {operator.name: pool.submit(prepare, connect(), operator, say) for operator in operators}
+    try:
+        yield under_way
+    finally:
+        pool.shutdown(wait=False, cancel_futures=True)
+        if not all(each.done() for each in under_way.values()):
+            stop_builds()
+
+
+def install_all(running: RunningCluster, under_way: Mapping[str, Future[Prepared]]) -> list[str]:
+    """Returns the names of those that failed."""
+    failed = []
+    for name, future in under_way.items():
+        try:
+            with spinner(f"getting {name}") as shown:
+                prepared, began_s = future.result(), time.monotonic()
+                shown.show(f"installing {name}")
+                install(running.api, for_cluster(prepared, running.cluster))
+            say(f"{name} {prepared.image.version} installed in {elapsed_text(began_s)}")
+        except SimError as error:
+            say(f"{name} was not installed: {error}")
+            failed.append(name)
+    return failed
