@@ -276,6 +276,20 @@ def test_traefik_routes_to_ready_pods_and_leaves_out_a_route_without_its_certifi
     }
 
 
+@pytest.mark.parametrize("namespace", [_SHOP, "other"])
+def test_traefik_allows_no_reference_to_another_namespace_and_only_one_default_tls_option(namespace: str) -> None:
+    service, pods = _gateway({"ready": True})
+    middleware = {"metadata": {"name": "shared", "namespace": namespace}, "spec": {"compress": {}}}
+    options = [
+        {"metadata": {"name": "default", "namespace": each}, "spec": {"sniStrict": True}} for each in {_SHOP, namespace}
+    ]
+    rule = {"match": "Path(`/`)", "middlewares": [middleware["metadata"]]}
+    route = {"metadata": {"name": "web", "namespace": _SHOP}, "spec": {"routes": [rule]}}
+    routing = Routing([middleware], options, [pods], lambda *_: service, lambda *_: None)
+    found = dynamic_configuration([route], routing)
+    assert ("routers" in found["http"]) is ("tls" in found) is (namespace == _SHOP)
+
+
 def test_prometheus_follows_pods_without_a_restart_and_restarts_for_new_rules() -> None:
     def objects(pods: int, rules: list[Object]) -> list[Object]:
         service, endpoints = _gateway(*[{"ready": False}] * pods)
