@@ -18,14 +18,12 @@ from sim.backends.images.building import Builder
 from sim.backends.images.candidate import base_name
 from sim.backends.images.ensure import ensure_ways
 from sim.backends.images.lock import load_lock
-from sim.backends.images.official import like_official
+from sim.backends.images.official import LAYOUTS, like_official
 from sim.backends.images.registry import Registries
-from sim.servers.kinds import STORES
 from tests.docker.recipes import distinct_builds
 
 _LOCK = load_lock()
 _BUILDS = distinct_builds(_LOCK)
-_HAVE_A_LAYOUT = {store.image.software for store in STORES.values() if store.image}
 
 
 def _parameter(name: str):
@@ -52,7 +50,7 @@ def test_a_recipe_builds(name: str) -> None:
         cleanup.callback(client.api.remove_image, way.name, noprune=True)
         series = list(map(str, way.build.series))
         assert (image.reference, image.version.split(".")[: len(series)]) == (way.name, series)
-        if image.software in _HAVE_A_LAYOUT:
+        if image.software in LAYOUTS:
             laid_out = like_official(client, image, _LOCK.components[way.component].image, print)
             assert client.api.inspect_image(laid_out.reference)["Config"]["Entrypoint"]
 

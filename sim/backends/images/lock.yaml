@@ -552,6 +552,31 @@ components:
         go_source: github.com/external-secrets/external-secrets@v0.16.2
         go_programs: {external-secrets: .}
         go_files: [deploy/crds/bundle.yaml]
+  prometheus-operator:
+    repository: prometheus-operator/prometheus-operator
+    software: prometheus-operator
+    version: [/bin/operator, --version]
+    tested: [0.95.2]
+    optional: true
+    build:
+      - &prometheus-operator
+        recipe: prometheus-operator
+        software: prometheus-operator
+        fidelity: same-software
+        from: its Go module
+        go_source: github.com/prometheus-operator/prometheus-operator@v0.95.2
+        go_toolchain: go1.27.3
+        go_optimised: false
+        go_ldflags: -X github.com/prometheus/common/version.Version=0.95.2
+        go_programs: {operator: ./cmd/operator, prometheus-config-reloader: ./cmd/prometheus-config-reloader}
+        go_files: [bundle.yaml]
+  prometheus-config-reloader:
+    repository: prometheus-operator/prometheus-config-reloader
+    software: prometheus-operator
+    version: [/bin/prometheus-config-reloader, --version]
+    tested: [0.95.2]
+    optional: true
+    build: [*prometheus-operator]
   # For load from pods (`sim verify --workers`).
   locust:
     image: locustio/locust:2.32.10

@@ -17,21 +17,25 @@ from sim.backends.images.recipe import context_tar, short_key
 from sim.backends.images.resolution import ImageUnavailableError
 from sim.backends.images.store import LABEL_COMPONENT
 from sim.errors import RigError
-from sim.servers.kinds import STORES
+from sim.servers.kinds import KINDS, STORES
 from sim.support.conda_forge import sha256_of
 from sim.topology.resolved_image import ResolvedImage
 
 if TYPE_CHECKING:
     import docker
 
-_RECIPES = {store.image.software: store.image for store in STORES.values() if store.image}
+LAYOUTS = {
+    recipe.software: recipe
+    for recipe in (*(store.image for store in STORES.values()), *(kind.official for kind in KINDS.values()))
+    if recipe
+}
 
 
 def like_official(
     client: docker.DockerClient, image: ResolvedImage, reference: str, say: Callable[[str], None]
 ) -> ResolvedImage:
     """``image`` as a manifest expects ``reference`` to be; a pulled one as it is. Raises RigError."""
-    recipe = _RECIPES.get(image.software)
+    recipe = LAYOUTS.get(image.software)
     if recipe is None or not _is_built(client, image):
         return image
     files = {path.name: path for path in recipe.layout.iterdir()}

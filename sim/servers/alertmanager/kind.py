@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 from sim.servers.alertmanager.plan import plan_alertmanagers
 from sim.servers.kind import MIB, HttpReadiness, Kind
+from sim.servers.store import ImageRecipe
 
 ALERTMANAGER = Kind(
     name="alertmanager",
     package=__package__,
     plan=plan_alertmanagers,
     image="alertmanager",
+    official=ImageRecipe("alertmanager", "alertmanager", (), Path(__file__).with_name("official")),
     memory_bytes=32 * MIB,
     readiness=HttpReadiness("http", "/-/ready"),
     console=("alertmanager", "http"),

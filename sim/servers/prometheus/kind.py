@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 from sim.servers.kind import MIB, HttpReadiness, Kind
 from sim.servers.prometheus.plan import plan_prometheuses
+from sim.servers.store import ImageRecipe
 
 PROMETHEUS = Kind(
     name="prometheus",
     package=__package__,
     plan=plan_prometheuses,
     image="prometheus",
+    official=ImageRecipe("prometheus", "prometheus", (), Path(__file__).with_name("official")),
     memory_bytes=80 * MIB,
     readiness=HttpReadiness("http", "/-/ready"),
     console=("prometheus", "http"),

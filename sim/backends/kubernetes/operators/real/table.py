@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.backends.kubernetes.operators.real import cloudnative_pg, external_secrets, gatekeeper
+from sim.backends.kubernetes.operators.real import cloudnative_pg, external_secrets, gatekeeper, prometheus_operator
 from sim.backends.kubernetes.operators.real.operator import RealOperator
 
 REAL_OPERATORS: Mapping[str, RealOperator] = {
@@ -12,6 +12,7 @@ REAL_OPERATORS: Mapping[str, RealOperator] = {
     for operator in (
         gatekeeper.OPERATOR,
         external_secrets.OPERATOR,
+        prometheus_operator.OPERATOR,
         cloudnative_pg.OPERATOR,
     )
 }
