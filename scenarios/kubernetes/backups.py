@@ -110,8 +110,8 @@ def _start(place: Scratch, database: _Database) -> Object:
         and namespace_of(each) in namespaces
     ]
     setup, cron_job = (
-        _moved(place, place.named("Job", f"{_BACKUP}-setup")),
-        _moved(place, place.named("CronJob", _BACKUP)),
+        place.with_own_hosts(place.named("Job", f"{_BACKUP}-setup")),
+        place.with_own_hosts(place.named("CronJob", _BACKUP)),
     )
     template: Object = cron_job["spec"]["jobTemplate"]["spec"]
     used = json.dumps([own, setup, template])
@@ -126,14 +126,6 @@ def _start(place: Scratch, database: _Database) -> Object:
         (listed,) = (variable for variable in step["env"] if variable["name"] == "DATABASES")
         listed["value"] = next(one for one in listed["value"].split() if one.startswith(f"{database.name}:"))
     return template | {"backoffLimit": 0}
-
-
-def _moved(place: Scratch, found: Object) -> Object:
-    """With the namespaces of this trial also inside host names."""
-    text = json.dumps(found)
-    for here, rendered in place.rendered_names.items():
-        text = text.replace(f".{rendered}.svc", f".{here}.svc")
-    return dict(json.loads(text))
 
 
 def _finish(place: Scratch, job: Object) -> tuple[bool, str]:

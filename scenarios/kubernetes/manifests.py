@@ -22,10 +22,8 @@ _STRICT_DRY_RUN = {"dryRun": "All", "fieldValidation": "Strict"}
 
 def send_all(context: ScenarioContext) -> None:
     for environment in context.topology.environments:
-        overlay = context.cluster.overlay(environment)
         with scratch(context, environment) as place:
-            # Built again only if there is something to locate.
-            send = partial(_send, place, cache(partial(read_manifests, overlay, overlay.parent.parent)))
+            send = sender(place)
             for namespace in place.of_kind("Namespace"):
                 send(namespace)
             place.create(place.of_kind("Namespace"))
@@ -41,7 +39,14 @@ def send_all(context: ScenarioContext) -> None:
                 send(shadowed, SHADOWED)
 
 
-def _send(place: Scratch, manifests: Callable[[], Manifests], found: Object, control: str = "") -> None:
+def sender(place: Scratch) -> Callable[..., bool]:
+    """Takes an object and perhaps a control's name, records the server's answer, and returns whether it accepted."""
+    overlay = place.context.cluster.overlay(place.environment)
+    # Built again only if there is something to locate.
+    return partial(_send, place, cache(partial(read_manifests, overlay, overlay.parent.parent)))
+
+
+def _send(place: Scratch, manifests: Callable[[], Manifests], found: Object, control: str = "") -> bool:
     try:
         path = place.resource(found).path(namespace_of(found))
         answer = place.context.cluster.api.request("POST", path, found, parameters=_STRICT_DRY_RUN)
@@ -59,3 +64,4 @@ def _send(place: Scratch, manifests: Callable[[], Manifests], found: Object, con
         group=identity(found).group,
         message=manifests().refusal(rendered, words) if words else "",
     )
+    return outcome is Outcome.OK

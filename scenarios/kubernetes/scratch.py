@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import secrets
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
@@ -53,6 +54,13 @@ class Scratch:
             if name_of(found) == name:
                 return found
         raise RigError(f"The overlay {self.environment} has no {kind} {name}.", next_step="sim render kustomize DIR")
+
+    def with_own_hosts(self, found: Object) -> Object:
+        """With the namespaces of this trial also inside host names."""
+        text = json.dumps(found)
+        for here, rendered in self.rendered_names.items():
+            text = text.replace(f".{rendered}.svc", f".{here}.svc")
+        return dict(json.loads(text))
 
     def resource(self, found: Object) -> Resource:
         """Where the server keeps such objects. Raises Refused for a kind that it does not have."""

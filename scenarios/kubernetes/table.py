@@ -19,6 +19,7 @@ from . import (
     gitops,
     maintenance,
     manifests,
+    monitoring,
     placement,
     policies,
     quotas,
@@ -247,6 +248,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         expected_duration_s=60.0,
         source="External Secrets Operator documentation, ExternalSecret and Advanced Templating",
     ),
+    *monitoring.SCENARIOS,
     _with_shoppers(
         name="kubernetes/rolling-update",
         claim="During a rolling update of the gateway and the orders service no checkout fails and no order is lost.",

@@ -180,6 +180,7 @@ def _alertmanager(plan: Plan, topology: Topology) -> list[Object]:
         "retention": format_hours(alertmanager.retention_s),
         "storage": _claim(alertmanager.storage_bytes),
         "securityContext": pod_security(NOBODY),
+        "automountServiceAccountToken": False,
         "configSecret": f"{name}-config",
         **({"resources": found} if (found := resources(server.requests, server.limits)) else {}),
     }
@@ -230,6 +231,12 @@ def _notifications(topology: Topology, name: str) -> Object:
     )
 
 
+def monitor_name(topology: Topology, job: ScrapeJob) -> str:
+    """That of the job's ServiceMonitor or Probe."""
+    documented = topology.observability.service_monitor
+    return documented.name if documented and job.target == "microservices" else job.name
+
+
 def _monitors(topology: Topology, job: ScrapeJob) -> list[Object]:
     """A ServiceMonitor for each job, but databases have Probes in the overlays and the certificate monitor is local."""
     monitoring, store, broker = topology.monitoring, topology.object_store, topology.broker
@@ -237,14 +244,13 @@ def _monitors(topology: Topology, job: ScrapeJob) -> list[Object]:
     selector: dict[str, str]
     namespaces: list[str] = [monitoring.namespace]
     endpoint: dict[str, Any] = {"path": job.path, "interval": format_duration(job.interval_s)}
-    name = job.name
     match job.target:
         case "microservices":
             # All Services use the same name for their metrics port, whatever its number.
             selector, namespaces = monitored_labels(topology), _main_namespaces(topology)
             endpoint["port"] = "metrics"
             if documented is not None:
-                name, interval = documented.name, format_duration(documented.interval_s)
+                interval = format_duration(documented.interval_s)
                 endpoint = {"port": documented.port_name, "path": documented.path, "interval": interval}
         case "broker":
             selector, namespaces = {NAME: broker.name, PART: "rabbitmq"}, [broker.namespace]
@@ -273,7 +279,7 @@ def _monitors(topology: Topology, job: ScrapeJob) -> list[Object]:
         "selector": {"matchLabels": selector},
         "endpoints": [endpoint | port | _job_label(job) for port in _PORTS.get(job.target, ({},))],
     }
-    return [_object(topology, "ServiceMonitor", name, spec)]
+    return [_object(topology, "ServiceMonitor", monitor_name(topology, job), spec)]
 
 
 def _job_label(job: ScrapeJob) -> Object:
