@@ -17,7 +17,7 @@ from sim.backends.kubernetes.operators.kinds import DEFINITIONS, INGRESS_ROUTES
 from sim.backends.kubernetes.operators.real.installing import install, installed_operators
 from sim.backends.kubernetes.operators.real.preparing import prepare
 from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
-from sim.backends.kubernetes.ports.load_balancers import local_port
+from sim.backends.kubernetes.ports.local_ports import local_port
 from sim.backends.kubernetes.protocol import OPERATOR_PARTS
 from sim.backends.kubernetes.resources import DEPLOYMENTS, SECRETS, SERVICES, Object, name_of
 from sim.backends.kubernetes.running import RunningCluster

@@ -53,7 +53,7 @@ def with_installed(parts: Sequence[ResolvedImage], operators: Collection[str]) -
 
 
 def _on_request() -> dict[str, RealOperator]:
-    return {part: REAL_OPERATORS[name] for part, name in OPERATOR_PARTS.items() if name in REAL_OPERATORS}
+    return {part: REAL_OPERATORS[name] for part, name in OPERATOR_PARTS.items()}
 
 
 def stand_ins() -> tuple[ResolvedImage, ...]:

@@ -4,7 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.backends.kubernetes.operators.real import cert_manager, cloudnative_pg, external_secrets, gatekeeper, traefik
+from sim.backends.kubernetes.operators.real import (
+    cert_manager,
+    cloudnative_pg,
+    external_secrets,
+    gatekeeper,
+    prometheus_operator,
+    traefik,
+)
 from sim.backends.kubernetes.operators.real.operator import RealOperator
 
 REAL_OPERATORS: Mapping[str, RealOperator] = {
@@ -14,6 +21,7 @@ REAL_OPERATORS: Mapping[str, RealOperator] = {
         gatekeeper.OPERATOR,
         cert_manager.OPERATOR,
         external_secrets.OPERATOR,
+        prometheus_operator.OPERATOR,
         cloudnative_pg.OPERATOR,
     )
 }
