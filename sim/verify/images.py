@@ -11,6 +11,7 @@ from pathlib import Path
 from sim.backends.images.reference import REFERENCE, repository_of, short_reference
 from sim.backends.kubernetes.drilled import is_stand_in
 from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
+from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.first_topology.compose import compose_files, read_compose
@@ -24,6 +25,8 @@ from sim.topology.problems import near
 _SERVERS = frozenset(name for store in STORES.values() for name in store.images)
 _PUBLISHERS = _SERVERS | {"bitnami", "bitnamilegacy", "apache", "confluentinc", "timescale", "eqalpha"}
 """On the default registry. Anybody else may call an image ``redis``, too."""
+RESOURCE_IMAGE_FIELDS = ("image", "imageName")
+"""Where the spec of a custom resource usually names the image of its pods."""
 _ANY_TAG = ":*"
 _VARIANTS = frozenset({"redis-sentinel", "redis-cluster", "valkey-sentinel", "valkey-cluster"})
 
@@ -71,7 +74,8 @@ def notes_on_unmatched(inventory: Inventory, chosen: Collection[str]) -> Iterato
     """One for each name of ``--image`` that is no workload, image or repository of the manifests."""
     containers = ((workload, container) for workload in inventory.workloads for container in workload.containers)
     names = (name for workload, container in containers for name in _names_for(workload, container))
-    known = sorted({name.removesuffix(_ANY_TAG) for name in names})
+    of_resources = (at(body, "spec", key) for body in inventory.objects.values() for key in RESOURCE_IMAGE_FIELDS)
+    known = sorted({name.removesuffix(_ANY_TAG) for name in (*names, *map(str, filter(None, of_resources)))})
     for name in chosen:
         if name not in known and name != LOCUST_IMAGE and not name.endswith(_ANY_TAG):
             hint = f"; did you mean {similar}?" if (similar := near(name, known)) else ""

@@ -9,7 +9,7 @@ from typing import Annotated, Literal
 
 from pydantic import BaseModel, ConfigDict, StringConstraints, ValidationError, model_validator
 
-from sim.backends.images.reference import REFERENCE, repository_of
+from sim.backends.images.reference import REFERENCE, repository_of, tag_of
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
 from sim.topology.marked_yaml import MarkedDocument, read_marked
@@ -119,7 +119,7 @@ class Component(_Strict):
     ``image`` is None when it is always built locally. ``version`` is the command that prints the version; it is
     empty where the makers' image has none, and the tag then tells the version.
     ``newer_image`` is the image of ``--server-versions newer``. ``tested`` are the versions that sim's tests ran on.
-    ``repository`` is for an image that manifests name: its path on any registry, with any tag.
+    ``repository`` is for an image that manifests name: its path on any registry.
     """
 
     image: Reference | None = None
@@ -141,7 +141,11 @@ class Component(_Strict):
         return self.image if self.image and self.section else ""
 
     def is_repository_of(self, reference: str) -> bool:
-        return self.repository is not None and f"/{repository_of(reference)}".endswith(f"/{self.repository}")
+        """A build from a Go module stands only for that version: an operator must match its CRDs."""
+        if self.repository is None or not f"/{repository_of(reference)}".endswith(f"/{self.repository}"):
+            return False
+        versions = [build.go_source.partition("@v")[2] for build in self.build if build.go_source]
+        return not versions or tag_of(reference).removeprefix("v") in versions
 
     @model_validator(mode="after")
     def _obtainable(self) -> Component:

@@ -36,11 +36,18 @@ _BUSY: defaultdict[str, threading.Lock] = defaultdict(threading.Lock)
 
 
 def resolve_documented(
-    client: docker.DockerClient, topology: Topology, reference: str, say: Say, cluster: Cluster | None = None
+    client: docker.DockerClient,
+    topology: Topology,
+    reference: str,
+    say: Say,
+    cluster: Cluster | None = None,
+    *,
+    is_trusted: bool = False,
 ) -> ResolvedImage | None:
     """The image to run, pulled or built if it is missing; None for a reference that sim does not know.
 
-    A ``cluster`` keeps the server versions that it was made with.
+    A ``cluster`` keeps the server versions that it was made with. An image that is known only by its path may be on
+    anybody's registry, and is pulled only if the reference ``is_trusted``.
     """
     lock, named = load_lock(), dict(component_images(topology))
     component = component_of(reference, lock, topology)
@@ -54,13 +61,16 @@ def resolve_documented(
         versions = cluster.server_versions or _before_the_choice(client, lock, component, named.get(component, ""))
         if versions == "newer" and not cluster.pulls_newer:
             versions = "newer-built"
+    offline = lock.components[component].is_repository_of(reference) and not is_trusted
     with _BUSY[component]:
-        found = ensure_images([component], say=say, client=client, lock=lock, named=named, versions=versions)
+        found = ensure_images(
+            [component], say=say, client=client, lock=lock, named=named, versions=versions, offline=offline
+        )
         return like_official(client, found[component], reference, say)
 
 
 def absent_images(client: docker.DockerClient, references: Iterable[str]) -> list[str]:
-    """Those that the engine lacks, and for which sim has no build of its own."""
+    """Those that the engine lacks, and that :func:`resolve_documented` would not pull."""
     lock, topology = load_lock(), load_topology()
 
     def is_there(reference: str) -> bool:
@@ -69,7 +79,11 @@ def absent_images(client: docker.DockerClient, references: Iterable[str]) -> lis
         except APIError:  # also a reference that is none
             return False
 
-    return [each for each in references if component_of(each, lock, topology) is None and not is_there(each)]
+    def is_pulled_anyway(reference: str) -> bool:
+        component = component_of(reference, lock, topology)
+        return component is not None and not lock.components[component].is_repository_of(reference)
+
+    return [each for each in references if not is_pulled_anyway(each) and not is_there(each)]
 
 
 def component_of(reference: str, lock: Lock, topology: Topology) -> str | None:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import copy
 from collections.abc import Collection, Mapping
 
-from sim.backends.kubernetes.resources import Object
+from sim.backends.kubernetes.operators.real.cert_manager import local_issuer
+from sim.backends.kubernetes.resources import Object, name_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
@@ -15,12 +16,13 @@ from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.verify.deployment.adaptations import Adapted, mapping_at
 from sim.verify.deployment.operators.choice import own_operators
+from sim.verify.images import RESOURCE_IMAGE_FIELDS
 
 _WEBHOOKS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
 _BACKUPS = frozenset({"Backup", "ScheduledBackup"})
 _CERT_MANAGER = "cert-manager.io"
 _ISSUERS = frozenset({"Issuer", "ClusterIssuer"})
-_OWN_ISSUER = ObjectId("", "ClusterIssuer", "sim-self-signed", _CERT_MANAGER)
+_OWN_ISSUER = "sim-issuer"
 
 
 def available_operators(adapted: Adapted, inventory: Inventory) -> dict[str, list[Workload]]:
@@ -60,7 +62,7 @@ def _leave_out(adapted: Adapted, object_id: ObjectId, why: str) -> None:
 
 
 def _adapt_resource(adapted: Adapted, resource: ObjectId, spec: Object, images: Mapping[str, str]) -> None:
-    for key in ("image", "imageName"):
+    for key in RESOURCE_IMAGE_FIELDS:
         if str(spec.get(key)) in images:
             spec[key] = images[spec[key]]
     if operator := operator_of(resource):
@@ -81,7 +83,7 @@ def _drop_storage_classes(value: object) -> int:
 
 
 def _issue_in_the_cluster(adapted: Adapted) -> None:
-    """Has each Certificate signed by itself whose issuer is elsewhere, such as an ACME server, or not in the files."""
+    """Replaces each issuer that is elsewhere, such as an ACME server, or that is not in the manifests."""
     resources = {object_id: body for object_id, body in adapted.objects.items() if object_id.group == _CERT_MANAGER}
     secrets = [at(body, "spec", "secretName") for body in resources.values()]
     usable = []
@@ -94,14 +96,10 @@ def _issue_in_the_cluster(adapted: Adapted) -> None:
     for certificate in (object_id for object_id in resources if object_id.kind == "Certificate"):
         spec = mapping_at(resources[certificate], "spec")
         if (at(spec, "issuerRef", "kind") or "Issuer", at(spec, "issuerRef", "name")) not in usable:
-            spec["issuerRef"] = {"kind": _OWN_ISSUER.kind, "name": _OWN_ISSUER.name}
-            adapted.note(certificate, "Certificate self-signed: its issuer is not available here")
-            adapted.objects[_OWN_ISSUER] = {
-                "apiVersion": f"{_CERT_MANAGER}/v1",
-                "kind": _OWN_ISSUER.kind,
-                "metadata": {"name": _OWN_ISSUER.name},
-                "spec": {"selfSigned": {}},
-            }
+            spec["issuerRef"] = {"name": _OWN_ISSUER}
+            adapted.note(certificate, "Certificate signed by an authority of sim's: its issuer is not available here")
+            for body in local_issuer(_OWN_ISSUER, certificate.created_in):
+                adapted.objects[ObjectId(certificate.created_in, body["kind"], name_of(body), _CERT_MANAGER)] = body
 
 
 def _is_operators_webhook(webhook: Plain, adapted: Adapted, inventory: Inventory, groups: Collection[str]) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import product
 
 from sim.backends.kubernetes.operators.real.operator import RealOperator
 from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
@@ -23,12 +24,16 @@ def own_operators(inventory: Inventory) -> dict[str, list[Workload]]:
     defined = {str(at(body, "spec", "group")) for _, body in inventory.of("CustomResourceDefinition")}
     groups = defined & {object_id.group for object_id in inventory.objects}
     lasting = [workload for workload in inventory.workloads if workload.replicas and not workload.runs_to_completion]
-    writable = {workload.id: set(_writable_groups(inventory, workload)) for workload in lasting if groups}
+    granted = {workload.id: set(_permissions(inventory, workload)) for workload in lasting if groups}
 
-    def writers(group: str) -> list[Workload]:
-        return [workload for workload in lasting if group in writable[workload.id]]
+    def operators_of(group: str) -> list[Workload]:
+        """One that may only read them, or that may do anything, must also have the name of an operator."""
+        writers = [each for each in lasting if any((group, verb) in granted[each.id] for verb in _WRITING)]
+        names = ("operator", "controller", group.partition(".")[0])
+        named = (each for each in lasting if any(name in each.name for name in names))
+        return writers or [each for each in named if any(allowed in {group, "*"} for allowed, _ in granted[each.id])]
 
-    return {group: operators for group in sorted(groups) if (operators := writers(group) or writers("*"))}
+    return {group: operators for group in sorted(groups) if (operators := operators_of(group))}
 
 
 def operators_to_install(inventory: Inventory) -> list[RealOperator]:
@@ -49,7 +54,8 @@ def may_create_workloads(inventory: Inventory) -> bool:
     return any(resource.group in groups and may_lead_to_pods(resource) for resource in inventory.objects)
 
 
-def _writable_groups(inventory: Inventory, workload: Workload) -> Iterator[str]:
+def _permissions(inventory: Inventory, workload: Workload) -> Iterator[tuple[str, str]]:
+    """The API groups and verbs that its ServiceAccount is granted."""
     account = ("ServiceAccount", workload.namespace, workload.spec.get("serviceAccountName") or "default")
     for binding, body in inventory.of("RoleBinding", "ClusterRoleBinding"):
         subjects = [
@@ -57,13 +63,12 @@ def _writable_groups(inventory: Inventory, workload: Workload) -> Iterator[str]:
             for subject in entries(body.get("subjects"))
         ]
         if account in subjects:
-            yield from _groups_of_role(inventory, body.get("roleRef"))
+            yield from _permissions_of_role(inventory, body.get("roleRef"))
 
 
-def _groups_of_role(inventory: Inventory, reference: Plain) -> Iterator[str]:
+def _permissions_of_role(inventory: Inventory, reference: Plain) -> Iterator[tuple[str, str]]:
     if at(reference, "name") == "cluster-admin":
-        yield "*"
+        yield "*", "*"
     for role, body in inventory.of(str(at(reference, "kind"))):
         for rule in entries(body.get("rules")) if role.name == at(reference, "name") else ():
-            if _WRITING.intersection(texts(at(rule, "verbs"))):
-                yield from texts(at(rule, "apiGroups"))
+            yield from product(texts(at(rule, "apiGroups")), texts(at(rule, "verbs")))

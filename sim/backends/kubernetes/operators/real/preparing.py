@@ -57,7 +57,8 @@ def _prepared(client: docker.DockerClient, operator: RealOperator, say: Say) -> 
     references = {component_of(word, lock, topology): word for word in _possible_images(objects)}
     images = []
     for component in operator.components:
-        if image := resolve_documented(client, topology, references.get(component, f"sim/{component}"), say):
+        reference = references.get(component, f"sim/{component}")
+        if image := resolve_documented(client, topology, reference, say, is_trusted=True):
             exported(client, image.digest)
             images.append(image)
     return Prepared(operator, objects, images[0])
@@ -76,11 +77,7 @@ def present_image(operator: RealOperator, lock: Lock, local: LocalImages) -> Res
     """That of its first component, if the engine has the images of all, pulled or built."""
 
     def present(component: str) -> ResolvedImage | None:
-        entry = lock.component(component)
-        version = (entry.build[0].go_source or "").partition("@v")[2]
-        pulled = (
-            tag for tag in local.by_tag if entry.is_repository_of(tag) and tag.endswith((f":{version}", f":v{version}"))
-        )
+        pulled = filter(lock.component(component).is_repository_of, local.by_tag)
         return find_present(candidates(lock, component, next(pulled, "")), local, as_it_is=True)
 
     images = [present(component) for component in operator.components]
