@@ -33,7 +33,7 @@ from sim.verify.cluster.not_ready import UNSCHEDULABLE, Cause, cause_of
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.replication import Replication
 from sim.verify.cluster.shortened_delay import Delay
-from sim.verify.cluster.view import View
+from sim.verify.cluster.view import View, is_ending
 from sim.verify.supplied.model import Supplies
 
 _POLL_S = 0.25
@@ -43,6 +43,8 @@ _CONFIRMATION_PERIOD_S = 15.0
 """For how long a cause must stay: operators make Secrets late, and the scheduler tries again only after 10 s."""
 _MAX_PATIENCE_FACTOR = 3.0
 _NODE_PROVISIONING_TIMEOUT_S = 600.0
+_OPERATED_TIMEOUT_S = 300.0
+"""An operator's probes allow an hour for a large database, and sim's are empty."""
 _MAX_WAIT_S = 1800.0
 """No wait is longer, whatever the probes allow. What has not arrived by then is UNKNOWN."""
 _ADDING_A_NODE = "the cluster was still adding a node for it"
@@ -280,6 +282,8 @@ class Deployed:
 
     def _allowed_s(self, workload: Workload, cause: Cause) -> float:
         """How long it is waited for after the last arrival."""
+        if workload.created_for and not any(map(is_ending, self.view.pods(workload))):
+            return _OPERATED_TIMEOUT_S
         between_pods_s = self.view.controller(workload).get("spec", {}).get("minReadySeconds", 0) * workload.replicas
         new_node_s = _NODE_PROVISIONING_TIMEOUT_S if cause.doubt == _ADDING_A_NODE else 0.0
         return float(_PROGRESS_TIMEOUT_S + _spec_allows_s(workload) + between_pods_s + new_node_s)

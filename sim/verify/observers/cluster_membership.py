@@ -155,6 +155,8 @@ class Rejoining:
         self._complete_reads += 1
         if len(marks_by_pod) < 2:
             return Split("fewer than two of its pods are ready", is_known=False)
+        if self.server.fails_over_by_operator and len(marks_by_pod) < self.server.workload.replicas:
+            return Split("its operator has not brought all its pods back", is_known=False)
         if set.intersection(*marks_by_pod.values()):
             return None
         return self._describe_split(marks_by_pod)
