@@ -146,9 +146,9 @@ def _ask(context: Verification, answers: dict[str, ServerAnswers], *, on_cluster
             with suppress(SimError):  # step 2 reports it in its turn
                 context.hooks.on_results(Step.DOCUMENTED, as_documented(context))  # a build takes minutes
         api = context.once(drilled_cluster).api
-        context.once(installed_operators)
+        installed = context.once(installed_operators)
         context.say("asking the API server about every object")
-        answers[context.units[0].name] = dry_run(api, context.manifests)
+        answers[context.units[0].name] = dry_run(api, context.manifests, installed.running)
     if others := [unit for unit in context.units if unit.manifests.read and unit.name not in answers]:
         with bare_api_server(connect(), context.say if context.server else None) as api:
             for unit in others:

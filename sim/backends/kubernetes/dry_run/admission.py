@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 
@@ -29,7 +29,7 @@ def _of(objects: Objects, *kinds: str) -> list[Object]:
     return [sendable(data) for known, data in objects.items() if known.kind in kinds]
 
 
-def prepare(session: Session, objects: Objects) -> None:
+def prepare(session: Session, objects: Objects, operated_groups: Collection[str] = ()) -> None:
     """A namespace that the manifests do not create is taken to exist. All of this stays on the server."""
     declared = {each["metadata"].get("name"): each for each in _of(objects, "Namespace")}
 
@@ -40,7 +40,7 @@ def prepare(session: Session, objects: Objects) -> None:
 
     session.for_each({known.created_in for known in objects}, create)
     session.for_each(_of(objects, "PriorityClass", "RuntimeClass"), session.store)
-    samples = {(known.group, known.kind): data for known, data in objects.items()}
+    samples = {(known.group, known.kind): data for known, data in objects.items() if known.group not in operated_groups}
     for definition in _of(objects, "CustomResourceDefinition"):
         sample = samples.get((str(at(definition, "spec", "group")), str(at(definition, "spec", "names", "kind"))))
         # Without its conversion webhook: the server must call no address that the manifests name.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.dry_run.admission import limits_in_force, prepare
@@ -21,14 +21,15 @@ _REVISION = "0123456789"  # as long as a controller's hash usually is
 _ADMITTED = frozenset({"Pod", "PersistentVolumeClaim", "Service"})  # kinds that limit ranges or quotas judge alone
 
 
-def dry_run(api: KubernetesApi, found: ManifestSet) -> ServerAnswers:
+def dry_run(api: KubernetesApi, found: ManifestSet, operated_groups: Collection[str] = ()) -> ServerAnswers:
     """Quotas, limit ranges and Pod Security are in force. Raises Unreachable and RigError.
 
     It leaves on the server: the namespaces that objects are in, also undeclared ones, each with its default
-    ServiceAccount; priority and runtime classes; and the definitions of custom kinds that the manifests use.
+    ServiceAccount; priority and runtime classes; and the definitions of custom kinds that the manifests use, except
+    in ``operated_groups``, whose running operators need their own.
     """
     session = Session(api)
-    prepare(session, found.objects)
+    prepare(session, found.objects, operated_groups)
     check(session, found.objects, found.objects)
     return session.answers()
 
