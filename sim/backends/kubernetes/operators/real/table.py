@@ -4,13 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.backends.kubernetes.operators.real import cloudnative_pg, external_secrets, gatekeeper, prometheus_operator
+from sim.backends.kubernetes.operators.real import (
+    cert_manager,
+    cloudnative_pg,
+    external_secrets,
+    gatekeeper,
+    prometheus_operator,
+    traefik,
+)
 from sim.backends.kubernetes.operators.real.operator import RealOperator
 
 REAL_OPERATORS: Mapping[str, RealOperator] = {
     operator.name: operator
     for operator in (
+        traefik.OPERATOR,
         gatekeeper.OPERATOR,
+        cert_manager.OPERATOR,
         external_secrets.OPERATOR,
         prometheus_operator.OPERATOR,
         cloudnative_pg.OPERATOR,
