@@ -146,15 +146,19 @@ def _server(program: str, server: Object, arguments: list[str], files_secret: st
     }
     service = _governing_service(program, server)
     headless = {"clusterIP": "None", "publishNotReadyAddresses": True, "ports": [{"name": "web", "port": port}]}
+    # Not in the selector, which cannot change on a cluster that was kept.
+    of_pods = {**labels, "app.kubernetes.io/managed-by": "prometheus-operator"}
     stateful_set = {
         "serviceName": service,
         "replicas": spec["replicas"],
         "podManagementPolicy": "Parallel",
         "selector": {"matchLabels": labels},
-        "template": {"metadata": {"labels": labels, "annotations": {CHECKSUM: read_at_start}}, "spec": pod},
+        "template": {"metadata": {"labels": of_pods, "annotations": {CHECKSUM: read_at_start}}, "spec": pod},
         **({"volumeClaimTemplates": [data_claim(data, claim)]} if claim else {}),
     }
     return [
-        kubernetes_object("Service", "v1", service, spec={**headless, "selector": labels}),
+        kubernetes_object(
+            "Service", "v1", service, labels={f"operated-{program}": "true"}, spec={**headless, "selector": labels}
+        ),
         kubernetes_object("StatefulSet", "apps/v1", name, labels=labels, spec=stateful_set),
     ]

@@ -55,8 +55,9 @@ def prometheus_files(prometheus: Object, monitored: Monitored) -> dict[str, str]
         for rule in _selected(prometheus, "ruleSelector", monitored.rules)
         for group in rule["spec"].get("groups", ())
     ]
+    own = {"prometheus": f"{namespace_of(prometheus)}/{name_of(prometheus)}"}
     configuration = {
-        "global": {"scrape_interval": _INTERVAL, "evaluation_interval": _INTERVAL},
+        "global": {"scrape_interval": _INTERVAL, "evaluation_interval": _INTERVAL, "external_labels": own},
         "rule_files": [f"{FOLDER}/{RULES}"],
         "alerting": {"alertmanagers": [_from_file(_ALERTMANAGERS)]},
         "scrape_configs": jobs,
