@@ -1,4 +1,4 @@
-"""A stand-in for cert-manager. Whichever issuer is named, the cluster's own authority signs; nothing is renewed."""
+"""A stand-in for cert-manager. Whichever issuer is named, the cluster's own authority signs; no solver runs."""
 
 from __future__ import annotations
 
@@ -14,13 +14,15 @@ from sim.backends.kubernetes.operators.objects import secret, secret_values
 from sim.backends.kubernetes.operators.reconciling import Outcome, Reconciler
 from sim.backends.kubernetes.resources import SECRETS, Object, namespace_of
 from sim.errors import BadInput
+from sim.servers.durations import parse_duration_s
 
 CERTIFICATE, KEY, AUTHORITY = "tls.crt", "tls.key", "ca.crt"
 """The keys of a certificate's Secret."""
 _TYPE = "kubernetes.io/tls"
 _NAMES = "cert-manager.io/alt-names"
 _AUTHORITY_SECRET = "certificate-authority"  # noqa: S105 - its name
-_VALID = timedelta(days=365)
+_VALID, _SHORTEST, _LATEST_RENEWAL = timedelta(days=90), timedelta(hours=1), timedelta(minutes=5)
+"""cert-manager's default ``duration``, and its minimums for ``duration`` and ``renewBefore``."""
 
 
 def certificates_controller(context: AgentContext) -> Controller:
@@ -31,13 +33,43 @@ def certificates_controller(context: AgentContext) -> Controller:
         # The cache may not have the Secret yet that was written a moment ago.
         present = secrets.get(*key) or context.api.get(SECRETS, *key)
         names = certificate["spec"].get("dnsNames", [])
-        values = secret_values(present) if is_issued_for(present, names) else issue(names, _authority(context.api))
+        values, (valid, renew_before) = secret_values(present), lifetime(certificate["spec"])
+        if not is_issued_for(present, names) or is_due(values, renew_before, datetime.now(UTC)):
+            values = issue(names, _authority(context.api), valid)
         wanted = secret(key[1], values, kind=_TYPE)
         wanted["metadata"]["annotations"] = {_NAMES: ",".join(names)}
         return Outcome([wanted], ready=True, message=f"Signed by the cluster's own CA, {AUTHORITY} in the Secret")
 
     stores = [context.cache.store(CERTIFICATES), secrets]
-    return Controller("certificates", lambda: reconciler.reconcile(CERTIFICATES, outcome_of), stores, gather_s=0.2)
+    return Controller(
+        "certificates", lambda: reconciler.reconcile(CERTIFICATES, outcome_of), stores, gather_s=0.2, resync_s=60.0
+    )
+
+
+def lifetime(spec: Object) -> tuple[timedelta, timedelta]:
+    """``duration`` and ``renewBefore``. Raises BadInput for values that cert-manager's webhook rejects."""
+    try:
+        given = {
+            key: timedelta(seconds=parse_duration_s(str(spec[key])))
+            for key in spec.keys() & {"duration", "renewBefore"}
+        }
+    except (ValueError, OverflowError) as error:
+        raise BadInput(f"duration or renewBefore is invalid: {error}.") from error
+    valid = given.get("duration", _VALID)
+    renew_before = given.get("renewBefore", valid / 3)
+    if valid < _SHORTEST or not _LATEST_RENEWAL <= renew_before < valid:
+        raise BadInput("duration must be at least 1h, and renewBefore at least 5m and less than duration.")
+    return valid, renew_before
+
+
+def is_due(values: Mapping[str, str], renew_before: timedelta, now: datetime) -> bool:
+    """Also if the Secret has no certificate that can be read."""
+    from cryptography import x509  # noqa: PLC0415 - slow to load
+
+    try:
+        return now >= x509.load_pem_x509_certificate(values[CERTIFICATE].encode()).not_valid_after_utc - renew_before
+    except (KeyError, ValueError):
+        return True
 
 
 def is_issued_for(present: Object | None, names: Sequence[str]) -> bool:
@@ -51,15 +83,15 @@ def new_authority() -> dict[str, str]:
     return {CERTIFICATE: authority.cert_pem.bytes().decode(), KEY: authority.private_key_pem.bytes().decode()}
 
 
-def issue(names: Sequence[str], authority: Mapping[str, str]) -> dict[str, str]:
+def issue(names: Sequence[str], authority: Mapping[str, str], valid: timedelta = _VALID) -> dict[str, str]:
     """The values of a certificate's Secret. Raises BadInput for names that no certificate can have."""
     import trustme  # noqa: PLC0415
 
     signer = trustme.CA.from_pem(authority[CERTIFICATE].encode(), authority[KEY].encode())
     now = datetime.now(UTC)
     try:
-        found = signer.issue_cert(*names, not_before=now - timedelta(days=1), not_after=now + _VALID)
-    except ValueError as error:
+        found = signer.issue_cert(*names, not_before=now - timedelta(days=1), not_after=now + valid)
+    except (ValueError, OverflowError) as error:
         raise BadInput(f"No certificate can be issued for the dnsNames {list(names)}: {error}.") from error
     return {
         CERTIFICATE: found.cert_chain_pems[0].bytes().decode(),
