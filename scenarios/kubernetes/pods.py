@@ -14,7 +14,7 @@ from sim.topology.model import EnvironmentName, Topology
 from .scratch import DEADLINE_S, POLL_S, Scratch
 
 WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet", "Job")
-_PYTHON_IMAGE = "sim/service:latest"
+PYTHON_IMAGE = "sim/service:latest"
 _KEPT_OF_A_CONTAINER = ("name", "ports", "resources", "securityContext")
 
 
@@ -51,7 +51,7 @@ def small(context: ScenarioContext, deployment: Object, program: str = "", *argu
     spec = found["spec"]["template"]["spec"]
     container = {key: value for key, value in spec["containers"][0].items() if key in _KEPT_OF_A_CONTAINER}
     if program:
-        container |= {"image": _PYTHON_IMAGE, "command": ["python3", "-S", "-c", program, *arguments]}
+        container |= {"image": PYTHON_IMAGE, "command": ["python3", "-S", "-c", program, *arguments]}
     else:
         container["image"] = context.cluster.pause_image
     spec |= {"containers": [container], "initContainers": [], "volumes": [], "terminationGracePeriodSeconds": 1}

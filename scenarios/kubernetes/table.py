@@ -15,6 +15,7 @@ from . import (
     autoscaler,
     backups,
     budgets,
+    certificates,
     external_secrets,
     gitops,
     maintenance,
@@ -224,6 +225,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         expected_duration_s=120.0,
         source="MySQL 8.0 manual, 9.5 Point-in-Time (Incremental) Recovery",
     ),
+    certificates.SCENARIO,
     _bare(
         name="kubernetes/gatekeeper",
         claim="With section 10's rules, Gatekeeper admits the rendered pods and rejects those that violate one.",

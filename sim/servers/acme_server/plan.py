@@ -19,9 +19,12 @@ from sim.topology.plan.pod_labels import OUTSIDE, operator_labels
 VALID_S: Final = 120
 """Traefik renews such a certificate every minute. The rest is time for a late renewal."""
 
-_MANAGEMENT_PORT = 15000
-_CONFIGURATION = "/etc/pebble/config.json"
-_CERTIFICATE = "/etc/pebble/certificate.pem"
+MANAGEMENT_PORT = 15000
+CONFIGURATION = "/etc/pebble/config.json"
+CERTIFICATE = "/etc/pebble/certificate.pem"
+COMMAND = ("pebble", "-config", CONFIGURATION)
+# Turn off Pebble's random delays and nonce errors, and make each renewal validate the host again.
+ENVIRONMENT = {"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_AUTHZREUSE": "0"}
 
 
 def plan_acme_server(draft: Draft) -> tuple[ServerSpec, ...]:
@@ -40,12 +43,11 @@ def plan_acme_server(draft: Draft) -> tuple[ServerSpec, ...]:
         address=draft.next_address(),
         aliases=draft.names(ACME_SERVER, NAMESPACE),
         image=draft.images[ACME_SERVER],
-        command=("pebble", "-config", _CONFIGURATION),
+        command=COMMAND,
         replaces_entrypoint=True,
-        # Turn off Pebble's random delays and nonce errors, and make each renewal validate the host again.
-        environment={"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_AUTHZREUSE": "0"},
-        files=(FileSpec(_CONFIGURATION, _configuration()), FileSpec(_CERTIFICATE, f"${{{certificate}}}")),
-        ports=(PortSpec("acme", DIRECTORY_PORT), PortSpec("management", _MANAGEMENT_PORT)),
+        environment=dict(ENVIRONMENT),
+        files=(FileSpec(CONFIGURATION, configuration()), FileSpec(CERTIFICATE, f"${{{certificate}}}")),
+        ports=(PortSpec("acme", DIRECTORY_PORT), PortSpec("management", MANAGEMENT_PORT)),
         requests=requests,
         limits=limits,
         section=ingress.section,
@@ -60,18 +62,18 @@ def plan_acme_server(draft: Draft) -> tuple[ServerSpec, ...]:
     return (server,)
 
 
-def _configuration() -> str:
+def configuration(http_port: int = HTTP_PORT, valid_s: int = VALID_S) -> str:
     """Pebble 2.6 reads the lifetime from ``certificateValidityPeriod``, later versions from the profile."""
     return json.dumps(
         {
             "pebble": {
                 "listenAddress": f"0.0.0.0:{DIRECTORY_PORT}",
-                "managementListenAddress": f"0.0.0.0:{_MANAGEMENT_PORT}",
-                "certificate": _CERTIFICATE,
-                "privateKey": _CERTIFICATE,
-                "httpPort": HTTP_PORT,
-                "certificateValidityPeriod": VALID_S,
-                "profiles": {"default": {"description": "for tests", "validityPeriod": VALID_S}},
+                "managementListenAddress": f"0.0.0.0:{MANAGEMENT_PORT}",
+                "certificate": CERTIFICATE,
+                "privateKey": CERTIFICATE,
+                "httpPort": http_port,
+                "certificateValidityPeriod": valid_s,
+                "profiles": {"default": {"description": "for tests", "validityPeriod": valid_s}},
                 "retryAfter": {"authz": 1, "order": 1},
             }
         },

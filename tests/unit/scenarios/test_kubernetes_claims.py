@@ -10,10 +10,11 @@ from scenarios.kubernetes.table import SCENARIOS
 from sim.history import Observation
 from sim.verdict import Status, Verdict
 from tests.unit.samples.drill_histories import evidence
+from tests.unit.samples.kubernetes_claims_certificate_histories import CERT_MANAGER
 from tests.unit.samples.kubernetes_claims_histories import ACCESS_AND_ADMISSION, FAILED, UNSURE, change
 from tests.unit.samples.kubernetes_claims_pod_histories import WITH_PODS
 
-CASES = {**ACCESS_AND_ADMISSION, **WITH_PODS}
+CASES = {**ACCESS_AND_ADMISSION, **WITH_PODS, "cert-manager": CERT_MANAGER}
 _JUDGES = {scenario.name.removeprefix("kubernetes/"): scenario.judge for scenario in SCENARIOS}
 _every_scenario = pytest.mark.parametrize("name", CASES)
 
