@@ -79,19 +79,20 @@ def _definitions(running: RunningCluster) -> Object:
     return {name_of(each): (each["metadata"].get("annotations"), each["spec"]) for each in found}
 
 
-class TestHandover:
-    @pytest.fixture(scope="class")
-    def running(self, tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningCluster]:
-        """One node, on which the stand-in serves a route."""
-        skip_without_cluster()
-        spec = ClusterSpec(f"operators-{secrets.token_hex(3)}", read_topology_file(None).text, nodes=1, metrics=False)
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
-            with start_cluster(connect(), spec, print) as running:
-                assert not _apply(running, f"{_WEB}---\n{_route('first')}")
-                assert _answers(running, "first")
-                yield running
+@pytest.fixture(scope="class")
+def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningCluster]:
+    """One node, on which the stand-in serves a route."""
+    skip_without_cluster()
+    spec = ClusterSpec(f"operators-{secrets.token_hex(3)}", read_topology_file(None).text, nodes=1, metrics=False)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
+        with start_cluster(connect(), spec, print) as running:
+            assert not _apply(running, f"{_WEB}---\n{_route('first')}")
+            assert _answers(running, "first")
+            yield running
 
+
+class TestHandover:
     def test_traefik_takes_the_routes_over_and_gives_them_back(self, running: RunningCluster) -> None:
         api, before, misspelt = running.api, _definitions(running), _route("misspelt", "entrypoints")
         access = ClusterAccess(running, read_topology_file(None))

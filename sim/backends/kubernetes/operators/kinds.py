@@ -143,7 +143,9 @@ CUSTOM_KINDS: Mapping[Resource, CustomKind] = {
             alerting=_object(alertmanagers=_list(_object("name", "port", name=_TEXT, namespace=_TEXT, port=_PORT))),
         ),
     ),
-    ALERTMANAGERS: CustomKind(_PROMETHEUS_OPERATOR, _object(**_SERVER, configSecret=_TEXT)),
+    ALERTMANAGERS: CustomKind(
+        _PROMETHEUS_OPERATOR, _object(**_SERVER, configSecret=_TEXT, automountServiceAccountToken=_FLAG)
+    ),
     SERVICE_MONITORS: CustomKind(
         _PROMETHEUS_OPERATOR,
         _object(

@@ -46,6 +46,8 @@ class Outcome:
     ready: bool
     message: str
     status: Mapping[str, object] = field(default_factory=dict)
+    conditions: Mapping[str, bool] = field(default_factory=dict)
+    """Those beside Ready, by type."""
 
 
 class Reconciler:
@@ -71,8 +73,9 @@ class Reconciler:
         resource, namespace, name = _RESOURCES[wanted["kind"]], namespace_of(wanted), name_of(wanted)
         live, key = self._cache.store(resource).get(namespace, name), (resource.kind, namespace, name)
         if live is None or self._applied.get(key) != (wanted, live["metadata"]["resourceVersion"]):
+            is_new = live is None and key not in self._applied
             self._applied[key] = wanted, self._api.apply(resource, wanted)["metadata"]["resourceVersion"]
-            if live is not None and resource is SECRETS and live.get("data") != wanted.get("data"):
+            if resource is SECRETS and not is_new and (live or {}).get("data") != wanted.get("data"):
                 self._refresh_mounts(namespace, name, self._applied[key][1])
 
     def _refresh_mounts(self, namespace: str, secret: str, version: str) -> None:
@@ -132,14 +135,19 @@ def owned(wanted: Object, resource: Resource, owner: Object) -> Object:
 def status_of(resource: Resource, owner: Object, outcome: Outcome, now: datetime) -> Object:
     ignored = ignored_fields(resource, owner)
     note = f"; it ignores {', '.join(ignored)}" if ignored else ""
-    value = str(outcome.ready)
-    before: Object = next(iter(owner.get("status", {}).get("conditions", ())), {})
-    condition = {
-        "type": "Ready",
-        "status": value,
-        "reason": "Reconciled" if outcome.ready else "NotReady",
-        "message": f"{outcome.message.rstrip('.')} (sim's stand-in for {CUSTOM_KINDS[resource].product}{note})",
-        "observedGeneration": owner["metadata"]["generation"],
-        "lastTransitionTime": before["lastTransitionTime"] if before.get("status") == value else f"{now:%FT%TZ}",
+    since = {
+        (each["type"], each["status"]): each.get("lastTransitionTime")
+        for each in owner.get("status", {}).get("conditions", ())
     }
-    return {**outcome.status, "conditions": [condition]}
+    conditions = [
+        {
+            "type": kind,
+            "status": str(holds),
+            "reason": "Reconciled" if holds else "NotReady",
+            "message": f"{outcome.message.rstrip('.')} (sim's stand-in for {CUSTOM_KINDS[resource].product}{note})",
+            "observedGeneration": owner["metadata"]["generation"],
+            "lastTransitionTime": since.get((kind, str(holds))) or f"{now:%FT%TZ}",
+        }
+        for kind, holds in {"Ready": outcome.ready, **outcome.conditions}.items()
+    ]
+    return {**outcome.status, "conditions": conditions}

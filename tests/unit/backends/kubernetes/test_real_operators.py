@@ -51,10 +51,12 @@ def test_an_operator_that_cannot_be_built_does_not_stop_the_next(
 
 @pytest.mark.parametrize("is_locked_version", [True, False])
 def test_a_pulled_operator_is_present(is_locked_version: bool) -> None:
-    lock, name = load_lock(), "cloudnative-pg"
+    lock, name = load_lock(), "prometheus-operator"
     version = lock.component(name).tested[0] if is_locked_version else "1.0.0"
-    reference = f"registry.example/{name}/{name}:{version}"
-    tags = (reference, f"{candidates(lock, name, reference)[0].name}-{version}")
+    tags = []
+    for component in REAL_OPERATORS[name].components:
+        reference = f"registry.example/{name}/{component}:v{version}"
+        tags += [reference, f"{candidates(lock, component, reference)[0].name}-{version}"]
     local = LocalImages({tag: {"Id": "sha256:1"} for tag in tags})
     assert bool(present_image(REAL_OPERATORS[name], lock, local)) is is_locked_version
 

@@ -36,6 +36,10 @@ def retire_stand_in(api: KubernetesApi, kinds: Collection[Resource]) -> None:
             with suppress(Refused):  # the real kind may have no status
                 api.patch(resource, namespace_of(found), name_of(found), {"status": None}, "status")
     delete_servers(api, kinds)
+
+
+def release_secrets(api: KubernetesApi, kinds: Collection[Resource]) -> None:
+    """A custom resource's Secret is the real operator's now. Others, such as Traefik's routes, have no reader left."""
     products = {CUSTOM_KINDS[each].product for each in kinds}
     for found in api.items(SECRETS):
         if found["metadata"].get("annotations", {}).get(STAND_IN) not in products:

@@ -112,6 +112,8 @@ class _Installation:
         for wanted in custom:
             if self._get(self._place_of(wanted)) is None:  # the user may have changed it
                 self._apply(wanted)
+        if kinds:
+            handover.release_secrets(self._api, kinds)
 
     def _apply(self, wanted: Object) -> None:
         place = self._place_of(wanted)
