@@ -24,7 +24,7 @@ from .checks.certificates import BLOCKED_S, NO_SOLVER_POLICY, judge_certificates
 from .pods import condition_of, container_of, is_ready, kubectl, largest_environment, small, start
 from .scratch import DEADLINE_S, POLL_S, Scratch, scratch
 
-_PROGRAMS = ("cert-manager", "traefik")
+_PROGRAMS = ("cert-manager", "traefik-provider")
 _CHALLENGES = Resource("acme.cert-manager.io/v1", "challenges", "Challenge")
 _INVALID = frozenset({"400", "403", "422"})
 """How the API server and cert-manager's webhook reject an object for what it says."""
