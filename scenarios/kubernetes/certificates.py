@@ -176,7 +176,7 @@ def _reach_solver(site: _Site, address: str, control: str) -> bool:
         context.record(ops.SOLVER_REQUEST, address, _outcome(answer), **seen, **answer)
         return _outcome(answer) is Outcome.OK
 
-    return poll(is_reached, context.clock, deadline_s=BLOCKED_S * 1.5, poll_s=POLL_S)
+    return poll(is_reached, context.clock, deadline_s=2 * BLOCKED_S, poll_s=POLL_S)
 
 
 def _renew(site: _Site) -> None:
