@@ -57,9 +57,7 @@ def monitoring_controller(context: AgentContext) -> Controller:
     sources = (SERVICE_MONITORS, PROBES, PROMETHEUS_RULES, SERVICES, ENDPOINT_SLICES)
 
     def outcome(server: Object, objects: list[Object]) -> Outcome:
-        ready = ready_replicas(store(STATEFUL_SETS).get(namespace_of(server), name_of(objects[-1])))
-        replicas = server["spec"]["replicas"]
-        return Outcome(objects, ready=ready >= replicas, message=f"{ready} of {replicas} pods are ready")
+        return server_outcome(server, objects, store(STATEFUL_SETS).get(namespace_of(server), name_of(objects[-1])))
 
     def prometheus(server: Object) -> Outcome:
         return outcome(server, prometheus_objects(server, Monitored(*(store(each).objects() for each in sources))))
@@ -75,6 +73,18 @@ def monitoring_controller(context: AgentContext) -> Controller:
     watched = (PROMETHEUSES, ALERTMANAGERS, STATEFUL_SETS, SECRETS, *sources)
     # Long enough that the monitors which are applied together mostly lead to one start of Prometheus.
     return Controller("monitoring", reconcile, [store(each) for each in watched], gather_s=2.0)
+
+
+def server_outcome(server: Object, objects: list[Object], stateful_set: Object | None) -> Outcome:
+    """With the conditions of the real operator, which has no ``Ready``."""
+    ready, replicas = ready_replicas(stateful_set), server["spec"]["replicas"]
+    return Outcome(
+        objects,
+        ready=ready >= replicas,
+        message=f"{ready} of {replicas} pods are ready",
+        status={"availableReplicas": ready},
+        conditions={"Available": ready >= replicas, "Reconciled": True},
+    )
 
 
 def prometheus_objects(prometheus: Object, monitored: Monitored) -> list[Object]:

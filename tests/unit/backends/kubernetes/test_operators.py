@@ -14,7 +14,7 @@ from cryptography import x509
 from sim.backends.kubernetes.operators.certificates import issue, new_authority
 from sim.backends.kubernetes.operators.external_secrets import target_secret
 from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, RABBITMQ_CLUSTERS, STAND_IN, ignored_fields
-from sim.backends.kubernetes.operators.monitoring import alertmanager_objects, prometheus_objects
+from sim.backends.kubernetes.operators.monitoring import alertmanager_objects, prometheus_objects, server_outcome
 from sim.backends.kubernetes.operators.objects import secret, secret_values
 from sim.backends.kubernetes.operators.rabbitmq_objects import GROWN, STARTUP_PATH, rabbitmq_objects
 from sim.backends.kubernetes.operators.reconciling import Outcome, owned, status_of
@@ -288,6 +288,12 @@ def test_traefik_allows_no_reference_to_another_namespace_and_only_one_default_t
     routing = Routing([middleware], options, [pods], lambda *_: service, lambda *_: None)
     found = dynamic_configuration([route], routing)
     assert ("routers" in found["http"]) is ("tls" in found) is (namespace == _SHOP)
+
+
+@pytest.mark.parametrize(("ready", "available"), [(1, False), (2, True)])
+def test_prometheus_is_available_once_all_replicas_are_ready(*, ready: int, available: bool) -> None:
+    outcome = server_outcome(_all("Prometheus")[0], [], {"status": {"readyReplicas": ready}})
+    assert outcome.conditions == {"Available": available, "Reconciled": True}
 
 
 def test_prometheus_follows_pods_without_a_restart_and_restarts_for_new_rules() -> None:
