@@ -16,7 +16,9 @@ _GROUP = "monitoring.coreos.com"
 
 def _objects(folder: Path) -> list[Object]:
     """Its makers' bundle, which has no webhooks, moved out of ``default``, where a user's NetworkPolicies may apply."""
-    upstream = read_objects(folder / "bundle.yaml")
+    bundle = folder / "bundle.yaml"
+    bundle.write_bytes(bundle.read_bytes().replace(b" - =\n", b' - "="\n'))  # PyYAML cannot load a bare "="
+    upstream = read_objects(bundle)
     tls = secret(f"{_NAME}-tls", issue([f"{_NAME}.{_NAME}.svc"], new_authority()), namespace=_NAME)
     for found in upstream:
         if namespace_of(found):
