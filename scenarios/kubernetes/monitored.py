@@ -15,8 +15,8 @@ from sim.backends.kubernetes.applying import in_order
 from sim.backends.kubernetes.health import HEALTHY, health_of
 from sim.backends.kubernetes.operators.kinds import PROMETHEUSES
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
-from sim.manifests.render.kustomize.monitoring import monitor_name
 from sim.support.waiting import wait_until
+from sim.topology.plan.monitored import monitor_name
 from sim.topology.plan.pod_labels import COMPONENT, GATEWAY, MICROSERVICE, NAME
 
 from .pods import container_of, small

@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.checks import operations as ops
@@ -24,7 +24,7 @@ from .monitored import CLOSED_PORT_MONITOR, Monitored, monitoring_objects, start
 from .pods import largest_environment
 from .scratch import DEADLINE_S, scratch
 
-_OPERATOR = "prometheus-operator"
+_OPERATOR: Final = "prometheus-operator"
 _POLL_S = 3.0
 
 

@@ -6,6 +6,7 @@ from typing import Any
 
 import yaml
 
+from sim.topology.model import ScrapeJob, Topology
 from sim.topology.plan.draft import Draft, pod_name
 from sim.topology.plan.model import Healthcheck, ServerSpec
 from sim.topology.plan.pod_labels import MONITORING, operator_labels
@@ -51,3 +52,9 @@ def monitoring_server(draft: Draft, name: str, service: str, **specifics: Any) -
 
 def http_check(port: int, path: str) -> Healthcheck:
     return Healthcheck(("sh", "-c", f"busybox wget -qO- http://127.0.0.1:{port}{path} >/dev/null"), 5.0, 10.0)
+
+
+def monitor_name(topology: Topology, job: ScrapeJob) -> str:
+    """That of the job's ServiceMonitor or Probe."""
+    documented = topology.observability.service_monitor
+    return documented.name if documented and job.target == "microservices" else job.name

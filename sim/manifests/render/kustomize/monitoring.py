@@ -24,6 +24,7 @@ from sim.topology.boards.grafana import board_files
 from sim.topology.model import AlertRoute, ScrapeJob, Topology
 from sim.topology.plan.draft import secret_name
 from sim.topology.plan.model import Plan, ServerSpec
+from sim.topology.plan.monitored import monitor_name
 from sim.topology.plan.pod_labels import APP, NAME, PART
 from sim.topology.quantities import format_duration, format_memory
 
@@ -229,12 +230,6 @@ def _notifications(topology: Topology, name: str) -> Object:
     return external_secret(
         topology, name, {each: each for each in names}, namespace=topology.monitoring.namespace, template=template
     )
-
-
-def monitor_name(topology: Topology, job: ScrapeJob) -> str:
-    """That of the job's ServiceMonitor or Probe."""
-    documented = topology.observability.service_monitor
-    return documented.name if documented and job.target == "microservices" else job.name
 
 
 def _monitors(topology: Topology, job: ScrapeJob) -> list[Object]:
