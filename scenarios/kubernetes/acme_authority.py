@@ -8,13 +8,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from sim.backends.kubernetes.operators.certificates import AUTHORITY, CERTIFICATE, KEY, issue, new_authority
-from sim.backends.kubernetes.operators.objects import secret
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
-from sim.manifests.render.kustomize.objects import kubernetes_object
 from sim.scenario import ScenarioContext
 from sim.servers.acme_server import plan as pebble
 from sim.servers.traefik.acme import ACME_SERVER, DIRECTORY_PORT
+from sim.servers.traefik.certificate import issued
 
 from .pods import PYTHON_IMAGE, kubectl, python_in, ready_pods, start
 from .scratch import Scratch
@@ -39,7 +37,7 @@ class Authority:
             "privateKeySecretRef": {"name": name},
             "solvers": [{"http01": {"ingress": {"ingressClassName": "traefik"}}}],
         }
-        return kubernetes_object("ClusterIssuer", "cert-manager.io/v1", name, spec={"acme": acme})
+        return new_object("ClusterIssuer", "cert-manager.io/v1", name, spec={"acme": acme})
 
     def ask(self, function: str, *arguments: object) -> Any:
         """Calls a function of :mod:`.certificate_client` in the client's container."""
@@ -55,14 +53,18 @@ class Authority:
         return log.count("set VALID by completed challenge")
 
 
+def new_object(kind: str, version: str, name: str, *, namespace: str = "", **fields: Object) -> Object:
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": name, "namespace": namespace}, **fields}
+
+
 def start_authority(place: Scratch) -> Authority:
     """It is removed with ``place``."""
     namespace, labels = f"acme-{place.namespace.rpartition('-')[2]}", {"app": ACME_SERVER}
     host = f"{ACME_SERVER}.{namespace}.svc"
-    own = issue([host, "localhost"], new_authority())
-    texts = {pebble.CONFIGURATION: pebble.configuration(80, VALID_S), pebble.CERTIFICATE: own[KEY] + own[CERTIFICATE]}
-    files = secret(ACME_SERVER, {Path(path).name: text for path, text in texts.items()})
-    files["metadata"]["namespace"] = namespace
+    own, trusted = issued(host, "localhost")
+    texts = {pebble.CONFIGURATION: pebble.configuration(80, VALID_S), pebble.CERTIFICATE: own}
+    by_name = {Path(path).name: text for path, text in texts.items()}
+    files = new_object("Secret", "v1", ACME_SERVER, namespace=namespace, stringData=by_name)
     server = {
         "name": ACME_SERVER,
         "image": f"sim/{ACME_SERVER}:latest",
@@ -77,9 +79,9 @@ def start_authority(place: Scratch) -> Authority:
         "terminationGracePeriodSeconds": 1,
     }
     spec = {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod}}
-    deployment = kubernetes_object("Deployment", "apps/v1", ACME_SERVER, namespace=namespace, spec=spec)
+    deployment = new_object("Deployment", "apps/v1", ACME_SERVER, namespace=namespace, spec=spec)
     ports = {"selector": labels, "ports": [{"port": DIRECTORY_PORT}]}
-    service = kubernetes_object("Service", "v1", ACME_SERVER, namespace=namespace, spec=ports)
-    place.create([kubernetes_object("Namespace", "v1", namespace), files, service])
+    service = new_object("Service", "v1", ACME_SERVER, namespace=namespace, spec=ports)
+    place.create([new_object("Namespace", "v1", namespace), files, service])
     start(place, [deployment])
-    return Authority(place.context, ready_pods(place.context, deployment)[0], host, own[AUTHORITY])
+    return Authority(place.context, ready_pods(place.context, deployment)[0], host, trusted)

@@ -12,20 +12,19 @@ from sim.backends.kubernetes.resources import PODS, SECRETS, Object, Resource, n
 from sim.checks import operations as ops
 from sim.errors import Refused
 from sim.history import Outcome
-from sim.manifests.render.kustomize.entry import SOLVER, SOLVER_LABELS, SOLVER_PORT
-from sim.manifests.render.kustomize.objects import kubernetes_object
 from sim.scenario import Scenario, ScenarioContext
 from sim.support.waiting import poll, wait_until
 from sim.topology.requirements import Requirement
 from sim.verdict import Fidelity
 
-from .acme_authority import VALID_S, Authority, start_authority
+from .acme_authority import VALID_S, Authority, new_object, start_authority
 from .checks.certificates import BLOCKED_S, NO_SOLVER_POLICY, judge_certificates
 from .pods import condition_of, container_of, is_ready, kubectl, largest_environment, small, start
 from .scratch import DEADLINE_S, POLL_S, Scratch, scratch
 
 _PROGRAMS = ("cert-manager", "traefik-provider")
 _CHALLENGES = Resource("acme.cert-manager.io/v1", "challenges", "Challenge")
+_SOLVER_LABEL = "acme.cert-manager.io/http01-solver"
 _INVALID = frozenset({"400", "403", "422"})
 """How the API server and cert-manager's webhook reject an object for what it says."""
 _SETTLED_S = 30.0
@@ -56,9 +55,13 @@ def issue_and_renew(context: ScenarioContext) -> None:
                 return
             _renew(site)
         with scratch(context, environment) as place:
-            place.objects = [found for found in place.objects if SOLVER not in name_of(found)]
+            place.objects = [found for found in place.objects if _SOLVER_LABEL not in _selected_labels(found)]
             with _opened(place, authority) as site:
                 _obtain(site, NO_SOLVER_POLICY)
+
+
+def _selected_labels(policy: Object) -> list[str]:
+    return list(policy.get("spec", {}).get("podSelector", {}).get("matchLabels", ()))
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,9 +94,9 @@ class _Site:
     def solver_address(self) -> str:
         """Empty until it listens. It has no probe, so it is Ready before that."""
         context, namespace = self.place.context, self.place.namespace
-        for pod in filter(is_ready, context.cluster.api.items(PODS, namespace, labelSelector=",".join(SOLVER_LABELS))):
+        for pod in filter(is_ready, context.cluster.api.items(PODS, namespace, labelSelector=_SOLVER_LABEL)):
             if "starting listener" in kubectl(context, "logs", "--namespace", namespace, name_of(pod)):
-                return f"{pod['status']['podIP']}:{SOLVER_PORT}"
+                return f"{pod['status']['podIP']}:{pod['spec']['containers'][0]['ports'][0]['containerPort']}"
         return ""
 
 
@@ -168,7 +171,7 @@ def _reach_solver(site: _Site, address: str, control: str) -> bool:
     is_isolated = poll(lambda: ask("probe", address, "/")["status"] == 0, context.clock, deadline_s=_SETTLED_S)
     ingress = context.topology.ingress
     alias = {"type": "ExternalName", "externalName": f"traefik.{ingress and ingress.namespace}.svc.cluster.local"}
-    site.place.create([kubernetes_object("Service", "v1", "www", namespace=site.place.namespace, spec=alias)])
+    site.place.create([new_object("Service", "v1", "www", namespace=site.place.namespace, spec=alias)])
 
     def is_reached() -> bool:
         answer, beside = ask("probe", site.host, path), ask("probe", site.host, "/")

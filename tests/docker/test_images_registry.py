@@ -124,6 +124,11 @@ def test_documented_image_is_pulled_and_its_version_measured(registry: Registry)
     assert image.digest == registry.client.api.inspect_image(image.reference)["Id"]
 
 
+def test_image_whose_programs_print_no_version_has_that_of_its_tag(registry: Registry) -> None:
+    text = registry.text(f"{registry.repository}:1").replace("version: [/bin/busybox]", "version: []")
+    assert registry.ensure(parse_lock(text, "test lock"))[0].version == "1"
+
+
 def test_locked_digest_is_what_is_pulled(registry: Registry, tmp_path: Path) -> None:
     """``sim images lock`` writes the registry's own digest; by it the result is the document's image."""
     path = tmp_path / "lock.yaml"

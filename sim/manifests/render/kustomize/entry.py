@@ -8,8 +8,8 @@ from sim.servers.traefik.routing import SECURE, TLS_OPTIONS, entrances, middlewa
 from sim.topology.model import Environment, Topology
 
 SOLVER = "acme-http01-solver"
-SOLVER_LABELS = {"acme.cert-manager.io/http01-solver": "true"}
-SOLVER_PORT = 8089
+_SOLVER_LABELS = {"acme.cert-manager.io/http01-solver": "true"}
+_SOLVER_PORT = 8089
 _TRAEFIK = "traefik.io/v1alpha1"
 
 
@@ -56,9 +56,9 @@ def solver_policy(topology: Topology) -> list[Object]:
     """For an HTTP-01 challenge cert-manager starts a pod beside the Certificate, which deny-all would cut off."""
     if topology.ingress is None or not topology.ingress.tls_termination:
         return []
-    rule = {"from": [peer({}, topology.ingress.namespace)], "ports": tcp(SOLVER_PORT)}
+    rule = {"from": [peer({}, topology.ingress.namespace)], "ports": tcp(_SOLVER_PORT)}
     reason = "the certificate authority reaches cert-manager's solver through the ingress controller"
-    return [allow(SOLVER, SOLVER_LABELS, rule, reason=reason, part_of=SOLVER)]
+    return [allow(SOLVER, _SOLVER_LABELS, rule, reason=reason, part_of=SOLVER)]
 
 
 def _tls_secret(topology: Topology) -> str:
