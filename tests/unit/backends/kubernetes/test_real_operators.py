@@ -89,6 +89,22 @@ def test_a_pod_that_never_becomes_ready_is_reported_at_the_deadline_despite_old_
         wait_for_deployments(api, [deployment], SteppedClock())
 
 
+@pytest.mark.parametrize(
+    ("order", "blamed"), [(("slow", "crashing"), r"slow .* 30\d s"), (("crashing", "slow"), r"crashing .* \d s")]
+)
+def test_crashes_count_only_once_the_earlier_deployments_are_available(order: tuple[str, str], blamed: str) -> None:
+    clock = SteppedClock()
+
+    def items(resource: Any, namespace: str, **_: str) -> list[Object]:
+        container = {"restartCount": int(clock.now_s()) if namespace == "crashing" else 0, "ready": False}
+        pod = {"metadata": {"name": "pod", "uid": namespace}, "spec": {"containers": [{"name": "main"}]}}
+        return [{**pod, "status": {"containerStatuses": [container]}}] if resource == PODS else []
+
+    api = Mock(get=lambda *_: None, items=items, request=lambda *_, **__: Mock(text=""))
+    with pytest.raises(NotReady, match=blamed):
+        wait_for_deployments(api, [traefik_objects(name, name, {}, "")[-1] for name in order], clock)
+
+
 def _strict(schema: Any) -> Any:
     """As the API server reads it."""
     if not isinstance(schema, dict):

@@ -13,7 +13,13 @@ def _objects(folder: Path) -> list[Object]:
     """Without the webhook, which only validates."""
     name = "external-secrets"
     own, labels = {"name": name, "namespace": name}, {"app.kubernetes.io/name": name}
-    container = {"name": name, "image": f"sim/{name}", "args": ["--concurrent=4"], "securityContext": restricted()}
+    container = {
+        "name": name,
+        "image": f"sim/{name}",
+        "args": ["--concurrent=4"],
+        "securityContext": restricted(),
+        "resources": {"requests": {"cpu": "250m"}},  # without any, the pods that start would starve it
+    }
     pod = {"metadata": {"labels": labels}, "spec": {"serviceAccountName": name, "containers": [container]}}
     return [
         *read_objects(folder / "bundle.yaml"),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from sim.backends.kubernetes.operators.real.operator import RealOperator, read_objects
-from sim.backends.kubernetes.resources import DEPLOYMENTS, Object
+from sim.backends.kubernetes.resources import DEPLOYMENTS, Object, name_of
 
 
 def _objects(folder: Path) -> list[Object]:
@@ -14,10 +14,15 @@ def _objects(folder: Path) -> list[Object]:
     for found in upstream:
         if found["kind"] == DEPLOYMENTS.kind:
             found["spec"]["replicas"] = 1
-            found["spec"]["template"]["spec"]["containers"][0]["image"] = "sim/gatekeeper"
+            container = found["spec"]["template"]["spec"]["containers"][0]
+            container["image"] = "sim/gatekeeper"
+            container["livenessProbe"]["failureThreshold"] = 12
             found["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 5
         for webhook in found.get("webhooks", ()):
             webhook["timeoutSeconds"] = 20
+    upstream.sort(
+        key=lambda found: name_of(found) == "gatekeeper-audit"
+    )  # it exits until the webhook has a certificate
     return [found for found in upstream if found["kind"] != "PodDisruptionBudget"]  # it would block every drain
 
 

@@ -10,23 +10,29 @@ from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, STAND_IN
 from sim.backends.kubernetes.resources import SECRETS, SERVICES, STATEFUL_SETS, Object, Resource, name_of, namespace_of
 from sim.errors import Refused
 
+_METADATA = ("annotations", "labels")
+
 
 def is_stand_in(found: Object) -> bool:
     return STAND_IN in found["metadata"].get("annotations", {})
 
 
-def take_over(api: KubernetesApi, path: str, wanted: Object, manager: str) -> None:
-    """A server-side apply alone would keep the fields that only the stand-in's object has."""
-    unmark = {"op": "remove", "path": f"/metadata/annotations/{STAND_IN.replace('/', '~1')}"}
-    _replace(api, path, wanted, manager, [unmark])
+def take_over(api: KubernetesApi, path: str, earlier: Object, wanted: Object, manager: str) -> None:
+    """Annotations of others stay, such as a Service's local ports."""
+    metadata = {
+        field: earlier["metadata"].get(field, {}) | (wanted["metadata"].get(field) or {}) for field in _METADATA
+    }
+    del metadata["annotations"][STAND_IN]
+    overwrite(api, path, {**wanted, "metadata": metadata}, manager)
 
 
-def give_back(api: KubernetesApi, path: str, earlier: Object) -> None:
-    metadata = [
-        {"op": "add", "path": f"/metadata/{field}", "value": earlier["metadata"].get(field, {})}
-        for field in ("annotations", "labels")
-    ]
-    _replace(api, path, earlier, "sim", metadata)
+def overwrite(api: KubernetesApi, path: str, wanted: Object, manager: str) -> None:
+    """A server-side apply would keep the fields that only the predecessor has set."""
+    values = {f"/metadata/{field}": wanted["metadata"].get(field, {}) for field in _METADATA}
+    if "spec" in wanted:
+        values["/spec"] = wanted["spec"]
+    patch = [{"op": "add", "path": pointer, "value": value} for pointer, value in values.items()]
+    api.request("PATCH", path, patch, parameters={"fieldManager": manager}, headers={"Content-Type": JSON_PATCH})
 
 
 def retire_stand_in(api: KubernetesApi, kinds: Collection[Resource]) -> None:
@@ -61,9 +67,3 @@ def delete_servers(api: KubernetesApi, kinds: Collection[Resource]) -> None:
 
 def _owners(found: Object) -> Iterator[tuple[str, str]]:
     return ((each["apiVersion"], each["kind"]) for each in found["metadata"].get("ownerReferences", ()))
-
-
-def _replace(api: KubernetesApi, path: str, wanted: Object, manager: str, metadata: list[Object]) -> None:
-    spec = [{"op": "add", "path": "/spec", "value": wanted["spec"]}] if "spec" in wanted else []
-    headers = {"Content-Type": JSON_PATCH}
-    api.request("PATCH", path, [*metadata, *spec], parameters={"fieldManager": manager}, headers=headers)

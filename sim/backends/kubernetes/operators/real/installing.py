@@ -94,7 +94,7 @@ class _Installation:
             self._api.delete(place.resource, place.namespace, place.name)
         handover.delete_servers(self._api, self._kinds_taken())
         for place, earlier in reversed(self._replaced.items()):
-            handover.give_back(self._api, place.path, earlier)
+            handover.overwrite(self._api, place.path, earlier, "sim")
 
     def _install(self) -> None:
         definitions, custom, others = list[Object](), list[Object](), list[Object]()
@@ -125,7 +125,8 @@ class _Installation:
             self._created[place] = None
         elif handover.is_stand_in(earlier):
             self._replaced[place] = earlier
-            handover.take_over(self._api, place.path, wanted, self._operator.name)
+            handover.take_over(self._api, place.path, earlier, wanted, self._operator.name)
+            return
         self._applier.apply(wanted)
 
     def _kinds_taken(self) -> list[Resource]:

@@ -19,7 +19,10 @@ _POLL_S = 0.5
 
 
 def wait_for_deployments(api: KubernetesApi, deployments: Sequence[Object], clock: Clock) -> None:
-    """Raises NotReady: at the deadline, or as soon as a pod has no image or keeps crashing."""
+    """Raises NotReady: at the deadline, or as soon as a pod has no image or keeps crashing.
+
+    A Deployment may crash until those before it are available.
+    """
     began_s, earlier_restarts = clock.now_s(), dict[str, int]()
     while waiting := [
         each for each in deployments if health_of(api.get(DEPLOYMENTS, namespace_of(each), name_of(each))) != HEALTHY
@@ -28,7 +31,9 @@ def wait_for_deployments(api: KubernetesApi, deployments: Sequence[Object], cloc
         for deployment in waiting:
             pods = _unready_pods(api, deployment)
             for pod in pods:
-                if is_hopeless(pod, earlier_restarts.setdefault(uid_of(pod), restarts_of(pod))):
+                if deployment is waiting[0] and is_hopeless(
+                    pod, earlier_restarts.setdefault(uid_of(pod), restarts_of(pod))
+                ):
                     raise _not_ready(api, deployment, pod, waited_s)
                 _refresh_secrets(api, pod, waited_s)
             if waited_s > _READY_S:
