@@ -51,10 +51,12 @@ def test_an_operator_that_cannot_be_built_does_not_stop_the_next(
 
 @pytest.mark.parametrize("is_locked_version", [True, False])
 def test_a_pulled_operator_is_present(is_locked_version: bool) -> None:
-    lock, name = load_lock(), "cloudnative-pg"
+    lock, name = load_lock(), "prometheus-operator"
     version = lock.component(name).tested[0] if is_locked_version else "1.0.0"
-    reference = f"registry.example/{name}/{name}:{version}"
-    tags = (reference, f"{candidates(lock, name, reference)[0].name}-{version}")
+    tags = []
+    for component in REAL_OPERATORS[name].components:
+        reference = f"registry.example/{name}/{component}:v{version}"
+        tags += [reference, f"{candidates(lock, component, reference)[0].name}-{version}"]
     local = LocalImages({tag: {"Id": "sha256:1"} for tag in tags})
     assert bool(present_image(REAL_OPERATORS[name], lock, local)) is is_locked_version
 
@@ -85,6 +87,22 @@ def test_a_pod_that_never_becomes_ready_is_reported_at_the_deadline_despite_old_
     api.request.return_value.text = "waiting for the caches"
     with pytest.raises(NotReady, match=r"(?s)after 30\d s .*traefik-1: Running.*waiting for the caches"):
         wait_for_deployments(api, [deployment], SteppedClock())
+
+
+@pytest.mark.parametrize(
+    ("order", "blamed"), [(("slow", "crashing"), r"slow .* 30\d s"), (("crashing", "slow"), r"crashing .* \d s")]
+)
+def test_crashes_count_only_once_the_earlier_deployments_are_available(order: tuple[str, str], blamed: str) -> None:
+    clock = SteppedClock()
+
+    def items(resource: Any, namespace: str, **_: str) -> list[Object]:
+        container = {"restartCount": int(clock.now_s()) if namespace == "crashing" else 0, "ready": False}
+        pod = {"metadata": {"name": "pod", "uid": namespace}, "spec": {"containers": [{"name": "main"}]}}
+        return [{**pod, "status": {"containerStatuses": [container]}}] if resource == PODS else []
+
+    api = Mock(get=lambda *_: None, items=items, request=lambda *_, **__: Mock(text=""))
+    with pytest.raises(NotReady, match=blamed):
+        wait_for_deployments(api, [traefik_objects(name, name, {}, "")[-1] for name in order], clock)
 
 
 def _strict(schema: Any) -> Any:
