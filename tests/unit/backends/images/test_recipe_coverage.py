@@ -11,9 +11,9 @@ import pytest
 import sim
 from sim.backends.images import candidate
 from sim.backends.images.lock import load_lock, recipe_folder
+from sim.backends.images.official import LAYOUTS
 from sim.backends.images.recipe import steps_before_files
 from sim.errors import RigError
-from sim.servers.kinds import STORES
 from tests.docker import shared_cluster
 from tests.docker.recipes import distinct_builds
 
@@ -25,7 +25,7 @@ def test_every_recipe_is_built_by_a_test(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(candidate, "machine", lambda: "x86_64")
     builds = [*_LOCK.base.build, *(way.build for way in distinct_builds(_LOCK).values())]
     software = {build.software for build in builds}
-    layouts = {store.image.layout for store in STORES.values() if store.image and store.image.software in software}
+    layouts = {recipe.layout for name, recipe in LAYOUTS.items() if name in software}
 
     recipes = {dockerfile.parent for dockerfile in Path(sim.__file__).parent.rglob("Dockerfile")}
 
