@@ -64,9 +64,10 @@ def up(
         from sim.backends.containers.engine import connect  # noqa: PLC0415
         from sim.backends.kubernetes.cluster import DEFAULT_ID  # noqa: PLC0415 - drivers are imported only when needed
         from sim.backends.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster  # noqa: PLC0415
+        from sim.backends.kubernetes.operators.real.preparing import preparing  # noqa: PLC0415
         from sim.backends.kubernetes.status import cluster_status  # noqa: PLC0415
         from sim.backends.preparing import read_topology_file  # noqa: PLC0415
-        from sim.cli.cluster_operators import install_all, operators_named, preparing  # noqa: PLC0415
+        from sim.cli.cluster_operators import install_all, operators_named  # noqa: PLC0415
         from sim.topology.load import same_platform  # noqa: PLC0415
 
     options.check_stack_name(name)
@@ -75,7 +76,7 @@ def up(
     count = nodes or default.nodes
     spec = ClusterSpec(default.name, default.topology, count, default.zones if zones is None else _zones(zones, count))
     client = connect()
-    with preparing(wanted) as under_way, spinner(f"starting cluster {spec.name}") as starting:
+    with preparing(wanted, say) as under_way, spinner(f"starting cluster {spec.name}") as starting:
         if cluster_state.is_kept(spec.name):
             running = open_cluster(spec.name)
             other_nodes = (nodes or zones) and spec.node_zones != running.cluster.nodes

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager
+from collections.abc import Mapping, Sequence
+from concurrent.futures import Future
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.building import elapsed_text, stop_builds
+from sim.backends.images.building import elapsed_text
 from sim.backends.kubernetes.operators.real.installing import install
 from sim.backends.kubernetes.operators.real.operator import RealOperator
-from sim.backends.kubernetes.operators.real.preparing import Prepared, for_cluster, prepare
+from sim.backends.kubernetes.operators.real.preparing import Prepared, for_cluster
 from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.backends.kubernetes.running import RunningCluster
 from sim.cli.spinner import say, spinner
@@ -23,19 +21,6 @@ def operators_named(names: Sequence[str]) -> list[RealOperator]:
     for unknown in (each for each in names if each not in REAL_OPERATORS):
         raise BadInput(f"sim has no operator {unknown!r}.", next_step=f"--with any of {','.join(REAL_OPERATORS)}")
     return [operator for name, operator in REAL_OPERATORS.items() if name in names]
-
-
-@contextmanager
-def preparing(operators: Sequence[RealOperator]) -> Iterator[Mapping[str, Future[Prepared]]]:
-    """One after the other, because a Go build takes all cores."""
-    pool = ThreadPoolExecutor(1, thread_name_prefix="operators")
-    under_way = {operator.name: pool.submit(prepare, connect(), operator, say) for operator in operators}
-    try:
-        yield under_way
-    finally:
-        pool.shutdown(wait=False, cancel_futures=True)
-        if not all(each.done() for each in under_way.values()):
-            stop_builds()
 
 
 def install_all(running: RunningCluster, under_way: Mapping[str, Future[Prepared]]) -> list[str]:

@@ -144,8 +144,7 @@ def writers_to(server: Server, inventory: Inventory, *, with_readers: bool = Fal
 
     An operator's Service for reading is no such evidence if nobody names the one for writes.
     """
-    named = {host.service.id for host in inventory.hosts if host.service}
-    trusts_service_names = not server.has_write_service or server.services[0].id in named
+    trusts_service_names = not server.has_write_service or _has_another_writer(server, inventory)
     no_writers = {each.workload.id for each in inventory.servers if each.software == server.software}
     # One that names a pod writes to that.
     no_writers |= {
@@ -166,6 +165,20 @@ def writers_to(server: Server, inventory: Inventory, *, with_readers: bool = Fal
             before = found[service.id].hosts if service.id in found else ()
             found[service.id] = Written(service, port, (*before, host))
     return list(found.values())
+
+
+def _has_another_writer(server: Server, inventory: Inventory) -> bool:
+    """Whether anything names its Service for writes, or may reach the primary by a pooler or another Service."""
+    resource = server.workload.created_for or server.workload.id
+    beside = (
+        other for other in inventory.objects if (other.group, other.created_in) == (resource.group, resource.created_in)
+    )
+    if any(other.kind == "Pooler" for other in beside):
+        return True
+    for_writes = [each.id.name for each in server.services if not _READING.fullmatch(each.id.name.rpartition("-")[2])]
+    containers = (each for workload in inventory.workloads if not workload.created_for for each in workload.containers)
+    values = (value for each in containers for value in (*each.words, *each.variables.values(), *each.files.values()))
+    return any(name in text_of(value) for value in values for name in for_writes)
 
 
 def _names_a_pod(host: HostReference) -> bool:

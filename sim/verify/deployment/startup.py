@@ -58,7 +58,7 @@ class Startup:
         operated = operators.resources if operators else ()
         manifests.apply(manifests.objects.keys() - {*programs, *operated, *manifests.applied_s, *self.unstarted})
         if operators:
-            operators.start()
+            self._ready_s |= operators.start()
             servers |= {server.workload.id: server.workload for server in platform.real_servers()}
         self._admit_relay()
         if programs:

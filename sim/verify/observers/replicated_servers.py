@@ -24,6 +24,7 @@ class FailoverObserver:
     server: Server
     stopping: threading.Event
     _primaries: set[str] = field(default_factory=set)
+    _primaries_so_far: set[str] = field(default_factory=set)
     _services: list[Written] = field(default_factory=list)
     _was_drilled: bool = False
 
@@ -35,6 +36,7 @@ class FailoverObserver:
         self._primaries = self._primaries_now()
         if self._primaries:
             self._services = try_services(self.platform, recorder, self.server)
+            self._look_for_rejected_writes(recorder)
 
     def await_failover(self, recorder: Recorder) -> None:
         """Waits for the pods and the Services to follow a failover, if there was one.
@@ -44,14 +46,19 @@ class FailoverObserver:
         if not self._was_drilled:  # an application may declare a queue at its first request
             self._was_drilled = True
             read_queues(self.platform, recorder, self.server)
-        if self.server.fails_over_by_operator:
-            try_services_of_rejected_writes(self.platform, recorder.of(ops.SURVIVES), self.server)
+        self._look_for_rejected_writes(recorder)
         if not self._primaries or self._primaries_now() in (self._primaries, set()):
             return
         if self.platform.cluster.capabilities.may_change_workloads and not self._is_rejoin_recorded(recorder):
             Rejoining(self.platform, self.server, stop_check(self.stopping)).record(recorder)
         self._primaries = self._primaries_now() or self._primaries
         self._services = follow_failover(self.platform, recorder, self.server, self._services)
+
+    def _look_for_rejected_writes(self, recorder: Recorder) -> None:
+        if self.server.has_write_service:
+            self._primaries_so_far |= self._primaries | self._primaries_now()
+            before_the_drills = recorder.of(ops.SURVIVES)  # no drill is to blame
+            try_services_of_rejected_writes(self.platform, before_the_drills, self.server, self._primaries_so_far)
 
     def _primaries_now(self) -> set[str]:
         return {pod for pod, is_replica in self.platform.replication.roles(self.server).items() if is_replica is False}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import secrets
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from typing import Any
@@ -50,30 +50,35 @@ def try_services(platform: Deployed, recorder: Recorder, server: Server) -> list
     return to_primary
 
 
-def try_services_of_rejected_writes(platform: Deployed, recorder: Recorder, server: Server) -> None:
+def try_services_of_rejected_writes(
+    platform: Deployed, recorder: Recorder, server: Server, primaries_so_far: Collection[str]
+) -> None:
     """Records each Service that seems to be for reading, but whose clients' writes are rejected in a replica's log.
 
-    A client that also names the primary may have reached that pod before it was demoted, and does not count.
+    A client that also names the primary may have met a pod while its role changed, so that pod's log does not count.
     """
     all_named = writers_to(server, platform.inventory, with_readers=True)
     services = [(written, _endpoints(platform, server, written)) for written in all_named]
     to_primary = [written for written, pods in services if pods.primaries and not pods.replicas]
+    all_pods = [backend.pod for backend in platform.replication.ready(server)]
     recorded = {observation.target for observation in only(recorder.history, ops.WRITTEN_THROUGH)}
     for written, pods in services:
-        if str(written.service.id) in recorded:
+        if str(written.service.id) in recorded or not pods.replicas:
             continue
-        for host in written.without_clients_of(to_primary).hosts:
-            if rejection := _rejected_write(platform, server, pods.replicas, host.workload):
+        for host in written.hosts:
+            knows_the_primary = host not in written.without_clients_of(to_primary).hosts
+            asked = [pod for pod in all_pods if not (knows_the_primary and pod in primaries_so_far)]
+            if rejection := _rejected_write(platform, server, asked, host.workload):
                 _record_service(platform, recorder, server, replace(written, hosts=(host,)), pods, log=rejection)
                 break
 
 
-def _rejected_write(platform: Deployed, server: Server, replicas: Sequence[str], client: Workload) -> str:
+def _rejected_write(platform: Deployed, server: Server, pods: Sequence[str], client: Workload) -> str:
     """The server's words, from a line of its log that has the address of one of the client's pods; else empty."""
     pattern = server.store.clustering.rejected_write
     addresses = {pod["status"].get("podIP") for pod in platform.view.pods(client)}
-    for replica in replicas if pattern else ():
-        for line in platform.log_lines(server.workload, replica, server.container.name, previous=False):
+    for pod in pods if pattern else ():
+        for line in platform.log_lines(server.workload, pod, server.container.name, previous=False):
             if (rejection := re.search(pattern, line)) and addresses.intersection(_ADDRESS.findall(line)):
                 return rejection[0]
     return ""

@@ -58,6 +58,8 @@ class Operands:
 
     context: Verification
     platform: Deployed
+    ready_s: dict[ObjectId, float] = field(default_factory=dict)
+    """When each workload was found Ready."""
     _images: dict[str, Provided | None] = field(default_factory=dict)
     _why_no_image: dict[str, str] = field(default_factory=dict)
 
@@ -126,6 +128,7 @@ class Operands:
                 for workload in workloads
             },
         }
+        self.ready_s |= {workload.id: platform.recorder.clock.now_s() for workload in workloads}
         self._note_replacements(workloads)
 
     def _provided(self, image: str) -> Provided | None:

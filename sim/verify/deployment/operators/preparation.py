@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager
+from collections.abc import Mapping
+from concurrent.futures import Future
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.building import stop_builds
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.operators.real.installing import install
-from sim.backends.kubernetes.operators.real.preparing import Prepared, prepare
+from sim.backends.kubernetes.operators.real.preparing import Prepared, preparing
 from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.errors import SimError
 from sim.verify.context import Verification
@@ -26,20 +24,9 @@ class Installed:
     why_not: dict[str, str] = field(default_factory=dict)
 
 
-@contextmanager
-def operators_under_way(context: Verification) -> Iterator[Mapping[str, Future[Prepared]]]:
-    """For ``context.once``. One at a time, because a compiler takes all cores."""
-    pool = ThreadPoolExecutor(1, thread_name_prefix="operators")
-    under_way = {
-        operator.name: pool.submit(prepare, connect(), operator, context.say)
-        for operator in operators_to_install(context.inventory)
-    }
-    try:
-        yield under_way
-    finally:
-        pool.shutdown(wait=False, cancel_futures=True)
-        if not all(future.done() for future in under_way.values()):
-            stop_builds()
+def operators_under_way(context: Verification) -> AbstractContextManager[Mapping[str, Future[Prepared]]]:
+    """For ``context.once``."""
+    return preparing(operators_to_install(context.inventory), context.say)
 
 
 def install_operators(context: Verification, api: KubernetesApi) -> Installed:

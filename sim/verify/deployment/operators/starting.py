@@ -32,8 +32,8 @@ class Operators:
         workloads = {workload.id for workload in self.context.inventory.workloads}
         return [each for each in self.manifests.objects if each.group in groups and each not in workloads]
 
-    def start(self) -> None:
-        """Afterwards the platform has what they have created among its workloads. Raises SimError."""
+    def start(self) -> dict[ObjectId, float]:
+        """Adds the workloads that they create to the platform, and returns when each was Ready. Raises SimError."""
         manifests, platform = self.manifests, self.manifests.platform
         # An operator of the manifests may need one of these, such as the Certificate of its webhook.
         manifests.apply(resource for resource in self.resources if resource.group not in self.own)
@@ -43,11 +43,13 @@ class Operators:
             if resource not in platform.provided:
                 record_not_operated(platform, resource, why_not[resource.group])
         applied = [each for each in self.resources if each in manifests.applied_s and each not in manifests.rejected]
-        Operands(self.context, platform).wait_and_adopt(list(filter(may_lead_to_pods, applied)))
+        operands = Operands(self.context, platform)
+        operands.wait_and_adopt(list(filter(may_lead_to_pods, applied)))
         for workload in platform.workloads:
             if workload.created_for:
                 manifests.applied_s[workload.id] = manifests.applied_s[workload.created_for]
                 platform.operators[workload.id] = self._operators_of(workload.created_for.group)
+        return operands.ready_s
 
     def _start_own(self) -> dict[str, str]:
         """Returns, by API group, why the manifests' operator does not run."""

@@ -181,6 +181,8 @@ def test_a_name_that_the_running_operator_has_not_created_is_no_longer_excused()
     [
         ([web(DB_HOST="pg-r")], ["pg-r"]),
         ([web(DB_READ_HOST="pg-r")], []),
+        ([web(DB_HOST="pg-r"), made("Pooler", "pool", f"{GROUP}/v1")], []),
+        ([web(DB_HOST="pg-r"), deployment("loader", args=["--target=pg-rw"])], []),
         ([web(DB_HOST="pg-rw"), web("reports", DB_HOST="pg-r")], ["pg-rw"]),
     ],
 )

@@ -5,11 +5,15 @@ from __future__ import annotations
 import io
 import tarfile
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from sim.backends.containers.engine import connect
+from sim.backends.images.building import stop_builds
 from sim.backends.images.candidate import candidates
 from sim.backends.images.ensure import Say, resolve_present
 from sim.backends.images.go import copy_module_files
@@ -47,6 +51,19 @@ def prepare(client: docker.DockerClient, operator: RealOperator, say: Say) -> Pr
     except OSError as error:  # the engine's API errors are OSErrors, too
         what = f"The manifests or images of {operator.product} could not be read."
         raise RigError(what, evidence=str(error), next_step="sim doctor") from error
+
+
+@contextmanager
+def preparing(operators: Sequence[RealOperator], say: Say) -> Iterator[Mapping[str, Future[Prepared]]]:
+    """In the background, one after the other, because a Go build takes all cores."""
+    pool = ThreadPoolExecutor(1, thread_name_prefix="operators")
+    under_way = {operator.name: pool.submit(prepare, connect(), operator, say) for operator in operators}
+    try:
+        yield under_way
+    finally:
+        pool.shutdown(wait=False, cancel_futures=True)
+        if not all(each.done() for each in under_way.values()):
+            stop_builds()
 
 
 def _prepared(client: docker.DockerClient, operator: RealOperator, say: Say) -> Prepared:
