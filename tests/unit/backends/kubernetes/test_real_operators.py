@@ -20,7 +20,7 @@ from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.backends.kubernetes.operators.real.traefik_kinds import definitions
 from sim.backends.kubernetes.operators.traefik import traefik_objects
 from sim.backends.kubernetes.parts import stand_ins, with_installed
-from sim.backends.kubernetes.resources import PODS
+from sim.backends.kubernetes.resources import PODS, Object
 from sim.cli import cluster_operators
 from sim.cli.cluster import up
 from sim.clock import SteppedClock
