@@ -8,10 +8,12 @@ import (
 	"os"
 
 	"github.com/spf13/pflag"
+	core "k8s.io/api/core/v1"
 	extensions "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/client-go/kubernetes/scheme"
 	aggregator "k8s.io/kube-aggregator/pkg/apis/apiregistration/v1"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	metrics "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	"github.com/cert-manager/cert-manager/internal/webhook"
@@ -73,7 +75,9 @@ func runInjector(ctx context.Context) error {
 		return err
 	}
 	login := util.RestConfigWithUserAgent(ctrl.GetConfigOrDie(), "cainjector")
-	manager, err := ctrl.NewManager(login, ctrl.Options{Scheme: kinds, Metrics: metrics.Options{BindAddress: metricsAddress}})
+	// It watches only the Secrets' metadata. A second cache may not have a new one yet, and it would not look again.
+	reading := client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&core.Secret{}}}}
+	manager, err := ctrl.NewManager(login, ctrl.Options{Scheme: kinds, Client: reading, Metrics: metrics.Options{BindAddress: metricsAddress}})
 	if err != nil {
 		return err
 	}
