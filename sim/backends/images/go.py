@@ -10,6 +10,7 @@ import tempfile
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 from sim.backends.images.lock import RECIPES, BuildEntry
@@ -18,6 +19,7 @@ from sim.backends.images.resolution import ImageUnavailableError
 from sim.backends.images.tools import run_tool
 from sim.errors import RigError
 from sim.support import conda_forge
+from sim.support.wording import counted
 
 Say = Callable[[str], None]
 
@@ -78,10 +80,18 @@ def recipe_programs(entry: BuildEntry, say: Say, stop: threading.Event) -> dict[
             if entry.go_source and _drop_absent_replacements(go, source, entry.go_toolchain):
                 flags.append("-mod=mod")  # go.sum lacks them; Go asks its checksum database
             for name, package in entry.go_programs.items():
-                _run(go, source, "build", *flags, "-o", str(folder / name), package, toolchain=entry.go_toolchain)
+                build = ("build", "-v", *flags, "-o", str(folder / name), package)
+                _run(go, source, *build, toolchain=entry.go_toolchain, on_progress=partial(_tell, say, entry.recipe))
             for file in entry.go_files:
                 _copy_as_file(source / file, folder)
     return {path.name: path for path in kept.iterdir()}
+
+
+def _tell(say: Say, recipe: str, log: str) -> None:
+    """With ``-v``, Go names each package that its cache lacks."""
+    lines = log.splitlines()
+    modules = sum(line.startswith("go: downloading") for line in lines)
+    say(f"{recipe}: {counted(modules, 'module')} fetched, {counted(len(lines) - modules, 'package')} compiled")
 
 
 def copy_module_files(entry: BuildEntry, folder: Path) -> None:
@@ -140,13 +150,17 @@ def _becoming(kept: Path) -> Iterator[Path]:
             folder.rename(kept)
 
 
-def _run(go: Path, folder: Path, *arguments: str, toolchain: str | None = None) -> str:
+def _run(
+    go: Path, folder: Path, *arguments: str, toolchain: str | None = None, on_progress: Say = lambda _errors: None
+) -> str:
     # A GOROOT of the user's belongs to another toolchain.
     environment = {name: value for name, value in os.environ.items() if name != "GOROOT"} | _SETTINGS
     if toolchain:
         environment["GOTOOLCHAIN"] = toolchain  # Go fetches and verifies it like a module
     command = [str(go), "-C", str(folder), *arguments]
-    return run_tool(command, _DEADLINE_S, f"go {arguments[0]} failed for {arguments[-1]}", environment)
+    return run_tool(
+        command, _DEADLINE_S, f"go {arguments[0]} failed for {arguments[-1]}", environment, on_progress=on_progress
+    )
 
 
 def _own_go() -> Path | None:

@@ -36,3 +36,10 @@ def test_an_interrupted_build_does_not_wait_for_its_programs() -> None:
 
         assert poll(has_stopped, SystemClock(), deadline_s=30.0)
     assert "within" not in str(build.exception())
+
+
+def test_what_a_slow_program_has_logged_is_told_before_it_ends(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr("sim.backends.images.tools._PROGRESS_INTERVAL_S", 0.01)
+    told = tmp_path / "told"
+    script = 'echo compiling >&2; until grep -qs compiling "$0"; do sleep 0.01; done; echo done'
+    assert run_tool(("sh", "-c", script, str(told)), 60, "go failed", on_progress=told.write_text) == "done\n"
