@@ -146,7 +146,7 @@ def _obtain(site: _Site, control: str = "") -> bool:
         outcome, message = Outcome.FAILED, error.evidence
     else:
         outcome, message = _follow_challenge(site, control), site.message()
-    seen = {"waited_s": context.clock.now_s() - began_s, "validations": site.authority.validations() - before}
+    seen: Object = {"waited_s": context.clock.now_s() - began_s, "validations": site.authority.validations() - before}
     context.record(
         ops.CERTIFICATE_ISSUANCE, name_of(site.certificate), outcome, control=control, message=message, **seen
     )
@@ -205,7 +205,7 @@ def _renew(site: _Site) -> None:
     began_s = context.clock.now_s()
     for answer in ask("requests_until_renewed", *target, first["serial"], DEADLINE_S):
         context.record_at(began_s + answer.pop("after_s"), ops.HTTPS_REQUEST, site.host, _outcome(answer), **answer)
-    seen = {"waited_s": context.clock.now_s() - began_s, "validations": site.authority.validations()}
+    seen: Object = {"waited_s": context.clock.now_s() - began_s, "validations": site.authority.validations()}
     context.record(ops.CERTIFICATE_RENEWAL, name_of(site.certificate), Outcome.OK, message=site.message(), **seen)
 
 
@@ -223,7 +223,7 @@ SCENARIO = Scenario(
     essential=False,
     cluster="bare",
     product_claim=True,
-    stand_ins=(*_PROGRAMS, "kubelet", "pod-network"),
+    stand_ins=("cert-manager", "traefik-provider", "kubelet", "pod-network"),
     requires=(Requirement("an ingress that terminates TLS", lambda t: bool(t.ingress and t.ingress.tls_termination)),),
     expected_duration_s=180.0,
     source="RFC 8555, 8.3 HTTP Challenge",
