@@ -17,6 +17,7 @@ def _objects(folder: Path) -> list[Object]:
             container = found["spec"]["template"]["spec"]["containers"][0]
             container["image"] = "sim/gatekeeper"
             container["livenessProbe"]["failureThreshold"] = 12
+            container["readinessProbe"]["timeoutSeconds"] = 10
             found["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 5
         for webhook in found.get("webhooks", ()):
             webhook["timeoutSeconds"] = 20
