@@ -105,6 +105,20 @@ def test_crashes_count_only_once_the_earlier_deployments_are_available(order: tu
         wait_for_deployments(api, [traefik_objects(name, name, {}, "")[-1] for name in order], clock)
 
 
+def test_a_crash_is_reported_once_the_container_has_ended_and_left_its_log() -> None:
+    deployment = traefik_objects("traefik", "traefik", {}, "")[-1]
+    pod = {**deployment["spec"]["template"], "metadata": {"name": "traefik-1", "uid": "1"}}
+    states = [(0, {"running": {}}), (5, {"running": {}}), (5, {"waiting": {"reason": "CrashLoopBackOff"}})]
+    pods = (
+        {**pod, "status": {"containerStatuses": [{"restartCount": count, "ready": False, "state": state}]}}
+        for count, state in states
+    )
+    api = Mock(get=lambda *_: None, items=lambda resource, *_, **__: [next(pods)] if resource == PODS else [])
+    api.request.return_value.text = "unknown option"
+    with pytest.raises(NotReady, match=r"(?s)CrashLoopBackOff.*unknown option"):
+        wait_for_deployments(api, [deployment], SteppedClock())
+
+
 def _strict(schema: Any) -> Any:
     """As the API server reads it."""
     if not isinstance(schema, dict):

@@ -31,7 +31,7 @@ def wait_for_deployments(api: KubernetesApi, deployments: Sequence[Object], cloc
         for deployment in waiting:
             pods = _unready_pods(api, deployment)
             for pod in pods:
-                if deployment is waiting[0] and is_hopeless(
+                if deployment is waiting[0] and _is_failing(
                     pod, earlier_restarts.setdefault(uid_of(pod), restarts_of(pod))
                 ):
                     raise _not_ready(api, deployment, pod, waited_s)
@@ -39,6 +39,12 @@ def wait_for_deployments(api: KubernetesApi, deployments: Sequence[Object], cloc
             if waited_s > _READY_S:
                 raise _not_ready(api, deployment, next(iter(pods), None), waited_s)
         clock.sleep_s(_POLL_S)
+
+
+def _is_failing(pod: Object, earlier_restarts: int) -> bool:
+    """Not just after a restart: the new container has no log yet, and that of the last one may be gone."""
+    containers = pod["status"].get("containerStatuses", ())
+    return is_hopeless(pod, earlier_restarts) and not all("running" in each.get("state", {}) for each in containers)
 
 
 def _unready_pods(api: KubernetesApi, deployment: Object) -> list[Object]:
