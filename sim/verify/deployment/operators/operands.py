@@ -44,12 +44,17 @@ class _Wait:
     stalled_s: float = 0.0
     ready_s: float = 0.0
     failing_s: float = 0.0
+    needs_no_pods: bool = False
 
     def note(self, owned: Owned, cause: Cause, passed_s: float) -> None:
         self.stalled_s = self.stalled_s + passed_s if owned.progress <= self.arrived else 0.0
         self.arrived |= owned.progress
         self.ready_s = self.ready_s + passed_s if owned.is_ready(max(self.fewest_pods, 1)) else 0.0
         self.failing_s = self.failing_s + passed_s if cause.seen_at_s else 0.0
+        expects_pods = self.fewest_pods or owned.pods or owned.controllers
+        if self.needs_no_pods and expects_pods:
+            self.stalled_s = 0.0
+        self.needs_no_pods = not expects_pods and self.stalled_s >= _FIRST_POD_TIMEOUT_S
 
 
 @dataclass(slots=True)
@@ -69,10 +74,10 @@ class Operands:
         replicas = {server.workload.id: server.workload.replicas for server in platform.inventory.operated}
         waits = [_Wait(resource, replicas.get(resource, 0)) for resource in resources]
         applier, began_s = Applier(platform.cluster.api, "sim"), clock.now_s()
-        while waits:
+        while not all(wait.needs_no_pods for wait in waits):  # one may get its pods only after another
             patience, waited_s = platform.patience(), clock.now_s() - began_s
             left_s = (_PROGRESS_TIMEOUT_S - min(wait.stalled_s for wait in waits)) * patience
-            names = [wait.resource.name for wait in waits]
+            names = [wait.resource.name for wait in waits if not wait.needs_no_pods]
             platform.say(waiting_text("operators", names, "to be ready", waited_s=waited_s, left_s=left_s))
             clock.sleep_s(_POLL_S)
             is_late = waited_s > _MAX_WAIT_S
@@ -89,6 +94,8 @@ class Operands:
         owned = Owned.read(platform.view, resource, live)
         cause = cause_of({}, owned.all_pods, platform.view.warnings(resource.created_in))
         wait.note(owned, cause, passed_s)
+        if wait.needs_no_pods:
+            return False
         if why := self._get_images(owned):
             record_not_operated(platform, resource, why)
         elif wait.ready_s >= _SETTLING_PERIOD_S:
@@ -96,8 +103,7 @@ class Operands:
         elif is_late or wait.failing_s >= _CONFIRMATION_PERIOD_S or wait.stalled_s >= _PROGRESS_TIMEOUT_S:
             self._record_not_ready(resource, owned, cause)
         else:
-            expects_pods = wait.fewest_pods or owned.pods or owned.controllers
-            return not expects_pods and wait.stalled_s >= _FIRST_POD_TIMEOUT_S
+            return False
         return True
 
     def _get_images(self, owned: Owned) -> str:
@@ -161,12 +167,12 @@ class Operands:
         platform = self.platform
         self._read_secrets(resource, owned)
         pods = Workload(resource, len(owned.all_pods), {}, (), {}, ())
-        has_unready_pod = cause.pod or not owned.all_pods
+        of_pod = f"{cause.reason}: {cause.message}" if cause.pod else ""
         platform.recorder.record(
             ops.NOT_OPERATED,
             str(resource),
             Outcome.FAILED,
-            message=f"{cause.reason}: {cause.message}" if has_unready_pod else "",
+            message=of_pod if owned.all_pods else "no pod has it or one of its controllers as an owner",
             evidence=owned.status,
             log=platform.log(pods, cause.pod, cause.container, previous=cause.previous),
         )
