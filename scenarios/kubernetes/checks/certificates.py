@@ -48,9 +48,11 @@ def _explain(issuance: Observation, probes: Sequence[Observation], findings: Fin
     if issuance.outcome is Outcome.FAILED:
         findings.failures.append(f"{line}; {said}")
     elif tried_s >= BLOCKED_S and all(probe.outcome is not Outcome.OK for probe in probes):
-        findings.failures.append(
+        findings.late_at(
             f"{line}: its solver listens at {telling[-1].target}, but Traefik did not reach it in {len(telling)} "
-            f"requests over {tried_s:.0f} s ({_answer(telling[-1])})"
+            f"requests over {tried_s:.0f} s ({_answer(telling[-1])})",
+            telling[-1],
+            tried_s,
         )
         findings.notes.append(said)
     else:
