@@ -169,6 +169,10 @@ class _Theirs:
     def wait(self, condition: Callable[[], object]) -> None:
         assert poll(condition, SystemClock(), deadline_s=5 * DEADLINE_S, poll_s=0.1)
 
+    def wait_until_deployed(self, process: subprocess.Popen[str]) -> None:
+        self.wait(lambda: process.poll() is not None or self.running.api.get(PODS, "shop", "cache-0"))
+        assert process.returncode is None, process.communicate()[0]
+
     def has_settled(self) -> bool:
         """Whether the namespaces that earlier tests have deleted are gone, with their volumes."""
         api = self.running.api
@@ -353,7 +357,7 @@ def test_a_quota_of_the_cluster_is_not_the_fault_of_the_manifests(theirs: _Their
 @pytest.mark.gate
 def test_ctrl_c_removes_what_was_deployed(theirs: _Theirs) -> None:
     with theirs.start(redis(), "--only", "3,5") as process:
-        theirs.wait(lambda: theirs.running.api.get(PODS, "shop", "cache-0"))
+        theirs.wait_until_deployed(process)
         process.send_signal(signal.SIGINT)
         said = process.communicate()[0]
 
@@ -364,7 +368,7 @@ def test_ctrl_c_removes_what_was_deployed(theirs: _Theirs) -> None:
 def test_what_a_killed_run_has_deployed_is_removed(theirs: _Theirs, by: str) -> None:
     objects = [*redis(), _migration("plain")]
     with theirs.start(objects, "--only", "3,5") as process:
-        theirs.wait(lambda: theirs.running.api.get(PODS, "shop", "cache-0"))
+        theirs.wait_until_deployed(process)
         (home,) = set(theirs.sims_namespaces()) - {"shop"}
         if by == "the next run":
             theirs.running.api.delete(DEPLOYMENTS, home, "sim-guard")
