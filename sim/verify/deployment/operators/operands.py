@@ -123,7 +123,7 @@ class Operands:
         }
         for kind in (SERVICES, CONFIG_MAPS):
             listed = platform.cluster.api.items(kind, resource.created_in)
-            objects |= owned_among(listed, owned.live, kind.api_version, kind.kind)
+            objects |= owned_among(listed, owned.live)
         platform.inventory = platform.inventory.with_created([Created(resource, objects, owned.lasting_pods)])
         self._read_secrets(resource, owned)
         workloads = [workload for workload in platform.inventory.workloads if workload.created_for == resource]
@@ -145,7 +145,7 @@ class Operands:
         """Adds those that it owns or takes accounts from to the inventory, and to what is redacted."""
         platform, state, operator = self.platform, self.context.state, operator_of(resource)
         listed = platform.cluster.api.items(SECRETS, resource.created_in)
-        names = {secret.name for secret in owned_among(listed, owned.live, SECRETS.api_version, SECRETS.kind)}
+        names = {secret.name for secret in owned_among(listed, owned.live)}
         if operator:
             names |= {account.secret for account in operator.accounts(resource.name, owned.live.get("spec"))}
         platform.inventory = platform.inventory.with_objects(

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from sim.backends.kubernetes.health import HEALTHY, health_of
-from sim.backends.kubernetes.resources import JOBS, Object, name_of, uid_of
+from sim.backends.kubernetes.resources import JOBS, Object, name_of, namespace_of, uid_of
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.view import CONTROLLERS, View, has_ended, is_ready, owner_of
 
@@ -21,11 +21,7 @@ class Owned:
 
     @classmethod
     def read(cls, view: View, resource: ObjectId, live: Object) -> Owned:
-        controllers = {
-            controller: body
-            for kind in CONTROLLERS.values()
-            for controller, body in owned_among(view.objects(kind), live, kind.api_version, kind.kind).items()
-        }
+        controllers = owned_among((body for kind in CONTROLLERS.values() for body in view.objects(kind)), live)
         by_name = {(owner.kind, owner.name): owner for owner in (*controllers, resource)}
         pods: dict[ObjectId, list[Object]] = {}
         for pod in view.pods_in(resource.created_in):
@@ -68,15 +64,9 @@ class Owned:
         return "; ".join(dict.fromkeys(str(text) for text in said if text))
 
 
-def owned_among(objects: Iterable[Object], owner: Object, api_version: str, kind: str) -> dict[ObjectId, Object]:
-    """The objects of one kind that name it as an owner. The items of an API server's list lack their kind."""
-    group = api_version.rpartition("/")[0]
+def owned_among(objects: Iterable[Object], owner: Object) -> dict[ObjectId, Object]:
     return {
-        ObjectId(body["metadata"]["namespace"], kind, name_of(body), group): {
-            **body,
-            "apiVersion": api_version,
-            "kind": kind,
-        }
+        ObjectId(namespace_of(body), body["kind"], name_of(body), body["apiVersion"].rpartition("/")[0]): body
         for body in objects
         if _is_owned(body, owner)
     }
