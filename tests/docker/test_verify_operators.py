@@ -12,7 +12,6 @@ import yaml
 from tests.docker.client_manifests import Object, web
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
-from tests.recordings.kept_runs import keep_run
 
 _SYNCHRONOUS = {"synchronous": {"method": "any", "number": 1}}
 _WRITE, _READ = "INSERT INTO visits DEFAULT VALUES", "SELECT count(*) FROM visits"
@@ -76,7 +75,6 @@ def test_asynchronous_replicas_lose_writes_in_a_partition_and_synchronous_ones_d
 
     report = _verify(tmp_path, objects, 1, "--only", "3,5", "--drills", "partition")
 
-    keep_run("cloudnative-pg", tmp_path / "reports" / "latest")
     errors, passed = _errors(report), _results(report, "PASS")
     assert errors.keys() == {("writes-lost", "lagging", "partition")}
     (loss,) = errors.values()
