@@ -16,6 +16,7 @@ from sim.result import Replacement, Result, Step, has_live_step
 from sim.topology.model import EnvironmentName, Topology
 from sim.verify.options import LiveOptions
 from sim.verify.scope import Scope
+from sim.verify.stopwatch import Stopwatch
 from sim.verify.supplied.model import Supplies
 
 if TYPE_CHECKING:
@@ -56,6 +57,7 @@ class RunState:
     """Returns what the live steps have seen so far; None until one of them has a cluster."""
     kept_cluster: str = ""
     """The id of the cluster that stays."""
+    stopwatch: Stopwatch = field(default_factory=Stopwatch)
     resources: ExitStack = field(default_factory=ExitStack)
     """What is removed after the last step."""
     opened: dict[object, object] = field(default_factory=dict)

@@ -235,6 +235,7 @@ def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str],
         replacements=tuple(replace(replacement, reason=redact(replacement.reason)) for replacement in replacements),
         notes=tuple(map(redact, dict.fromkeys(notes))),
         interrupted=outcome.interrupted,
+        timeline=prepared.context.state.stopwatch.spans() if evidence else (),
         since=replace(heading.since, why_all=redact(heading.since.why_all)) if heading.since else None,
         command=replace(heading.command, text=redact(heading.command.text), url=redact(heading.command.url)),
     )

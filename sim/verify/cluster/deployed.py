@@ -34,6 +34,7 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.replication import Replication
 from sim.verify.cluster.shortened_delay import Delay
 from sim.verify.cluster.view import View, is_ending
+from sim.verify.stopwatch import Stopwatch
 from sim.verify.supplied.model import Supplies
 
 _POLL_S = 0.25
@@ -81,6 +82,7 @@ class Deployed:
     supplies: Supplies = field(default_factory=Supplies)
     operators: dict[ObjectId, Sequence[Workload]] = field(default_factory=dict)
     """For each workload that an operator has created, the workloads of that operator."""
+    stopwatch: Stopwatch = field(default_factory=Stopwatch)
     replication: Replication = field(init=False)
     _waiting_since_s: float = 0.0
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 
 from sim.backends.kubernetes.api import Context, KubernetesApi
 from sim.backends.kubernetes.control_plane.prerequisites import require_supported_machine
@@ -19,13 +20,22 @@ from sim.verify.deployment.confinement import namespaces_for
 from sim.verify.deployment.image_supply import images_under_way
 from sim.verify.deployment.operators.preparation import Installed, install_operators, operators_under_way
 from sim.verify.deployment.requested_claims import requested_claims
+from sim.verify.report.time_spent import Phase
 
 
-def drilled_cluster(context: Verification) -> AbstractContextManager[DrilledCluster]:
+@contextmanager
+def drilled_cluster(context: Verification) -> Iterator[DrilledCluster]:
     """Opens the cluster that the options choose: the user's as it is, new namespaces in it, or one of sim's own.
 
     For ``context.once``.
     """
+    with ExitStack() as opened:
+        with context.state.stopwatch.during(Phase.STARTING, "the cluster"):
+            cluster = opened.enter_context(_chosen_cluster(context))
+        yield cluster
+
+
+def _chosen_cluster(context: Verification) -> AbstractContextManager[DrilledCluster]:
     options = context.options
     if remit := options.shared:
         return shared_cluster(KubernetesApi(Context(remit.consent.context)), remit, context.say)
@@ -42,7 +52,10 @@ def drilled_cluster(context: Verification) -> AbstractContextManager[DrilledClus
 def installed_operators(context: Verification) -> AbstractContextManager[Installed]:
     """For ``context.once``: installs the operators that the manifests need, if the cluster is sim's own."""
     cluster = context.once(drilled_cluster)
-    return nullcontext(install_operators(context, cluster.api) if cluster.capabilities.controls_nodes else Installed())
+    if not cluster.capabilities.controls_nodes:
+        return nullcontext(Installed())
+    with context.state.stopwatch.during(Phase.STARTING, "operators"):
+        return nullcontext(install_operators(context, cluster.api))
 
 
 def _new_namespaces(site: Site, context: Verification) -> AbstractContextManager[DrilledCluster]:

@@ -39,6 +39,7 @@ from sim.verify.deployment.reuse import Earlier, mark_inputs
 from sim.verify.deployment.service_ports import try_services
 from sim.verify.deployment.startup import Startup
 from sim.verify.events import operations as ops
+from sim.verify.report.time_spent import Phase
 from sim.verify.saved.inventory import Places, reduced
 
 _APPLIED_FILE = "applied.json"
@@ -53,6 +54,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
     cluster = context.once(drilled_cluster)
     state = context.state
     state.kept_cluster = cluster.kept.id if cluster.kept else ""
+    state.stopwatch.begin(Phase.STARTING, "sim's own pods")
     with ExitStack() as undo:
         history = undo.enter_context(closing(History(context.folder / HISTORY_FILE)))
         stopping = threading.Event()
@@ -73,6 +75,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
             say=context.say,
             note=context.note,
             supplies=context.supplies,
+            stopwatch=state.stopwatch,
             meter=undo.enter_context(cluster.metering()),
         )
         places = Places(lambda object_id, path: platform.inventory.locate(object_id, *path))
@@ -81,6 +84,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
             _deploy(context, platform)
         else:
             _find_existing(context, platform)
+        state.stopwatch.begin(Phase.CHECKING, "the workloads")
         try_services(platform)
         if cluster.capabilities.deploys_workloads:
             inspect_servers(platform, state.secrets)
@@ -91,8 +95,10 @@ def deployed(context: Verification) -> Iterator[Deployed]:
 def _deploy(context: Verification, platform: Deployed) -> None:
     """Adapts the manifests to the cluster and its images, and starts them."""
     cluster = platform.cluster
+    platform.stopwatch.begin(Phase.STARTING, "images")
     supply = supply_for(context, cluster, context.inventory, platform.recorder)
     context.hooks.on_images_supplied(supply.chosen)
+    platform.stopwatch.begin(Phase.STARTING, "the workloads")
     adapted = adapt(context.inventory, supply)
     platform.provided = adapted.provided
     platform.applied = adapted.objects

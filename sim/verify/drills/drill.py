@@ -20,6 +20,7 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts, Reason
 from sim.verify.observers.request_paths import Route
+from sim.verify.report.time_spent import Phase
 
 _MAX_PARALLEL_TARGETS = 16
 
@@ -65,6 +66,10 @@ class Attempt:
     @property
     def workloads(self) -> list[Workload]:
         return [target.workload for target in self.targets]
+
+    def begin(self, phase: Phase) -> None:
+        """Tells the run's timeline what its time goes into from now on."""
+        self.platform.stopwatch.begin(phase, self.recorder.part)
 
 
 @dataclass(frozen=True, slots=True)

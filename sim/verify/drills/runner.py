@@ -37,6 +37,7 @@ from sim.verify.observers.availability import answering_port, sampling
 from sim.verify.observers.clients import Clients, Watch
 from sim.verify.observers.ledgers import open_ledger
 from sim.verify.observers.persistence import ask_servers
+from sim.verify.report.time_spent import Phase
 
 _MIN_BASELINE_ANSWERS = 15
 """How many answers each workload gives before a disruption."""
@@ -152,6 +153,7 @@ class DrillRunner:
     def _wait_until_ready(self, when: str) -> None:
         """Waits until the clients of a server that was disrupted are ready again. Those that are not drop out."""
         platform = self.platform
+        platform.stopwatch.begin(Phase.RECOVERY, when)
         causes = platform.wait_for(self.running, platform.view.is_complete, when, goal="to be ready again")
         for workload in self.running:
             if workload.id in causes:
@@ -199,12 +201,14 @@ class DrillRunner:
         if not workloads:
             return
         self.platform.say(f"{attempt.recorder.part}: {counted(len(workloads), 'workload')}")
+        attempt.begin(Phase.BASELINE)
         with (
             self.clients.watching(attempt.recorder, drill.option, drill.facts, workloads) as watch,
             attempt.until_judged,
         ):
             with watch.disturbing():
                 recovered = self._disturb_and_restore(drill, attempt, watch)
+            attempt.begin(Phase.RECOVERY)
             watch.await_programs(self.running, {workload.id for workload in workloads} - recovered)
         if not self._needs_safeguards:
             rolled_back = attempt.undos.keys() - recovered
@@ -229,7 +233,9 @@ class DrillRunner:
             if drill.prepare:  # for the programs, that is where the fault begins
                 poll(watch.requests.has_baseline, recorder.clock, deadline_s=_REQUEST_BASELINE_TIMEOUT_S)
                 watch.fault_begins()
+                attempt.begin(Phase.STARTING)
                 drill.prepare(attempt)
+                attempt.begin(Phase.BASELINE)
             recovery, causes = self._disturb(drill, attempt, watch)
             for workload in attempt.workloads:
                 recovery.record(recorder, drill, workload, causes.get(workload.id))
@@ -247,6 +253,7 @@ class DrillRunner:
 
     def _read_ledgers(self, drill: Drill, attempt: Attempt) -> None:
         platform = self.platform
+        attempt.begin(Phase.CHECKING)
         written = attempt.workloads if drill.writes_per_s else []
         with platform.cluster.cleaning_up():  # a stop would make the servers look unreadable
             readable = [workload.id for workload in written if platform.view.ready_pods(workload)]
@@ -264,7 +271,9 @@ class DrillRunner:
                 platform.cluster.permit(effect_on(drill, self.survey, workload), workload.namespace)
             if watch.fault_s is None:
                 watch.fault_begins()
+            attempt.begin(Phase.FAULT)
             recovery = Recovery(platform, drill.inject(attempt), loads)
+            attempt.begin(Phase.RECOVERY)
             watch.hit = [workload_id for workload_id, hit in recovery.hits.items() if not hit.refusal]
             causes = self._wait_for_recovery(drill, attempt, recovery)
             platform.cluster.raise_if_stopped()

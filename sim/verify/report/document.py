@@ -50,6 +50,7 @@ def render_json(report: Report, folder: Path) -> str:
         "results": _results_with_causes(report),
         "replacements": [asdict(replacement) for replacement in report.replacements],
         "supplied": [asdict(row) for row in report.supplied],
+        "timeline": [asdict(span) for span in report.timeline],
         "notes": report.notes,
     }
     return msgspec.json.format(msgspec.json.encode(_encodable(document)), indent=2).decode() + "\n"

@@ -19,6 +19,7 @@ from sim.verify.report.pictures.workloads import WorkloadRow
 from sim.verify.report.repeat_command import Command
 from sim.verify.report.rows import ServerRow, UnitRow
 from sim.verify.report.supplied import SuppliedRow
+from sim.verify.report.time_spent import Span
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,6 +90,8 @@ class Report:
     supplied: tuple[SuppliedRow, ...] = ()
     supply_draft: str = ""
     """Lines for ``sim.toml``, if a workload did not start with what sim has guessed."""
+    timeline: tuple[Span, ...] = ()
+    """Empty unless a live step ran."""
 
     @property
     def carried_note(self) -> str:

@@ -61,6 +61,7 @@ class View:
             section.groups(report.accepted, "accepted")
         section.circumstances(report)
         section.applications(report)
+        section.time_spent(report)
         section.journey_drafts(report)
         return section
 

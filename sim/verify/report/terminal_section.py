@@ -24,6 +24,7 @@ from sim.verify.report.last_screen import Detail
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import short_names
 from sim.verify.report.summary import NOT_RUN, step_lines, verdict_sentence
+from sim.verify.report.time_spent import note_on_groups, totals_of
 from sim.verify.report.words import replacement_rows, single_points
 
 _MAX_NAMED_RULES = 3
@@ -103,6 +104,10 @@ class Section(CausesText):
         """Adds what each application was seen to do, and what it was not asked."""
         names = short_names(application.subject for application in report.applications)
         self.listing("Applications", [_application_line(names[each.subject], each) for each in report.applications])
+
+    def time_spent(self, report: Report) -> None:
+        lines = [*map(str, totals_of(report.timeline)), note_on_groups(report.timeline)]
+        self.listing("Time", list(filter(None, lines)))
 
     def journey_drafts(self, report: Report) -> None:
         """Adds their lines unwrapped, so that they can be pasted."""

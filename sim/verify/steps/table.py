@@ -11,6 +11,7 @@ from sim.errors import SimError
 from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.verify.checks.judge import LIVE_STEPS
 from sim.verify.context import Verification
+from sim.verify.report.time_spent import Phase
 from sim.verify.steps.accepted import accepted
 from sim.verify.steps.documented import as_documented
 from sim.verify.steps.results import StepFunction, judged, results_of
@@ -69,10 +70,12 @@ def run_steps(context: Verification) -> Iterator[StepRun]:
         yield from (StepRun(step, ()) for step in context.steps if step not in running.steps)
         context.hooks.after_last_step()
     finally:
+        context.state.stopwatch.begin(Phase.CLEANUP, "the cluster")
         try:
             context.state.resources.close()
         except SimError as error:
             context.note(f"not everything was removed: {error.what} Try: sim sweep")
+        context.state.stopwatch.stop()
 
 
 def _without_idle_steps(context: Verification) -> Verification:
@@ -84,6 +87,7 @@ def _without_idle_steps(context: Verification) -> Verification:
 def _run_step(step: Step, context: Verification) -> Iterator[StepRun]:
     """Yields the step's one run. As a generator it can hand that over after Ctrl-C, and then pass the interrupt on."""
     context.say(f"{step.number} {step.question}")
+    context.state.stopwatch.begin(Phase.CHECKING, f"step {step.number}")
     began_s = time.monotonic()
     results: list[Result] = []
     try:

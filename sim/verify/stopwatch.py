@@ -1,0 +1,94 @@
+"""Notes what a verification spends its time on, and how busy this machine's cores are meanwhile."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import NamedTuple
+
+from sim.verify.report.time_spent import Phase, Span
+
+
+class Reading(NamedTuple):
+    """``idle_s``: of the mean core, since the machine started; None where the system does not tell."""
+
+    at_s: float
+    idle_s: float | None
+
+    def busy_share_since(self, earlier: Reading) -> float | None:
+        if self.idle_s is None or earlier.idle_s is None or self.at_s <= earlier.at_s:
+            return None
+        idle_share = (self.idle_s - earlier.idle_s) / (self.at_s - earlier.at_s)
+        return round(min(max(1 - idle_share, 0.0), 1.0), 2)
+
+
+def _read_machine() -> Reading:
+    try:
+        idle, waiting_for_disk = map(int, Path("/proc/stat").read_bytes().split(maxsplit=6)[4:6])
+    except (OSError, ValueError):
+        return Reading(time.monotonic(), None)
+    return Reading(time.monotonic(), (idle + waiting_for_disk) / os.sysconf("SC_CLK_TCK") / (os.cpu_count() or 1))
+
+
+class _Lap(NamedTuple):
+    phase: Phase
+    what: str
+    began: Reading
+
+
+@dataclass(slots=True)
+class Stopwatch:
+    """For one thread. A phase lasts until the next begins."""
+
+    read: Callable[[], Reading] = _read_machine
+    group: str = ""
+    _origin_s: float | None = None
+    _spans: list[Span] = field(default_factory=list)
+    _lap: _Lap | None = None
+
+    def for_group(self, group: str) -> Stopwatch:
+        """One for the thread of a drill group, whose spans join this one's."""
+        return Stopwatch(self.read, group, self._origin_s, self._spans)
+
+    def begin(self, phase: Phase, what: str) -> None:
+        if self._lap and (self._lap.phase, self._lap.what) == (phase, what):
+            return
+        now = self.read()
+        self._end_lap(now)
+        self._lap = _Lap(phase, what, now)
+
+    @contextmanager
+    def during(self, phase: Phase, what: str) -> Iterator[None]:
+        """After the block, the phase that it has interrupted goes on."""
+        interrupted = self._lap
+        self.begin(phase, what)
+        try:
+            yield
+        finally:
+            if interrupted:
+                self.begin(interrupted.phase, interrupted.what)
+
+    def stop(self) -> None:
+        self._end_lap(self.read())
+
+    def spans(self) -> tuple[Span, ...]:
+        """Those that have ended, in the order of their beginning."""
+        return tuple(sorted(self._spans, key=lambda span: span.from_s))
+
+    def _end_lap(self, now: Reading) -> None:
+        if self._origin_s is None:
+            self._origin_s = now.at_s
+        if self._lap is None:
+            return
+        phase, what, began = self._lap
+        self._lap = None
+        from_s, to_s = round(began.at_s - self._origin_s, 1), round(now.at_s - self._origin_s, 1)
+        if to_s > from_s:
+            busy = now.busy_share_since(began)
+            self._spans.append(
+                Span(phase=phase, what=what, from_s=from_s, to_s=to_s, group=self.group, busy_share=busy)
+            )
