@@ -68,8 +68,8 @@ def _against(options: argparse.Namespace) -> None:
     if options.work == "blank":
         blank.measure(options.against, options.reports)
         return
-    folder, arguments, patch = options.tree or ("", "", "")
-    tree = release.Tree(Path(folder), shlex.split(arguments), Path(patch)) if options.tree else None
+    folder, arguments, *patch = options.tree or ("", "")
+    tree = release.Tree(Path(folder), shlex.split(arguments), *map(Path, patch)) if options.tree else None
     release.measure(options.against, options.work, tree, options.pairs, options.reports)
 
 
@@ -82,11 +82,13 @@ def main() -> None:
     alone.add_argument(
         "--against", nargs="?", const=release.RELEASED, metavar="COMMIT", help="only compare with an earlier commit"
     )
-    parser.add_argument("--work", choices=(*release.WORKS, "blank"), default="main-job", help="what --against compares")
-    parser.add_argument("--tree", nargs=3, metavar=("FOLDER", "ARGUMENTS", "PATCH"), help="for --work verify")
+    parser.add_argument(
+        "--work", choices=(*release.TARGETS, "blank"), default="main-job", help="what --against compares"
+    )
+    parser.add_argument("--tree", nargs="+", help="FOLDER ARGUMENTS [PATCH], for --work verify or applications")
     options = parser.parse_args()
-    if bool(options.tree) != (options.work == "verify"):
-        parser.error("--work verify and --tree go together")
+    if len(options.tree or ()) not in ({2, 3} if options.work in {"verify", "applications"} else {0}):
+        parser.error("--tree FOLDER ARGUMENTS [PATCH] and --work verify or applications go together")
     if options.against:
         if not release.is_commit(options.against):
             parser.error(f"this clone has no commit {options.against}; a shallow one needs git fetch --unshallow")

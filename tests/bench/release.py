@@ -9,15 +9,16 @@ import sys
 import tempfile
 import time
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from tests.bench.measuring import Figure, keep
 
-RELEASED = "4b90dcd5"
-WORKS = ("main-job", "full", "verify")
+RELEASED = "e76f9a7a"
+TARGETS = {"main-job": 0.75, "full": 1.0, "shop": 0.5, "applications": 0.4, "verify": 1.0}
+"""``applications`` is ``verify`` on several unrelated ones."""
+_SINCE, _SINCE_TARGET = "verify --since", 0.2
 _REPOSITORY = Path(__file__).parents[2]
-_OLD_DRILLS = ("--drills", "kill,drain,delete,rollout")
 _PASSED, _JUDGED = (0,), (0, 1)
 
 
@@ -27,7 +28,7 @@ class Tree:
 
     folder: Path
     arguments: Sequence[str]
-    patch: Path
+    patch: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,12 +51,15 @@ def measure(commit: str, work: str, tree: Tree | None, pairs: int, reports: Path
         sides = {"now": Path(sys.executable), commit: install(commit, folder)}
         for python in sides.values():
             _sim(python, folder, ("images", "ensure"), _PASSED)
+        if work == "shop":  # as it was at that commit
+            tree = Tree(folder / "source/docs/examples/shop", ("overlays/corrected", "--build"))
         measured: dict[str, list[_Costs]] = {side: [] for side in sides}
         for number in range(pairs):
             for side in reversed(sides) if number % 2 else sides:
                 own = reports.resolve() / f"bench-{work}-{side}"
                 if tree:
-                    costs = _verify(sides[side], folder / f"{side}-{number}", tree, own, is_now=side == "now")
+                    own_tree = tree if side == "now" else replace(tree, patch=None)
+                    costs = _verify(sides[side], folder / f"{side}-{number}", own_tree, own, work)
                 else:
                     chosen = () if work == "full" else ("--essential",)
                     costs = {work: _sim(sides[side], folder, ("run", *chosen, "--report", str(own)), _PASSED)}
@@ -66,7 +70,7 @@ def measure(commit: str, work: str, tree: Tree | None, pairs: int, reports: Path
 
 
 def _figures(commit: str, work: str, now: Sequence[_Costs], then: Sequence[_Costs]) -> list[Figure]:
-    targets = {"main-job": 0.9, "full": 0.75, "verify": 1.0, "verify, four drills": 0.55, "verify --since": 0.2}
+    targets = TARGETS | {_SINCE: _SINCE_TARGET}
     both = [(ours, theirs[work]) for ours, theirs in zip(now, then, strict=True)]
     times = [
         Figure(f"{key} ÷ {work} of {commit}", "≤", targets[key], [ours[key].wall_s / old.wall_s for ours, old in both])
@@ -86,18 +90,16 @@ def install(commit: str, folder: Path) -> Path:
     return python
 
 
-def _verify(python: Path, copy: Path, tree: Tree, reports: Path, *, is_now: bool) -> _Costs:
-    """The earlier commit has only the four drills, and no ``--since``."""
+def _verify(python: Path, copy: Path, tree: Tree, reports: Path, work: str) -> _Costs:
     shutil.copytree(tree.folder, copy, symlinks=True)
 
     def verify(*options: str) -> _Cost:
         return _sim(python, copy, ("verify", *tree.arguments, "--report", str(reports), *options), _JUDGED)
 
-    costs = {"verify, four drills": verify(*_OLD_DRILLS)} if is_now else {}
-    costs["verify"] = verify()
-    if is_now:
+    costs = {work: verify()}
+    if tree.patch:
         subprocess.run(["git", "apply", tree.patch.resolve()], cwd=copy, check=True)
-        costs["verify --since"] = verify("--since", str(reports / "latest"))
+        costs[_SINCE] = verify("--since", str(reports / "latest"))
     return costs
 
 
