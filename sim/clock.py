@@ -32,6 +32,23 @@ class SystemClock:
             time.sleep(seconds)
 
 
+class InterruptibleClock(SystemClock):
+    """Passes Ctrl-C on to the threads that sleep on it. Python delivers it only to the main thread."""
+
+    def __init__(self) -> None:
+        self._to_interrupt: set[threading.Thread] = set()
+
+    def interrupt_other_threads(self) -> None:
+        """Each raises SystemExit at the end of its next sleep. Only once, so that its cleanup can still wait."""
+        self._to_interrupt = set(threading.enumerate()) - {threading.current_thread()}
+
+    def sleep_s(self, seconds: float) -> None:
+        super().sleep_s(seconds)
+        if (thread := threading.current_thread()) in self._to_interrupt:
+            self._to_interrupt.discard(thread)
+            raise SystemExit  # unlike KeyboardInterrupt, it ends a thread without a traceback
+
+
 class ScaledClock:
     """Runs ``speed`` times faster than real time, so that a scenario of a minute takes seconds."""
 

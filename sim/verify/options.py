@@ -57,7 +57,7 @@ class LiveOptions:
     workloads: frozenset[ObjectId] = frozenset()
     """Those that ``--workload`` names; empty for all."""
     complete: bool = False
-    """Whether every workload is drilled, so that none stands for another of its shape."""
+    """Whether the drills do without shortcuts: every workload is drilled, and every fault has its full length."""
     urls: tuple[str, ...] = ()
     """The project's URLs, which the drills request."""
     journeys: tuple[Journey, ...] = ()

@@ -32,6 +32,7 @@ from sim.verify.cluster.mesh import mesh_of
 from sim.verify.cluster.not_ready import UNSCHEDULABLE, Cause, cause_of
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.replication import Replication
+from sim.verify.cluster.shared_nodes import SharedNodes
 from sim.verify.cluster.shortened_delay import Delay
 from sim.verify.cluster.view import View, is_ending
 from sim.verify.stopwatch import Stopwatch
@@ -83,6 +84,9 @@ class Deployed:
     operators: dict[ObjectId, Sequence[Workload]] = field(default_factory=dict)
     """For each workload that an operator has created, the workloads of that operator."""
     stopwatch: Stopwatch = field(default_factory=Stopwatch)
+    nodes: SharedNodes = field(default_factory=SharedNodes)
+    interrupt_threads: Callable[[], None] = lambda: None
+    """Passes Ctrl-C on to the threads that wait on the recorder's clock."""
     replication: Replication = field(init=False)
     _waiting_since_s: float = 0.0
 
@@ -99,6 +103,17 @@ class Deployed:
         if not any(map(is_supplied, self.provided)):
             return self
         return replace(self, provided={known: each for known, each in self.provided.items() if not is_supplied(known)})
+
+    def drill_group(self, number: int, name: str, members: Collection[ObjectId]) -> Deployed:
+        """These workloads alone, for a thread that drills them beside the others."""
+        group = replace(
+            self,
+            provided={known: images for known, images in self.provided.items() if known in members},
+            recorder=replace(self.recorder, drill_group=number),
+            stopwatch=self.stopwatch.for_group(name),
+        )
+        group.replication = self.replication
+        return group
 
     def running(self) -> list[Workload]:
         """The workloads, other than Jobs, that have all their pods ready."""

@@ -10,6 +10,7 @@ from sim.clock import Clock
 from sim.history import History, Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.verify.events import operations as ops
+from sim.verify.events.event import DRILL_GROUP
 from sim.verify.redaction import Redactor
 
 _FREE_TEXT = frozenset({"message", "evidence", "log"})
@@ -30,6 +31,7 @@ class Recorder:
     secrets: Collection[str] = field(repr=False)
     part: str = ""
     inventories: Sequence[Inventory] = field(default=(), repr=False)
+    drill_group: int = 0
     _redacted: dict[str, str] = field(default_factory=dict, repr=False)
     """A server that is down repeats one message thousands of times."""
 
@@ -58,6 +60,8 @@ class Recorder:
             if text not in self._redacted:
                 self._redacted[text] = Redactor.of(self.inventories, self.secrets).text(text)[-_MAX_TEXT_LENGTH:]
             detail[key] = self._redacted[text]
+        if self.drill_group:
+            detail[DRILL_GROUP] = self.drill_group
         self.history.append(Observation(now_s - self.origin_s, self.part, actor, op, target, outcome, detail))
 
 

@@ -9,7 +9,7 @@ from contextlib import ExitStack, closing, contextmanager
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.probing.relay import relay_in
 from sim.backends.kubernetes.resources import NETWORK_POLICIES
-from sim.clock import SystemClock
+from sim.clock import InterruptibleClock
 from sim.history import History
 from sim.record import HISTORY_FILE
 from sim.verify.checks.judge import Evidence
@@ -62,7 +62,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         view = View(Cache(cluster.api, stopping, cluster.namespaces))
         view.wait_until_synced()
         cluster.image_for(cluster.probe_image)  # now, or the kubelet's pull may give up on a busy machine
-        clock = SystemClock()
+        clock = InterruptibleClock()
         state.deployed_inventories.append(context.inventory)
         recorder = Recorder(history, clock, clock.now_s(), state.secrets, ops.STARTS, state.deployed_inventories)
         platform = Deployed(
@@ -76,6 +76,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
             note=context.note,
             supplies=context.supplies,
             stopwatch=state.stopwatch,
+            interrupt_threads=clock.interrupt_other_threads,
             meter=undo.enter_context(cluster.metering()),
         )
         places = Places(lambda object_id, path: platform.inventory.locate(object_id, *path))

@@ -6,10 +6,14 @@ from collections.abc import Collection
 
 from sim.backends.kubernetes.drilled import DrilledCluster
 from sim.backends.kubernetes.resources import NODES, Object, name_of
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.model import Workload
 
 _AVOIDED = {"key": "sim.local/avoided", "effect": "PreferNoSchedule"}
 _REPELLING = [{"key": f"sim.local/left-{number}", "effect": "PreferNoSchedule"} for number in range(4)]
 """The scheduler counts a node's taints. These outweigh the other, and its liking for a node that has the image."""
+_AFFINITIES = ("nodeAffinity", "podAffinity", "podAntiAffinity")
+_REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 
 
 def crowd_one_node(cluster: DrilledCluster) -> None:
@@ -30,6 +34,24 @@ def keep_new_pods_from(cluster: DrilledCluster, nodes: Collection[str]) -> None:
             wanted += _REPELLING
         if wanted != _taints(node):
             cluster.api.patch(NODES, "", name_of(node), {"spec": {"taints": wanted}})
+
+
+def fits_on_any_node(workload: Workload, among: Collection[Workload]) -> bool:
+    """Whether neither a rule of its own nor a PVC that another pod has mounted keeps its new pods from a node."""
+    spec = workload.spec
+    is_selective = any(spec.get(key) for key in ("nodeSelector", "nodeName", "hostNetwork"))
+    has_affinity = any(at(spec, "affinity", kind, _REQUIRED) for kind in _AFFINITIES)
+    spreads = spec.get("topologySpreadConstraints") or ()
+    must_spread = any(at(spread, "whenUnsatisfiable") != "ScheduleAnyway" for spread in spreads)
+    ports = (port for container in workload.containers for port in container.spec.get("ports") or ())
+    has_host_port = any(at(port, "hostPort") for port in ports)
+    pods_on_its_pvcs = sum(other.replicas for other in among if _named_pvcs(other) & _named_pvcs(workload))
+    return not (is_selective or has_affinity or must_spread or has_host_port or pods_on_its_pvcs > 1)
+
+
+def _named_pvcs(workload: Workload) -> set[tuple[str, str]]:
+    names = (at(volume, "persistentVolumeClaim", "claimName") for volume in workload.spec.get("volumes") or ())
+    return {(workload.namespace, str(name)) for name in names if name}
 
 
 def _taints(node: Object) -> list[Object]:

@@ -1,35 +1,23 @@
-"""What the drills on a dependency share: which go together, how long a fault is held, and how one is taken away."""
+"""What the drills on a dependency share: which go together, and how one is taken away."""
 
 from __future__ import annotations
 
 import re
-import time
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, ExitStack, contextmanager
-from datetime import datetime
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 
 from sim.actions.faults.netfilter import Rule, creation_script, deletion_script
 from sim.backends.kubernetes.resources import Object, name_of, uid_of
-from sim.errors import RigError, SimError
-from sim.history import Outcome
+from sim.errors import RigError
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.dependencies import is_program, reachable
 from sim.manifests.discover.model import Workload
-from sim.manifests.discover.probes import LIVENESS, may_ask_others, probe_number, tolerated_s
-from sim.servers.container import Container
-from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import CONTROLLERS, has_ended
-from sim.verify.drills.drill import Attempt, Hit, Hits, Target
+from sim.verify.drills.drill import Target
 from sim.verify.drills.survey import Survey
-from sim.verify.events import operations as ops
-from sim.verify.observers.readiness import ReadinessWatch
 
-_MAX_FAULT_DURATION_S = 120.0
-_MIN_FAULT_DURATION_S = 7.0
-"""Longer than sim's own requests wait, so that a program without a time-out shows."""
-_MARGIN_S = 3.0
 _TABLE = "sim_away"
 
 
@@ -104,91 +92,6 @@ def scale(platform: Deployed, workload: Workload, replicas: int) -> None:
 
 def has_stopped(platform: Deployed, workload: Workload) -> bool:
     return not platform.view.wanted(workload) and all(map(has_ended, platform.view.pods(workload)))
-
-
-def hold(
-    attempt: Attempt, fault: Callable[[Workload], AbstractContextManager[str]], *, tries_readiness: bool = False
-) -> Hits:
-    """Keeps ``fault`` on all targets for longer than their clients' liveness probes tolerate.
-
-    ``fault`` yields its evidence, and raises SimError unless it has taken effect. With ``tries_readiness`` it also
-    outlasts a readiness probe that fails while its program still works.
-    """
-    platform, recorder = attempt.platform, attempt.recorder
-    running = {workload.id for workload in platform.running()}
-
-    def inject(workload: Workload, faults: ExitStack) -> Hit:
-        began_s = recorder.clock.now_s()
-        try:
-            return Hit(began_s, faults.enter_context(fault(workload)), is_over=lambda: True)
-        except SimError as error:
-            refusal = f"{error.what} {error.evidence}".strip()
-            return Hit.refused(began_s, refusal, left_out=isinstance(error, NoOpenPortError))
-
-    with ExitStack() as faults:
-        hits = {workload.id: inject(workload, faults) for workload in attempt.workloads}
-        held = [target for target in attempt.targets if not hits[target.workload.id].refusal]
-        clients = {client.id: client for target in held for client in target.clients if client.id in running}
-        _wait_and_record(attempt, held, list(clients.values()), tries_readiness=tries_readiness)
-    return hits
-
-
-def _wait_and_record(
-    attempt: Attempt, held: Sequence[Target], clients: Sequence[Workload], *, tries_readiness: bool
-) -> None:
-    """Lets the fault last, and records for how long."""
-    platform, recorder = attempt.platform, attempt.recorder
-    times_to_kill_s = {client.id: _times_to_liveness_kill_s(platform, client) for client in clients}
-    from_s = recorder.clock.now_s()
-    lasts_s = _duration_s(times_to_kill_s.values())
-    platform.say(f"{recorder.part}: for {lasts_s:.0f} s")
-    poll(attempt.check, recorder.clock, deadline_s=lasts_s if held else 0.0, poll_s=0.25)
-    if tries_readiness:
-        ReadinessWatch(platform, recorder, attempt.routes, from_s, _MAX_FAULT_DURATION_S, attempt.check).follow(clients)
-    for target in held:
-        recorder.record(
-            ops.HELD,
-            str(target.workload.id),
-            Outcome.OK,
-            held_s=round(recorder.clock.now_s() - from_s, 2),
-            clients={
-                str(client.id): times_to_kill_s[client.id] for client in target.clients if client.id in times_to_kill_s
-            },
-        )
-
-
-def _duration_s(times_to_kill_s: Iterable[Mapping[str, float]]) -> float:
-    """How long a fault lasts: it outlasts every liveness probe that acts within the longest time allowed."""
-    durations_s = [time_s + _MARGIN_S for by_container in times_to_kill_s for time_s in by_container.values()]
-    return max(
-        [_MIN_FAULT_DURATION_S, *(duration_s for duration_s in durations_s if duration_s <= _MAX_FAULT_DURATION_S)]
-    )
-
-
-def _times_to_liveness_kill_s(platform: Deployed, client: Workload) -> dict[str, float]:
-    """By container: how long a fault must last for its liveness probe to act. A young one is not probed yet."""
-    age_s = _youngest_container_age_s(platform, client)
-
-    def time_to_kill_s(container: Container) -> float:
-        if not may_ask_others(container, LIVENESS):  # it is watched too, but no fault is held longer for it
-            return 0.0
-        delay_s = max(0, probe_number(container, LIVENESS, "initialDelaySeconds") - age_s)
-        return round(tolerated_s(container, LIVENESS) + delay_s, 1)
-
-    provided = platform.provided.get(client.id, {})
-    return {
-        container.name: time_to_kill_s(container)
-        for container in client.containers
-        if container.spec.get(LIVENESS) and provided.get(container.name)
-    }
-
-
-def _youngest_container_age_s(platform: Deployed, workload: Workload) -> float:
-    """For how long the container that started last has run; 0 if none runs."""
-    statuses = [status for pod in platform.view.pods(workload) for status in pod["status"].get("containerStatuses", ())]
-    timestamps = [status["state"].get("running", {}).get("startedAt") for status in statuses]
-    starts = [datetime.fromisoformat(timestamp) for timestamp in timestamps if timestamp]
-    return time.time() - max(starts).timestamp() if starts else 0.0
 
 
 @contextmanager

@@ -19,6 +19,7 @@ from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import why_unschedulable
+from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.cluster.view import controller_of, is_ending
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone, primary_pods
 from sim.verify.drills.survey import READ_PDBS, Survey
@@ -68,6 +69,11 @@ def _each_on_its_busiest(survey: Survey, workloads: Sequence[Workload], replaced
     return [target for workload in workloads for target in _aim_at_busiest_node(survey, [workload], replaced)]
 
 
+def _node_use(attempt: Attempt) -> NodeUse:
+    """A pod that fits nowhere else needs the node back as soon as its own drain is over."""
+    return NodeUse.CORDONED if attempt.fits_on_any_node else NodeUse.EXCLUSIVE
+
+
 def _drain_each_node(attempt: Attempt) -> Hits:
     """One after the other. There are several only if the primaries are on several."""
     platform = attempt.platform
@@ -112,7 +118,7 @@ def _drain(attempt: Attempt, *, cordons: bool = True) -> Hits:
         placed = [eviction.is_placed() for eviction in evictions.values()]  # all are asked: each notes its wait
         return all(placed)
 
-    with _cordoned(platform.cluster, node) if cordons else nullcontext():
+    with platform.nodes.cordoned(node, partial(_cordoned, platform.cluster, node)) if cordons else nullcontext():
         doing = f"draining {node}" if cordons else "evicting"
         platform.wait_for(attempt.workloads, is_decided, doing, attempt.check, goal="to be evicted")
         if cordons:
@@ -260,6 +266,7 @@ _DRAIN = Drill(
     suits=lambda _survey, workload: workload.id.kind != "DaemonSet",
     aim=_aim,
     inject=_drain_each_node,
+    node_use=_node_use,
     tests_clients=True,
 )
 _EVICTION = replace(

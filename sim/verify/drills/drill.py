@@ -17,6 +17,8 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import Recorder
+from sim.verify.cluster.shared_nodes import NodeUse
+from sim.verify.deployment.placement import fits_on_any_node
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts, Reason
 from sim.verify.observers.request_paths import Route
@@ -60,12 +62,19 @@ class Attempt:
     """What ``Drill.prepare`` leaves to the drill's other functions."""
     routes: Sequence[Route] = ()
     """Those that are requested during the drill."""
+    takes_shortcuts: bool = False
+    """Whether a baseline or a fault ends as soon as its question is answered."""
     until_judged: ExitStack = field(default_factory=ExitStack)
     """The part of the fault that lasts until the programs have been waited for. It is undone on every way out."""
 
     @property
     def workloads(self) -> list[Workload]:
         return [target.workload for target in self.targets]
+
+    @property
+    def fits_on_any_node(self) -> bool:
+        among = self.platform.workloads
+        return all(fits_on_any_node(workload, among) for workload in self.workloads)
 
     def begin(self, phase: Phase) -> None:
         """Tells the run's timeline what its time goes into from now on."""
@@ -118,6 +127,11 @@ def all_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collectio
     return [Target(workload, survey.ready_pod_names(workload)) for workload in workloads]
 
 
+def usual_node_use(attempt: Attempt) -> NodeUse:
+    """That of a drill which leaves the nodes as they are."""
+    return NodeUse.ANY if attempt.fits_on_any_node else NodeUse.UNCHANGED
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Drill:
     """One kind of fault: whom it hits, and how it is injected and undone.
@@ -144,6 +158,9 @@ class Drill:
     """Runs before the ledger begins."""
     inject: Callable[[Attempt], Hits]
     restore: Callable[[Attempt, Collection[ObjectId]], None] = lambda _attempt, _recovered: None
+    node_use: Callable[[Attempt], NodeUse] = usual_node_use
+    restarts_targets: bool = True
+    """Otherwise it only waits, and needs no share of the cores."""
     in_two_turns: bool = False
     tests_clients: bool = False
     """It also shows how the programs cope, so no other workload stands for one that they use."""

@@ -11,8 +11,9 @@ from sim.errors import RigError
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.drills.dependency import aim_in_turns, hold, stands_alone
+from sim.verify.drills.dependency import aim_in_turns, stands_alone
 from sim.verify.drills.drill import Attempt, Drill, Hits
+from sim.verify.drills.holding import hold
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drill_names import HANG
@@ -74,6 +75,7 @@ DRILL = Drill(
     suits=_has_clients,
     aim=aim_in_turns,
     inject=_freeze,
+    restarts_targets=False,
     tests_clients=True,
     hits_supplied_servers=True,
     needs_own_nodes=True,

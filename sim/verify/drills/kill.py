@@ -40,13 +40,13 @@ def _kill(attempt: Attempt) -> Hits:
     def hit(workload: Workload, pod: Object) -> Hit:
         container = servers[workload.id].container if workload.id in servers else main_container(workload)
         cluster = platform.cluster
-        if workload.id not in servers and cluster.capabilities.controls_nodes:
-            # A kill from inside the pod ends process 1 only when it next computes, and so never while a job waits.
+        if cluster.capabilities.controls_nodes:
+            # A kill from inside the pod takes seconds to prepare, and ends process 1 only when it next computes.
+            began_s = platform.recorder.clock.now_s()
             cluster.kill(pod, status_of(pod, container.name))
-            ago_s = 0.0
         else:
             ago_s = killing.kill(cluster.api, pod, container.name, cluster.probe_image)
-        began_s = platform.recorder.clock.now_s() - ago_s
+            began_s = platform.recorder.clock.now_s() - ago_s
         is_over = have_restarted(platform.view, workload, container.name, [pod])
         return Hit(began_s, f"{name_of(pod)} was killed", is_over)
 

@@ -29,6 +29,8 @@ _FILL_TO_LIMIT_RATIO = 1.25
 _CONNECT_TIMEOUT_S = 5.0
 _FILL_TIMEOUT_S = 60.0
 _STATUS_UPDATE_TIMEOUT_S = 30.0
+_ONE_AT_A_TIME = threading.Lock()
+"""Also across drill groups, so that the machine needs room for only one full server."""
 _SIGKILL = 137
 _NEARLY_FULL_SHARE = 0.8
 
@@ -137,10 +139,9 @@ def _fill_one(attempt: Attempt, server: Server, pod: Object) -> Hit:
 
 def _fill_all(attempt: Attempt) -> Hits:
     servers = first_servers(attempt.platform)
-    one_at_a_time = threading.Lock()
 
     def hit(workload: Workload, pod: Object) -> Hit:
-        with one_at_a_time:  # so that the machine needs room for only one
+        with _ONE_AT_A_TIME:
             return _fill_one(attempt, servers[workload.id], pod)
 
     return hit_each(attempt, hit)

@@ -16,12 +16,12 @@ from sim.verify.drills.dependency import (
     aim_in_turns,
     can_be_scaled_to_zero,
     has_stopped,
-    hold,
     refusing,
     scale,
     stands_alone,
 )
 from sim.verify.drills.drill import Attempt, Drill, Hits
+from sim.verify.drills.holding import hold
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts, Reason
 
@@ -72,6 +72,7 @@ _REFUSAL = Drill(
     suits=_is_needed,
     aim=aim_in_turns,
     inject=_refuse_clients,
+    restarts_targets=False,
     tests_clients=True,
     hits_supplied_servers=True,
 )
@@ -81,6 +82,7 @@ _STOP = replace(
     does="Scales it to 0, for longer than its clients' liveness probes tolerate",
     spares=_must_keep_running,
     inject=lambda attempt: hold(attempt, partial(_scaled_to_zero, attempt.platform), tries_readiness=True),
+    restarts_targets=True,
     writes_per_s=0.0,
 )
 DRILL = replace(_REFUSAL, without_own_nodes=_STOP)

@@ -177,5 +177,6 @@ DRILL = Drill(
     does="Cuts one member off from the others",
     suits=_suits,
     inject=_partition,
+    restarts_targets=False,
     needs_own_nodes=True,
 )

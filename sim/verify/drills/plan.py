@@ -154,6 +154,14 @@ def _must_be_hit_itself(survey: Survey, workload: Workload, drill: Drill, resche
     return bool(survey.needs.get(workload.id)) and drill.tests_clients and not drill.is_rescheduling
 
 
+def plan_for(members: Collection[ObjectId], planned: Sequence[Planned]) -> list[Planned]:
+    """The plan with the targets of one drill group."""
+    return [
+        replace(drill_plan, targets=[target for target in drill_plan.targets if target.workload.id in members])
+        for drill_plan in planned
+    ]
+
+
 def turns_of(
     planned: Sequence[Planned], apart: Collection[ObjectId], shortened: Collection[ObjectId] = ()
 ) -> list[tuple[Drill, list[Target]]]:

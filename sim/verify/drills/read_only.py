@@ -58,6 +58,7 @@ DRILL = Drill(
     suits=_can_be_demoted,
     aim=aim_in_turns,
     inject=_demote,
+    restarts_targets=False,
     tests_clients=True,
     hits_supplied_servers=True,
     writes_per_s=0.0,

@@ -15,9 +15,10 @@ from sim.errors import SimError
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.cluster.view import CONTROLLERS, controller_of, has_ended, is_ready
 from sim.verify.deployment.placement import keep_new_pods_from
-from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods, are_gone, hit_each
+from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods, are_gone, hit_each, usual_node_use
 from sim.verify.drills.survey import READ_PDBS, Survey
 from sim.verify.events.drill_facts import DrillFacts, Reason
 from sim.verify.events.drill_names import ROLLOUT
@@ -53,8 +54,9 @@ def _updates_by_rolling(controller: Object) -> bool:
 
 def _restart(attempt: Attempt) -> Hits:
     platform = attempt.platform
-    if platform.cluster.capabilities.controls_nodes:
-        keep_new_pods_from(platform.cluster, _nodes_that_hold_a_volume(platform, attempt.workloads))
+    if moving := _to_be_moved(attempt):
+        nodes = {pod["spec"]["nodeName"] for workload in moving for pod in platform.view.ready_pods(workload)}
+        keep_new_pods_from(platform.cluster, nodes)
 
     def hit(workload: Workload, pod: Object) -> Hit:
         live = platform.view.controller(workload)
@@ -77,17 +79,20 @@ def _restart(attempt: Attempt) -> Hits:
     return hit_each(attempt, hit)
 
 
-def _nodes_that_hold_a_volume(platform: Deployed, workloads: Sequence[Workload]) -> set[str]:
-    """The nodes of the pods with a PVC that stay until their successor is Ready.
+def _to_be_moved(attempt: Attempt) -> list[Workload]:
+    """The targets with a PVC whose pods stay until their successor is Ready. None where sim cannot taint nodes.
 
-    On such a node the successor would get a ReadWriteOnce volume by luck.
+    On the same node the successor would get a ReadWriteOnce volume by luck.
     """
-    nodes: set[str] = set()
-    for workload in workloads:
-        has_pvc = any(mount.claim for container in workload.containers for mount in container.mounts)
-        if has_pvc and _updates_by_rolling(platform.view.controller(workload)):
-            nodes |= {pod["spec"]["nodeName"] for pod in platform.view.ready_pods(workload)}
-    return nodes
+    platform = attempt.platform
+    if not platform.cluster.capabilities.controls_nodes:
+        return []
+    return [
+        workload
+        for workload in attempt.workloads
+        if any(mount.claim for container in workload.containers for mount in container.mounts)
+        and _updates_by_rolling(platform.view.controller(workload))
+    ]
 
 
 def _restarted_at(pod_or_template: Object) -> str | None:
@@ -101,7 +106,7 @@ def _roll_back(attempt: Attempt, recovered: Collection[ObjectId]) -> None:
     """
     platform, cluster = attempt.platform, attempt.platform.cluster
     undone: dict[ObjectId, Undo] = {}
-    if cluster.capabilities.controls_nodes:
+    if _to_be_moved(attempt):
         keep_new_pods_from(cluster, ())
     undoes_all = not cluster.capabilities.may_change_workloads
     for workload_id, undo in attempt.undos.items():
@@ -183,6 +188,7 @@ DRILL = Drill(
     aim=all_pods,
     inject=_restart,
     restore=_roll_back,
+    node_use=lambda attempt: NodeUse.EXCLUSIVE if _to_be_moved(attempt) else usual_node_use(attempt),
     in_two_turns=True,
     restores_delays=True,
 )

@@ -1,18 +1,14 @@
-"""Runs the drills of a plan, one turn after the other, while ledgers are written and Services get requests."""
+"""Runs the drills of one group, one turn after the other, while ledgers are written and Services get requests."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import ExitStack
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, ExitStack, nullcontext
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 
-from sim.actions.load.pacing import Progress
-from sim.actions.load.writing import Entries, writing
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.shared.consent import Consent
-from sim.checks import operations as ledger_ops
-from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
@@ -26,23 +22,20 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.drills.drill import Attempt, Drill, Target
 from sim.verify.drills.exemptions import effect_on, needs_evidence, reason_to_spare
 from sim.verify.drills.ledgers import Ledgers
+from sim.verify.drills.loads import under_load
 from sim.verify.drills.plan import Planned, turns_of
-from sim.verify.drills.recovery import Recovery, stays_gone, stop_all
+from sim.verify.drills.recovery import Recovery, stays_gone
+from sim.verify.drills.restart_limit import RestartLimit
 from sim.verify.drills.survey import Survey, read_pdbs
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import Reason
 from sim.verify.observers import safeguards
 from sim.verify.observers.attempts import DrillAttempts
-from sim.verify.observers.availability import answering_port, sampling
 from sim.verify.observers.clients import Clients, Watch
-from sim.verify.observers.ledgers import open_ledger
 from sim.verify.observers.persistence import ask_servers
+from sim.verify.options import LiveOptions
 from sim.verify.report.time_spent import Phase
 
-_MIN_BASELINE_ANSWERS = 15
-"""How many answers each workload gives before a disruption."""
-_LOAD_BASELINE_TIMEOUT_S = 60.0
-_REQUEST_BASELINE_TIMEOUT_S = 15.0
 _ROLLBACK_TIMEOUT_S = 45.0
 _PDB_STATUS_TIMEOUT_S = 15.0
 """A PDB's status follows its pods with a delay."""
@@ -96,7 +89,9 @@ class DrillRunner:
     clients: Clients
     running: list[Workload]
     """Those that are still drilled. One that does not recover drops out."""
-    most_error_percent: float
+    restarts: RestartLimit
+    options: LiveOptions
+    _has_drilled: bool = False
 
     def follow(self, planned: Sequence[Planned], attempts: DrillAttempts, after_drill: Callable[[], None]) -> None:
         """Runs each turn that still has a target.
@@ -167,8 +162,15 @@ class DrillRunner:
         if self._needs_safeguards:
             self._drill_in_batches(drill, targets, recorder)
         else:
-            routes = self.clients.routes.all
-            self._attempt(drill, Attempt(self.platform, recorder, targets, check=lambda: None, routes=routes))
+            attempt = Attempt(
+                self.platform,
+                recorder,
+                targets,
+                check=lambda: None,
+                routes=self.clients.routes.all,
+                takes_shortcuts=self.survey.own_nodes and not self.options.complete,
+            )
+            self._attempt(drill, attempt)
 
     def _drill_in_batches(self, drill: Drill, targets: Sequence[Target], recorder: Recorder) -> None:
         """Hits a few targets at a time, only while all is healthy, and stops if the other workloads suffer."""
@@ -181,7 +183,7 @@ class DrillRunner:
             allowed = self._still_allowed(drill, batch)
             hit = {target.workload.id for target in allowed}
             bystanders = [workload for workload in platform.workloads if workload.id not in hit]
-            with safeguards.watching_bystanders(platform, bystanders, self.most_error_percent) as check:
+            with safeguards.watching_bystanders(platform, bystanders, self.options.most_error_percent) as check:
                 self._attempt(drill, Attempt(platform, recorder, allowed, check))
 
     def _still_allowed(self, drill: Drill, targets: Sequence[Target]) -> list[Target]:
@@ -201,15 +203,20 @@ class DrillRunner:
         if not workloads:
             return
         self.platform.say(f"{attempt.recorder.part}: {counted(len(workloads), 'workload')}")
-        attempt.begin(Phase.BASELINE)
-        with (
-            self.clients.watching(attempt.recorder, drill.option, drill.facts, workloads) as watch,
-            attempt.until_judged,
-        ):
-            with watch.disturbing():
-                recovered = self._disturb_and_restore(drill, attempt, watch)
-            attempt.begin(Phase.RECOVERY)
-            watch.await_programs(self.running, {workload.id for workload in workloads} - recovered)
+        with ExitStack() as nodes:
+            attempt.begin(Phase.QUEUED)
+            nodes.enter_context(self.platform.nodes.used(drill.node_use(attempt), attempt.recorder.clock))
+            attempt.begin(Phase.BASELINE)
+            with (
+                self.clients.watching(attempt.recorder, drill.option, drill.facts, workloads) as watch,
+                attempt.until_judged,
+            ):
+                with watch.disturbing():
+                    recovered = self._disturb_and_restore(drill, attempt, watch)
+                nodes.close()  # a program that does not reconnect must not keep other groups waiting
+                attempt.begin(Phase.RECOVERY)
+                watch.await_programs(self.running, {workload.id for workload in workloads} - recovered)
+        self._has_drilled = True
         if not self._needs_safeguards:
             rolled_back = attempt.undos.keys() - recovered
             self._readmit([workload for workload in workloads if workload.id in rolled_back])
@@ -231,10 +238,11 @@ class DrillRunner:
         recovered: set[ObjectId] = set()
         try:
             if drill.prepare:  # for the programs, that is where the fault begins
-                poll(watch.requests.has_baseline, recorder.clock, deadline_s=_REQUEST_BASELINE_TIMEOUT_S)
-                watch.fault_begins()
-                attempt.begin(Phase.STARTING)
-                drill.prepare(attempt)
+                watch.await_baseline()
+                with self._with_cores(drill, attempt):
+                    watch.fault_begins()
+                    attempt.begin(Phase.STARTING)
+                    drill.prepare(attempt)
                 attempt.begin(Phase.BASELINE)
             recovery, causes = self._disturb(drill, attempt, watch)
             for workload in attempt.workloads:
@@ -262,55 +270,30 @@ class DrillRunner:
     def _disturb(self, drill: Drill, attempt: Attempt, watch: Watch) -> tuple[Recovery, dict[ObjectId, Cause]]:
         """Injects the fault under load, and waits. Returns the recovery, and why some workloads have not recovered."""
         platform, workloads = self.platform, attempt.workloads
-        with ExitStack() as load:
-            loads = {workload.id: self._start_load(load, drill, attempt.recorder, workload) for workload in workloads}
-            load.callback(stop_all, loads)
-            self._wait_for_baseline(attempt, watch, [progress for running in loads.values() for progress in running])
+        with under_load(drill, attempt, self.ledgers) as loads:
+            loads.await_baseline(follows_a_recovery=self._has_drilled and attempt.takes_shortcuts)
+            watch.await_baseline()
             attempt.check()
             for workload in workloads:
                 platform.cluster.permit(effect_on(drill, self.survey, workload), workload.namespace)
-            if watch.fault_s is None:
-                watch.fault_begins()
-            attempt.begin(Phase.FAULT)
-            recovery = Recovery(platform, drill.inject(attempt), loads)
-            attempt.begin(Phase.RECOVERY)
-            watch.hit = [workload_id for workload_id, hit in recovery.hits.items() if not hit.refusal]
-            causes = self._wait_for_recovery(drill, attempt, recovery)
+            with self._with_cores(drill, attempt):
+                attempt.begin(Phase.FAULT)
+                if watch.fault_s is None:
+                    watch.fault_begins()
+                recovery = Recovery(platform, drill.inject(attempt), loads.by_workload)
+                watch.hit = [workload_id for workload_id, hit in recovery.hits.items() if not hit.refusal]
+                attempt.begin(Phase.RECOVERY)
+                causes = self._wait_for_recovery(drill, attempt, recovery)
             platform.cluster.raise_if_stopped()
-            _require_measurements(running[0] for running in loads.values())
+            loads.require_measurements()
         return recovery, causes
 
-    def _start_load(self, load: ExitStack, drill: Drill, recorder: Recorder, workload: Workload) -> list[Progress]:
-        """Starts to sample the workload and, if it has a ledger, to write to that. The sampling comes first.
-
-        A ledger's own connection shows whether its server answers; bare connections would only fill its log.
-        """
-        platform = self.platform
-        server = self.ledgers.usable.get(workload.id)
-        port = None if server else answering_port(platform, workload)
-        running = [load.enter_context(sampling(platform, recorder, workload, port))]
-        if server is not None and drill.writes_per_s:
-            name = self.ledgers.name(server, recorder.part)
-            entries = Entries(ledger_ops.WRITE, str(workload.id), name, drill.writes_per_s)
-            running.append(load.enter_context(writing(recorder, entries, lambda: open_ledger(platform, server, name))))
-        return running
-
-    def _wait_for_baseline(self, attempt: Attempt, watch: Watch, loads: Sequence[Progress]) -> None:
-        def has_baseline() -> bool:
-            self.platform.cluster.raise_if_stopped()
-            return all(len(progress.confirmed_sent_s) >= _MIN_BASELINE_ANSWERS for progress in loads)
-
-        poll(has_baseline, attempt.recorder.clock, deadline_s=_LOAD_BASELINE_TIMEOUT_S)
-        poll(watch.requests.has_baseline, attempt.recorder.clock, deadline_s=_REQUEST_BASELINE_TIMEOUT_S)
+    def _with_cores(self, drill: Drill, attempt: Attempt) -> AbstractContextManager[None]:
+        attempt.begin(Phase.QUEUED)
+        return self.restarts.admitted() if drill.restarts_targets else nullcontext()
 
     def _wait_for_recovery(self, drill: Drill, attempt: Attempt, recovery: Recovery) -> dict[ObjectId, Cause]:
         """Returns the causes of the workloads that do not recover."""
         causes = {workload_id: hit.gave_up for workload_id, hit in recovery.hits.items() if hit.gave_up}
         awaited = [workload for workload in attempt.workloads if workload.id not in causes]
         return causes | self.platform.wait_for(awaited, recovery.is_done, drill.name, attempt.check, goal="to recover")
-
-
-def _require_measurements(samplers: Iterable[Progress]) -> None:
-    for sampler in samplers:
-        if sampler.failure:
-            raise RigError(f"Stopped: sim's own measurements have failed. {sampler.failure}")

@@ -15,6 +15,7 @@ from sim.backends.kubernetes.resources import Object, name_of
 from sim.errors import RigError
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.drills.dependency import run_in_network
+from sim.verify.observers.sockets import address_and_port
 
 _LIST = ("ss", "--no-header", "--tcp", "--numeric", "state", "established")
 _CLOSE = ("ss", "--kill", "--no-header", "--tcp", "--numeric", "state", "connected")
@@ -34,13 +35,13 @@ def connections_to(platform: Deployed, pods: Iterable[Object], ports: Collection
 
 
 def _parse(listing: str, ports: Collection[int]) -> Iterable[Connection]:
-    """Reads the lines of ``ss``. A server that listens on IPv6 too has peers such as ``[::ffff:10.0.0.7]:4321``."""
+    """Reads the lines of ``ss``."""
     for line in listing.splitlines():
         with suppress(ValueError):
             _received, _unsent, local, peer = line.split()
-            address, _, port = peer.rpartition(":")
+            address, port = address_and_port(peer)
             if int(local.rpartition(":")[2]) in ports:
-                yield Connection(address.strip("[]").removeprefix("::ffff:"), int(port))
+                yield Connection(address, int(port))
 
 
 def close_at_server(platform: Deployed, pods: Iterable[Object], connections: Collection[Connection]) -> None:

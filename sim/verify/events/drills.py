@@ -131,6 +131,11 @@ class AttemptEnd(Event):
     number: int
     began_s: float
 
+    @property
+    def turn_key(self) -> tuple[int, int]:
+        """Each drill group numbers its own turns."""
+        return self.drill_group, self.turn
+
 
 @dataclass(frozen=True, kw_only=True)
 class Held(Event):
@@ -141,6 +146,8 @@ class Held(Event):
     held_s: float
     clients: Mapping[str, Mapping[str, float]]
     """Each client → its containers with a liveness probe → the seconds that the probe needs to act."""
+    kept_passing: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """Each client → its containers whose probe had only succeeded, so that the fault has ended before that time."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -18,6 +18,12 @@ from sim.history import Observation, Outcome
 
 _IsRecorded = Callable[[Observation], bool]
 _INLINE = "inline"
+DRILL_GROUP = "drill_group"
+
+
+def drill_group_of(observation: Observation) -> int:
+    """See :attr:`Event.drill_group`."""
+    return int(observation.detail.get(DRILL_GROUP, 0))
 
 
 def inline_if(key: str) -> Mapping[str, _IsRecorded]:
@@ -52,6 +58,8 @@ class Event:
     target: str
     """An object of the manifests, as ``ObjectId`` prints it; empty if it is about none."""
     outcome: Outcome
+    drill_group: int = 0
+    """Which of the groups that were drilled side by side has recorded it, from 1; otherwise 0."""
 
     @property
     def is_ok(self) -> bool:

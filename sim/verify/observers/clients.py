@@ -9,6 +9,7 @@ from dataclasses import asdict, dataclass, field
 from sim.history import Outcome
 from sim.manifests.discover.dependencies import dependencies, is_program, may_serve
 from sim.manifests.discover.model import Workload
+from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
@@ -31,6 +32,8 @@ from sim.verify.observers.server_contents import watch_contents
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
 from sim.verify.observers.workers import Workers, watch_workers
 from sim.verify.options import LiveOptions
+
+_BASELINE_TIMEOUT_S = 15.0
 
 Needs = Mapping[ObjectId, Collection[ObjectId]]
 """Of each program: the workloads that it connects to."""
@@ -76,6 +79,9 @@ class Watch:
             for observer in self.observers:
                 stack.enter_context(observer.during(self.turn))
             yield
+
+    def await_baseline(self) -> None:
+        poll(self.requests.has_baseline, self.turn.recorder.clock, deadline_s=_BASELINE_TIMEOUT_S)
 
     def fault_begins(self) -> None:
         for observer in self.observers:
@@ -138,19 +144,23 @@ class Clients:
             )
 
 
-@contextmanager
-def observing(
-    platform: Deployed, recorder: Recorder, options: LiveOptions, needs: Needs, journeys: TurnObserver
-) -> Iterator[Clients]:
-    """Finds the routes, and records pod changes for all of step 5. Raises RigError when the relay fails."""
+def explore(platform: Deployed, recorder: Recorder, options: LiveOptions, needs: Needs) -> Routes:
+    """Records what the programs need, finds their routes and drafts journeys. Raises RigError when the relay fails."""
     for program, needed in needs.items():
         recorder.record(ops.DEPENDS, str(program), Outcome.OK, on=list(map(str, needed)))
+    routes = find_routes(platform, recorder, options)
+    if not options.journeys:
+        draft_journeys(platform, recorder, options, needs)
+    return routes
+
+
+@contextmanager
+def observing(platform: Deployed, needs: Needs, routes: Routes, journeys: TurnObserver) -> Iterator[Clients]:
+    """Finds the workers, and records pod changes during all drills of these workloads."""
+    recorder = platform.recorder.of(ops.SURVIVES)
     changes = PodChanges(platform, recorder)
     changes.start()
     try:
-        routes = find_routes(platform, recorder, options)
-        if not options.journeys:
-            draft_journeys(platform, recorder, options, needs)
         workers = watch_workers(platform, recorder, needs)
         observers: list[TurnObserver] = [watch_contents(platform, recorder), workers]
         if platform.cluster.capabilities.controls_nodes:

@@ -57,6 +57,12 @@ class Routes:
 
     all: Sequence[Route] = ()
     queueing: Collection[Route] = ()
+    share: float = 1.0
+    """Of the limits on sim's clients and requests. Drill groups divide them by their number of ports."""
+
+    def leading_to(self, workloads: Sequence[Workload]) -> Routes:
+        own = [route for route in self.all if any(map(route.leads_to, workloads))]
+        return Routes(own, self.queueing, len(_by_port(own)) / len(_by_port(self.all))) if own else Routes()
 
 
 def find_routes(platform: Deployed, recorder: Recorder, options: LiveOptions) -> Routes:
@@ -230,9 +236,9 @@ def _plan(platform: Deployed, routes: Routes, replaced: Collection[Workload]) ->
     """The clients of a drill, each with its routes. Their requests are spread evenly over time."""
     groups = _by_port(routes.all)
     wanted = [(group, False) for group in groups] + [(group[::-1], True) for group in groups]
-    room = max(0, _MAX_CLIENTS - len(wanted))
+    room = max(0, round(_MAX_CLIENTS * routes.share) - len(wanted))
     wanted += _extra_clients(groups, routes.queueing, replaced)[:room]
-    every_s = max(_REQUEST_INTERVAL_S, len(wanted) / MAX_REQUESTS_PER_S)
+    every_s = max(_REQUEST_INTERVAL_S, len(wanted) / (MAX_REQUESTS_PER_S * routes.share))
     plan = []
     for number, (group, keeps_alive) in enumerate(wanted):
         paced = replace(_client(platform, group), every_s=every_s, count=int(_MAX_CLIENT_DURATION_S / every_s))

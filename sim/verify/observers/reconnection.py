@@ -15,6 +15,7 @@ from sim.manifests.discover.probes import tolerated_s
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
+from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.cluster.view import is_ready, is_running, run_of
 from sim.verify.events import operations as ops
 from sim.verify.observers.duties import Absent
@@ -190,15 +191,17 @@ class Reconnecting:
 def replace_pods(platform: Deployed, programs: Sequence[Workload], pods: Sequence[Object]) -> list[Workload]:
     """Deletes these pods of the programs, and returns the programs that are Ready with their new ones."""
     view, old_uids = platform.view, set(map(uid_of, pods))
-    for pod in pods:
-        with suppress(Refused):  # it has just been replaced
-            options = {"gracePeriodSeconds": 1, "preconditions": {"uid": uid_of(pod)}}
-            platform.cluster.api.delete(PODS, namespace_of(pod), name_of(pod), options)
 
     def is_replaced(workload: Workload) -> bool:
         return view.is_complete(workload) and old_uids.isdisjoint(map(uid_of, view.pods(workload)))
 
-    unready = platform.wait_for(programs, is_replaced, "restarting")
+    # During another group's drain, they would leave the node at which their own drain aims.
+    with platform.nodes.used(NodeUse.UNCHANGED if pods else NodeUse.ANY, platform.recorder.clock):
+        for pod in pods:
+            with suppress(Refused):  # it has just been replaced
+                options = {"gracePeriodSeconds": 1, "preconditions": {"uid": uid_of(pod)}}
+                platform.cluster.api.delete(PODS, namespace_of(pod), name_of(pod), options)
+        unready = platform.wait_for(programs, is_replaced, "restarting")
     return [program for program in programs if program.id not in unready]
 
 

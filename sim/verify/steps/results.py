@@ -2,25 +2,34 @@
 
 from __future__ import annotations
 
+import math
 import traceback
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import replace
 from functools import partial
 
 from sim.errors import SimError
 from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.verify.checks.judge import judge_step
 from sim.verify.context import Verification
+from sim.verify.events.event import drill_group_of
 
 StepFunction = Callable[[Verification], Iterable[Result]]
 
 
-def tell_so_far(step: Step, context: Verification) -> None:
+def tell_so_far(step: Step, context: Verification, until_s: Mapping[int, float] | None = None) -> None:
     """Passes on what a live step has found so far, since it takes minutes."""
-    context.hooks.on_results(step, results_of(step, context, partial(judged_so_far, step)))
+    context.hooks.on_results(step, results_of(step, context, partial(judged_so_far, step, until_s=until_s)))
 
 
-def judged_so_far(step: Step, context: Verification) -> Iterable[Result]:
-    return judged(step, context, finished=False)
+def judged_so_far(step: Step, context: Verification, until_s: Mapping[int, float] | None = None) -> Iterable[Result]:
+    """``until_s``: the drill groups that count, and up to when. A turn in progress would be judged on half of it."""
+    if context.state.evidence is None:
+        return ()
+    evidence = context.state.evidence()
+    ends_s = {0: math.inf, **(until_s or {})}
+    settled = [seen for seen in evidence.observations if seen.t_s <= ends_s.get(drill_group_of(seen), -math.inf)]
+    return judge_step(step, context.steps, replace(evidence, observations=settled), finished=False)
 
 
 def judged(step: Step, context: Verification, *, finished: bool) -> Iterable[Result]:

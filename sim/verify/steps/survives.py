@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+import math
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -20,18 +21,30 @@ from sim.verify.cluster.recorder import outcome_of
 from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.drills.drill import Drill
+from sim.verify.drills.groups import Grouping
 from sim.verify.drills.ledgers import keeping_ledgers
-from sim.verify.drills.plan import Planned, allowed_drills, keep_one_per_shape, plan, servers_hit, with_evidence
+from sim.verify.drills.plan import (
+    Planned,
+    allowed_drills,
+    keep_one_per_shape,
+    plan,
+    plan_for,
+    servers_hit,
+    with_evidence,
+)
+from sim.verify.drills.restart_limit import RestartLimit
 from sim.verify.drills.runner import DrillRunner, record_spared, take_survey, with_answers
 from sim.verify.drills.shapes import representatives
+from sim.verify.drills.side_by_side import SideBySide
 from sim.verify.drills.survey import Survey
 from sim.verify.drills.table import chosen_drills, permissions_of
 from sim.verify.events import operations as ops
 from sim.verify.observers import safeguards
 from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.observers.availability import answering_port
-from sim.verify.observers.clients import needs_of, observing
+from sim.verify.observers.clients import explore, needs_of, observing
 from sim.verify.observers.journeys.observer import Journeys, tried_journeys
+from sim.verify.report.time_spent import Phase
 from sim.verify.steps.results import judged_so_far, tell_so_far
 
 Representatives = Mapping[ObjectId, ObjectId]
@@ -48,11 +61,14 @@ def survives(context: Verification) -> None:
         safeguards.require_health(platform)
     running = still_running(platform)
     recorder = platform.recorder.of(ops.SURVIVES)
+    grouping = Grouping.predict(platform)
     with tried_journeys(platform, recorder, options.journeys, context.state.secrets) as journeys:
-        _run_drills(context, platform, running, journeys)
+        _run_drills(context, platform, running, journeys, grouping)
 
 
-def _run_drills(context: Verification, platform: Deployed, running: list[Workload], journeys: Journeys) -> None:
+def _run_drills(
+    context: Verification, platform: Deployed, running: list[Workload], journeys: Journeys, grouping: Grouping
+) -> None:
     options, capabilities = context.options, platform.cluster.capabilities
     recorder = platform.recorder.of(ops.SURVIVES)
     drills = allowed_drills(chosen_drills(options.drills), options.consent, own_nodes=capabilities.controls_nodes)
@@ -77,17 +93,32 @@ def _run_drills(context: Verification, platform: Deployed, running: list[Workloa
         ledgers.try_all(recorder, servers)
         if not _hit_by(planned):
             return
-        with observing(platform, recorder, options, survey.needs, journeys) as clients:
-            runner = DrillRunner(
-                platform=platform,
-                survey=survey,
-                ledgers=ledgers,
-                clients=clients,
-                running=running,
-                most_error_percent=options.most_error_percent,
-            )
-            attempts = DrillAttempts(platform, partial(judged_so_far, Step.SURVIVES, context))
-            runner.follow(planned, attempts, after_drill=partial(tell_so_far, Step.SURVIVES, context))
+        routes = explore(platform, recorder, options, survey.needs)
+        restarts = RestartLimit(platform.cluster.host, recorder.clock)
+
+        def drill(group: Deployed, after_turn: Callable[[], None]) -> None:
+            group.stopwatch.begin(Phase.CHECKING, "the servers' clients")
+            own_routes, own_journeys = routes.leading_to(group.workloads), journeys.hand_over_to(group)
+            with observing(group, survey.needs, own_routes, own_journeys) as clients:
+                runner = DrillRunner(
+                    platform=group,
+                    survey=survey,
+                    ledgers=ledgers,
+                    clients=clients,
+                    restarts=restarts,
+                    running=[workload for workload in running if workload.id in group.provided],
+                    options=options,
+                )
+                own_results = partial(judged_so_far, Step.SURVIVES, context, {group.recorder.drill_group: math.inf})
+                runner.follow(plan_for(group.provided, planned), DrillAttempts(group, own_results), after_turn)
+
+        groups = grouping.observed(path.workloads for path in journeys.paths)
+        tell = partial(tell_so_far, Step.SURVIVES, context)
+        if len(groups) > 1:
+            SideBySide(platform, drill, tell).run(groups)
+        else:
+            drill(platform, tell)
+        platform.stopwatch.begin(Phase.CHECKING, "the drills' results")
 
 
 def still_running(platform: Deployed) -> list[Workload]:

@@ -13,6 +13,7 @@ from sim.result import Result
 from sim.verdict import Status
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import AttemptEnd
+from sim.verify.events.event import drill_group_of
 
 _ORDINALS = {2: "second", 3: "third"}
 _OTHER_PARTS = frozenset({ops.STARTS, ops.ISOLATED, ops.FAST, ops.UPGRADE})
@@ -45,9 +46,9 @@ def judge_all_attempts(
     last = _last_finished(observations)
     results = list(judge(_keep_attempts(observations, last.values())))
     for attempt in reversed(AttemptEnd.all_in(observations)):
-        if not attempt.is_ok or attempt == last[attempt.turn]:
+        if not attempt.is_ok or attempt == last[attempt.turn_key]:
             continue
-        of_other_turns = [final for final in last.values() if final.turn != attempt.turn]
+        of_other_turns = [final for final in last.values() if final.turn_key != attempt.turn_key]
         without_it = list(judge(_keep_attempts(observations, of_other_turns)))
         for result in judge(_keep_attempts(observations, [*of_other_turns, attempt])):
             is_failed_or_undecided = result.status is Status.FAIL or result.shortage
@@ -78,9 +79,9 @@ def _add_earlier(results: list[Result], earlier: Result, label: str) -> None:
         results[index] = replace(earlier, evidence=(*earlier.evidence, f"in {label}; the last gave: {later.message}"))
 
 
-def _last_finished(observations: Sequence[Observation]) -> dict[int, AttemptEnd]:
-    """The last finished attempt of each turn that was repeated, by the turn's number."""
-    return {attempt.turn: attempt for attempt in AttemptEnd.all_in(observations) if attempt.is_ok}
+def _last_finished(observations: Sequence[Observation]) -> dict[tuple[int, int], AttemptEnd]:
+    """The last finished attempt of each turn that was repeated."""
+    return {attempt.turn_key: attempt for attempt in AttemptEnd.all_in(observations) if attempt.is_ok}
 
 
 def _keep_attempts(observations: Sequence[Observation], chosen: Collection[AttemptEnd]) -> list[Observation]:
@@ -100,4 +101,5 @@ def _keep_attempts(observations: Sequence[Observation], chosen: Collection[Attem
 
 def _belongs_to(observation: Observation, attempt: AttemptEnd) -> bool:
     is_in_its_part = observation.scenario == part_of(attempt.drill, attempt.number)
-    return is_in_its_part and attempt.began_s <= observation.t_s <= attempt.t_s
+    is_in_its_time = attempt.began_s <= observation.t_s <= attempt.t_s
+    return is_in_its_part and is_in_its_time and drill_group_of(observation) == attempt.drill_group

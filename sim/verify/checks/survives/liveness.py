@@ -34,6 +34,12 @@ class _Exposure:
     def acts_after_s(self) -> float:
         return self.outage.clients[self.program][self.container]
 
+    @property
+    def was_too_short(self) -> bool:
+        """Whether the probe has neither had the time to act, nor been seen to succeed."""
+        kept_passing = self.container in self.outage.kept_passing.get(self.program, ())
+        return self.acts_after_s > self.outage.held_s and not kept_passing
+
     def failures(self) -> list[LivenessFailure]:
         """The probe's failures since the fault began."""
         return [failure for failure in self._all_failures() if failure.t_s >= self.turn.fault_s]
@@ -132,7 +138,7 @@ def _which_pods(killed: int, wanted: int) -> str:
 
 
 def _judge_not_restarted(program: str, exposures: Sequence[_Exposure], details: Details, subjects: Subjects) -> Result:
-    if too_short := [exposure for exposure in exposures if exposure.acts_after_s > exposure.outage.held_s]:
+    if too_short := [exposure for exposure in exposures if exposure.was_too_short]:
         acts_after_s = too_short[0].acts_after_s
         message = f"Its liveness probe acts only after {acts_after_s:.0f} s, which is longer than sim holds a fault."
         return _RULE.unknown(program, message, **details | NOT_CHECKED)

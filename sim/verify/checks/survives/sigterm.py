@@ -70,7 +70,8 @@ def _excusing_shortage(kills: Sequence[ContainerStop], stops: int, observations:
 
 
 def _shortage_around(kill: ContainerStop, turn_ends: Sequence[TurnEnd]) -> str:
-    return next((shortage_in(end) for end in turn_ends if end.t_s >= kill.t_s), "")
+    own = (end for end in turn_ends if end.drill_group == kill.drill_group)
+    return next((shortage_in(end) for end in own if end.t_s >= kill.t_s), "")
 
 
 def _were_reported_late(kills: Sequence[ContainerStop], observations: Sequence[Observation]) -> bool:

@@ -15,7 +15,7 @@ from sim.verify.events import operations as ops
 from sim.verify.events.clients import Depends, Request
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drills import Held, TurnEnd
-from sim.verify.events.event import Event
+from sim.verify.events.event import Event, drill_group_of
 from sim.verify.events.pods import Change, PodChange
 
 _OF_CLIENTS = frozenset(
@@ -75,18 +75,18 @@ class Turn:
 
 
 def turns_in(observations: Sequence[Observation], inventory: Inventory) -> list[Turn]:
-    """The turns, in their order. One that was broken off is left out."""
+    """The turns, in the order of their ends. One that was broken off is left out."""
     services = services_by_workload(inventory)
     turns = []
-    pending: dict[tuple[str, str], list[Observation]] = defaultdict(list)
+    by_group: dict[int, dict[tuple[str, str], list[Observation]]] = defaultdict(lambda: defaultdict(list))
     for observation in observations:
         if observation.op in _OF_CLIENTS:
-            pending[observation.op, observation.target].append(observation)
+            by_group[drill_group_of(observation)][observation.op, observation.target].append(observation)
         elif observation.op == ops.TURN:
             end = TurnEnd.from_observation(observation)
+            pending = by_group.pop(end.drill_group, {})
             during = {key: _observations_since(end.began_s, earlier) for key, earlier in pending.items()}
             turns.append(Turn(end, during, services))
-            pending.clear()
     return turns
 
 

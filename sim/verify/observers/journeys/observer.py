@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any, TypeVar
 
@@ -80,6 +80,13 @@ class Journeys(TurnObserver):
     @property
     def paths(self) -> list[JourneyPath]:
         return [running.path for running in self._running]
+
+    def hand_over_to(self, group: Deployed) -> Journeys:
+        """The journeys of one drill group, which from now on wait and report through it."""
+        own = [running for running in self._running if not running.path.entries.isdisjoint(group.provided)]
+        for running in own:
+            running.site.move_to(group, running.path)
+        return replace(self, platform=group, _running=own)
 
     def try_all(self, journeys: Sequence[Journey], recorder: Recorder) -> None:
         """Tries each journey, and records whether it is used."""

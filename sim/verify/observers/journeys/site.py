@@ -191,7 +191,7 @@ class ClusterSite:
         return [server for server in platform.servers_in(workload) if not why_not_written(platform, server)]
 
     def pause(self, duration_s: float) -> float:
-        self.interrupted.wait(duration_s)
+        self.clock.sleep_s(duration_s)
         self._raise_if_stopped()
         return self.platform.patience()
 

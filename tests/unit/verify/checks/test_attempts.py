@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 import pytest
 
-from sim.history import Observation, only
+from sim.history import ATTEMPT_MARK, Observation, only
 from sim.result import Result
 from sim.support.contention import Contention, Period
 from sim.verdict import Status
@@ -147,3 +148,21 @@ def test_a_load_test_is_repeated_until_an_attempt_decides(attempts: list[tuple[f
     (result,) = judge_fast([seen(ops.HTTP_LOAD, SERVICE, **figures)], SHOP)
     assert (result.status, left) == (status, [])
     assert sum(line.startswith("attempt ") for line in result.evidence) == len(emptied) == len(attempts) - 1
+
+
+def _in_group(number: int, *lines: Observation) -> list[Observation]:
+    return [replace(line, scenario="rollout", detail={**line.detail, "drill_group": number}) for line in lines]
+
+
+@pytest.mark.parametrize(("requests", "status"), [(_IS_CUT, Status.FAIL), (_WELL, Status.PASS)])
+def test_another_groups_turn_and_its_repetition_take_no_evidence_away(requests, status) -> None:
+    *during, end = _in_group(1, *turn(pod("ending", 10, pre_stop=True), *requests))
+    attempt = partial(seen, ATTEMPT_MARK, "", drill="rollout", turn=1)
+    of_another = _in_group(
+        2,
+        replace(seen(ops.TURN, "", hit=[]), t_s=20),
+        replace(attempt(number=1, began_s=0.0), t_s=20),
+        replace(attempt(number=2, began_s=20.0), t_s=25),
+    )
+    results = judge_dropped(last_attempts([*during, *of_another, end]), SHOP)
+    assert [result.status for result in results if result.rule.name == "requests-dropped"] == [status]

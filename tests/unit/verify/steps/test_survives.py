@@ -15,6 +15,7 @@ from sim.verify.drills.plan import Planned
 from sim.verify.drills.runner import DrillRunner
 from sim.verify.drills.survey import Survey
 from sim.verify.events import operations as ops
+from sim.verify.options import LiveOptions
 from sim.verify.steps.survives import notes_on_shapes, still_running
 from tests.unit.samples.verify_cluster_sample import Sample, pod_of
 from tests.unit.samples.verify_live_sample import deployment, inventory_of, subject
@@ -65,7 +66,8 @@ def test_drills_are_counted_without_gaps_and_keep_their_turns_in_the_history():
         ledgers=Mock(),
         clients=Mock(),
         running=[workloads["web"]],
-        most_error_percent=100.0,
+        restarts=Mock(),
+        options=LiveOptions(),
     )
     attempts = Mock()
 

@@ -59,7 +59,8 @@ def _turns_of(
     ends = TurnEnd.all_in(observations)
     for balance in balances_of(JourneyWrite.all_in(history), JourneyCounted.all_in(history), tried_s=journey.t_s):
         count = balance.count
-        hit = next((end.hit for end in ends if end.part == count.part and end.t_s >= count.t_s), count.hit)
+        own = (end for end in ends if (end.part, end.drill_group) == (count.part, count.drill_group))
+        hit = next((end.hit for end in own if end.t_s >= count.t_s), count.hit)
         lossy = _servers_that_lost_writes(hit, count.part, observations, subjects) if balance.lost else []
         if hit:
             yield _Turn(balance, Suspects(journey, hit, lossy, subjects))

@@ -1,0 +1,86 @@
+"""Whether the clients' liveness probes have shown what they do during a fault, by the kubelets' own counters."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+
+from sim.backends.kubernetes.resources import NODES, Object, uid_of
+from sim.errors import SimError
+from sim.servers.exposition import samples
+from sim.topology.object_id import ObjectId
+from sim.verify.cluster.deployed import Deployed
+
+_COUNTER = "prober_probe_total"
+_Counts = Counter[tuple[str, str, bool]]
+"""By a pod's UID, its container, and whether the probe has succeeded."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Probe:
+    """The liveness probe of one container in all ``pods``. Its times count from the beginning of the fault.
+
+    To restart the container within ``fault_s``, it must have failed for the first time by ``first_failure_s``.
+    """
+
+    client: ObjectId
+    container: str
+    pods: Sequence[Object]
+    fault_s: float
+    first_failure_s: float
+
+
+@dataclass(slots=True)
+class LivenessWatch:
+    """Events would not do: the kubelet drops some, and has none for a probe that succeeds."""
+
+    platform: Deployed
+    probes: Sequence[Probe]
+    _at_first: _Counts | None = None
+    _passing: list[Probe] = field(default_factory=list)
+
+    def start(self) -> None:
+        """Without this, or without the counters, each probe gets its whole time."""
+        self._at_first = self._read_counters(self.probes)
+
+    def have_answered(self, held_s: float) -> bool:
+        """Whether each probe has had its time, or has only succeeded for so long that it could no longer act in it."""
+        undecided = [probe for probe in self.probes if held_s < probe.fault_s]
+        if not undecided:
+            return True
+        if self._at_first is None or any(held_s < probe.first_failure_s for probe in undecided):
+            return False
+        since = (self._read_counters(undecided) or Counter()) - self._at_first
+        if all(_has_only_succeeded(probe, since) for probe in undecided):
+            self._passing = undecided
+        return bool(self._passing)
+
+    def kept_passing(self) -> Mapping[str, Sequence[str]]:
+        """By client, the containers for which the fault has ended early."""
+        containers = defaultdict(list)
+        for probe in self._passing:
+            containers[str(probe.client)].append(probe.container)
+        return dict(containers)
+
+    def _read_counters(self, probes: Iterable[Probe]) -> _Counts | None:
+        """None if a kubelet does not answer."""
+        counts: _Counts = Counter()
+        for node in {pod["spec"]["nodeName"] for probe in probes for pod in probe.pods}:
+            try:
+                page = self.platform.cluster.api.request("GET", NODES.path("", node, "proxy/metrics/probes")).text
+            except SimError:
+                return None
+            for sample in samples(page, _COUNTER):
+                labels = sample.labels
+                if labels["probe_type"] == "Liveness":
+                    counts[labels["pod_uid"], labels["container"], labels["result"] == "successful"] += int(
+                        sample.value
+                    )
+        return counts
+
+
+def _has_only_succeeded(probe: Probe, counts: _Counts) -> bool:
+    uids = list(map(uid_of, probe.pods))
+    has_failed = any(counts[uid, probe.container, False] for uid in uids)
+    return bool(uids) and not has_failed and all(counts[uid, probe.container, True] for uid in uids)

@@ -1,0 +1,64 @@
+"""Which workloads talk to each other, as the kernel tells: an image may have a host that no manifest names."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import NamedTuple
+
+from sim.backends.kubernetes.resources import Object, name_of
+from sim.errors import RigError
+from sim.topology.object_id import ObjectId
+from sim.verify.cluster.deployed import Deployed
+
+_LIST = ("ss", "--no-header", "--tcp", "--numeric", "state", "connected")
+"""With those in TIME-WAIT, in which one end of a closed connection stays for a minute."""
+_MAX_PARALLEL_PODS = 4
+
+
+class Socket(NamedTuple):
+    owner: ObjectId
+    local: str
+    peer: str
+    is_open: bool
+
+
+def list_sockets(platform: Deployed) -> set[Socket]:
+    """The TCP sockets of all Ready pods, on sim's own nodes. Raises RigError."""
+
+    def sockets_of(owner: ObjectId, pod: Object) -> list[Socket]:
+        code, listing = platform.cluster.in_network(pod, _LIST)
+        if code:
+            raise RigError(f"The sockets of {name_of(pod)} could not be listed.", evidence=listing[-300:])
+        rows = (row for row in map(str.split, listing.splitlines()) if len(row) == 5)
+        return [Socket(owner, local, peer, is_open=state == "ESTAB") for state, _, _, local, peer in rows]
+
+    with ThreadPoolExecutor(_MAX_PARALLEL_PODS) as pool:
+        listings = [
+            pool.submit(sockets_of, workload.id, pod)
+            for workload in platform.workloads
+            for pod in platform.view.ready_pods(workload)
+        ]
+    return {socket for listing in listings for socket in listing.result()}
+
+
+def peers_since(platform: Deployed, earlier: Collection[Socket]) -> Iterator[set[ObjectId]]:
+    """The workloads at the ends of each connection. Raises RigError.
+
+    One that was already closed ``earlier`` does not count: step 4 has connected every pod to every other.
+    """
+    behind: dict[str, set[ObjectId]] = {}
+    for service in platform.inventory.services:
+        behind[platform.view.address_of(service)] = {workload.id for workload in service.workloads}
+    for workload in platform.workloads:
+        for pod in platform.view.ready_pods(workload):
+            behind.setdefault(pod["status"]["podIP"], set()).add(workload.id)
+    closed = {socket for socket in earlier if not socket.is_open}
+    for socket in list_sockets(platform).union(earlier) - closed:
+        yield {socket.owner, *behind.get(address_and_port(socket.peer)[0], ())}
+
+
+def address_and_port(end: str) -> tuple[str, str]:
+    """Splits what ``ss`` prints. A server that listens on IPv6 too has peers such as ``[::ffff:10.0.0.7]:4321``."""
+    address, _, port = end.rpartition(":")
+    return address.strip("[]").removeprefix("::ffff:"), port
