@@ -212,9 +212,13 @@ def parts(session: nox.Session) -> None:
 
 @nox.session
 def durations(session: nox.Session) -> None:
-    """Updates the long tests' recorded durations from this clone's results."""
+    """Updates the long tests' recorded durations from this clone's results.
+
+    ``-- FOLDER…`` updates the scenarios' measured durations instead, from folders of ``sim run``.
+    """
     _install(session)
-    session.run("python", "-m", "tests.integration", "durations")
+    module = "tests.recordings" if session.posargs else "tests.integration"
+    session.run("python", "-m", module, "durations", *session.posargs)
 
 
 @nox.session

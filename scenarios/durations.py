@@ -1,24 +1,11 @@
-"""About how long the scenarios take on two cores that state no duration themselves. ``--shard`` splits by these."""
+"""Estimates on two cores for scenarios that state no duration. A measured one (``sim.run.durations``) counts first."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
 from fnmatch import fnmatchcase
 
 from sim.scenario import Scenario
-
-_FROM_RUNS_S = {
-    "isolation/edges": 13,
-    "isolation/broker-resources": 12,
-    "isolation/tokens-roles": 7,
-    "platform/last-items": 22,
-    "platform/gateway-errors": 8,
-    "throughput/broker": 23,
-    "throughput/mysql": 23,
-    "throughput/object-store": 33,
-    "throughput/redis": 37,
-}
 
 _ESTIMATED_S = {
     "isolation/*-under-policies": 15,
@@ -43,11 +30,9 @@ _ESTIMATED_S = {
 }
 """From their segments, their waits and what they restart. The first pattern that matches counts."""
 
-_DURATIONS_S: Mapping[str, int] = _FROM_RUNS_S | _ESTIMATED_S
-
 
 def with_duration(scenario: Scenario) -> Scenario:
     if scenario.expected_duration_s:
         return scenario
-    found_s = next((seconds for pattern, seconds in _DURATIONS_S.items() if fnmatchcase(scenario.name, pattern)), 0)
+    found_s = next((seconds for pattern, seconds in _ESTIMATED_S.items() if fnmatchcase(scenario.name, pattern)), 0)
     return replace(scenario, expected_duration_s=float(found_s)) if found_s else scenario

@@ -155,7 +155,7 @@ class Scenario:
     ``product_claim`` marks a claim about the product itself, which a stand-in cannot prove; ``essential`` scenarios are
     part of the short verification; ``source`` cites what the claim is based on beside the documentation. An
     ``exclusive`` scenario also measures the machine and must run alone on it. ``expected_duration_s`` is given for
-    drills and long scenarios: parallel stacks start the longest first, and ``--shard`` splits by it.
+    drills and long scenarios: unless sim has a measured duration, ``--jobs`` and ``--shard`` plan with it.
 
     ``needs_reset_after``: the scenario leaves data such as orders behind, so a stack that belongs to the run is reset
     before the next one. ``tolerates_load``: it mostly waits and has no tight time limit, so it may begin on one stack

@@ -8,12 +8,13 @@ from dataclasses import dataclass, field, replace
 from sim.backends.preparing import StackOptions, complete_plan
 from sim.errors import BadInput, RigError
 from sim.record import LeftOut
+from sim.run.durations import expected_s
 from sim.run.execution import Keep
 from sim.run.lanes import Step, steps_of
 from sim.run.placement import Assigned, Place
 from sim.run.policy_options import check_policies
 from sim.run.selection import needed_kinds
-from sim.run.sizing import expected_s, side_groups
+from sim.run.sizing import side_groups
 from sim.scenario import Scenario
 from sim.topology.plan.model import Plan, ServerKind
 

@@ -1,7 +1,7 @@
 """Splits the scenarios of a run into shards of about the same duration, one for each machine.
 
-Every machine computes the split by itself, so it follows only from the topology and from what the scenarios declare:
-never from earlier runs, the cores, or what a machine can do.
+Every machine computes the split by itself, so it follows only from the topology and the packaged durations:
+never from a machine's own runs, its cores, or what it can do.
 """
 
 from __future__ import annotations
@@ -14,19 +14,16 @@ from typing import NamedTuple, Self
 
 from sim.errors import BadInput
 from sim.record import Shard
+from sim.run.durations import START_S, cost_s
 from sim.run.placement import promised
-from sim.run.sizing import expected_s
 from sim.scenario import Scenario
 from sim.topology.model import Topology
 
 MOST_SHARDS = 256
 """The largest matrix of GitHub Actions."""
 
-_START_S = {"": 80, "bare": 30, "platform": 160}
-"""About what the start of a stack takes on two cores, by the cluster that its scenarios need."""
-_RESET_S = 5
-_IN_A_LANE_S = 1
-"""What a short scenario adds to a run while those of other lanes run beside it."""
+_MS_PER_S = 1000
+"""The split adds whole milliseconds, because sums of floats differ between versions of Python."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +58,7 @@ class _Batch(NamedTuple):
 class _Work(NamedTuple):
     name: str
     batch: _Batch
-    duration_s: int
+    duration_ms: int
 
 
 def split(scenarios: Sequence[Scenario], count: int, topology: Topology, environment: str) -> tuple[Shard, ...]:
@@ -71,12 +68,12 @@ def split(scenarios: Sequence[Scenario], count: int, topology: Topology, environ
     which shares few of them, and single scenarios then move only where that shortens the longest shard.
     """
     work = [
-        _Work(one.name, _Batch(one.cluster, not promised(one, topology, environment), one.own_stack), _weight_s(one))
+        _Work(one.name, _Batch(one.cluster, not promised(one, topology, environment), one.own_stack), _weight_ms(one))
         for one in scenarios
     ]
     in_line = sorted(work, key=lambda one: one.batch)
-    limit_s = bisect_left(range(_duration_s(in_line)), True, key=lambda s: _fits(in_line, s, count))  # noqa: FBT003
-    parts = _cut(in_line, limit_s)
+    limit_ms = bisect_left(range(_duration_ms(in_line)), True, key=lambda ms: _fits(in_line, ms, count))  # noqa: FBT003
+    parts = _cut(in_line, limit_ms)
     parts += [[] for _ in range(count - len(parts))]
     while _fill_an_empty_part(parts) or _relieve_the_longest(parts):
         pass
@@ -86,26 +83,24 @@ def split(scenarios: Sequence[Scenario], count: int, topology: Topology, environ
     )
 
 
-def _weight_s(scenario: Scenario) -> int:
-    if scenario.lane and not scenario.expected_duration_s:
-        return _IN_A_LANE_S
-    reset_s = _RESET_S if scenario.needs_reset_after else 0
-    return round(expected_s(scenario)) + reset_s
+def _weight_ms(scenario: Scenario) -> int:
+    return round(_MS_PER_S * cost_s(scenario, concurrent=bool(scenario.lane)))
 
 
-def _duration_s(part: Sequence[_Work]) -> int:
-    return sum(one.duration_s for one in part) + sum(_START_S[batch.cluster] for batch in {one.batch for one in part})
+def _duration_ms(part: Sequence[_Work]) -> int:
+    starts_ms = _MS_PER_S * sum(START_S[batch.cluster] for batch in {one.batch for one in part})
+    return starts_ms + sum(one.duration_ms for one in part)
 
 
-def _fits(work: Sequence[_Work], limit_s: int, count: int) -> bool:
-    parts = _cut(work, limit_s)
-    return len(parts) <= count and all(_duration_s(part) <= limit_s for part in parts)
+def _fits(work: Sequence[_Work], limit_ms: int, count: int) -> bool:
+    parts = _cut(work, limit_ms)
+    return len(parts) <= count and all(_duration_ms(part) <= limit_ms for part in parts)
 
 
-def _cut(work: Sequence[_Work], limit_s: int) -> list[list[_Work]]:
+def _cut(work: Sequence[_Work], limit_ms: int) -> list[list[_Work]]:
     parts: list[list[_Work]] = [[]]
     for one in work:
-        if parts[-1] and _duration_s([*parts[-1], one]) > limit_s:
+        if parts[-1] and _duration_ms([*parts[-1], one]) > limit_ms:
             parts.append([])
         parts[-1].append(one)
     return parts
@@ -113,21 +108,21 @@ def _cut(work: Sequence[_Work], limit_s: int) -> list[list[_Work]]:
 
 def _fill_an_empty_part(parts: Sequence[list[_Work]]) -> bool:
     """Its machine would stand idle."""
-    giving = max((part for part in parts if len(part) > 1), key=_duration_s, default=None)
+    giving = max((part for part in parts if len(part) > 1), key=_duration_ms, default=None)
     empty = next((part for part in parts if not part), None)
     if giving is None or empty is None:
         return False
-    half_s = sum(one.duration_s for one in giving) / 2
-    while not empty or (len(giving) > 1 and sum(one.duration_s for one in (*empty, giving[-1])) <= half_s):
+    half_ms = sum(one.duration_ms for one in giving) / 2
+    while not empty or (len(giving) > 1 and sum(one.duration_ms for one in (*empty, giving[-1])) <= half_ms):
         empty.append(giving.pop())
     return True
 
 
 def _relieve_the_longest(parts: Sequence[list[_Work]]) -> bool:
     """Makes the move after which the two shards end first, if that is sooner than now."""
-    longest = max(parts, key=_duration_s)
-    ends_s, position, target = min(_moves(longest, parts), default=(_duration_s(longest), 0, 0))
-    if ends_s >= _duration_s(longest):
+    longest = max(parts, key=_duration_ms)
+    ends_ms, position, target = min(_moves(longest, parts), default=(_duration_ms(longest), 0, 0))
+    if ends_ms >= _duration_ms(longest):
         return False
     parts[target].append(longest.pop(position))
     return True
@@ -136,8 +131,8 @@ def _relieve_the_longest(parts: Sequence[list[_Work]]) -> bool:
 def _moves(giving: list[_Work], parts: Sequence[list[_Work]]) -> Iterator[tuple[int, int, int]]:
     """When the later of the two shards would end, the scenario's position, and the shard that takes it."""
     # Of scenarios that weigh the same, the last stands for all.
-    for position in {(one.batch, one.duration_s): position for position, one in enumerate(giving)}.values():
-        rest_s = _duration_s([*giving[:position], *giving[position + 1 :]])
+    for position in {(one.batch, one.duration_ms): position for position, one in enumerate(giving)}.values():
+        rest_ms = _duration_ms([*giving[:position], *giving[position + 1 :]])
         for target, part in enumerate(parts):
             if part is not giving:
-                yield max(rest_s, _duration_s([*part, giving[position]])), position, target
+                yield max(rest_ms, _duration_ms([*part, giving[position]])), position, target

@@ -3,21 +3,16 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
+from sim.run.durations import expected_s
 from sim.scenario import Scenario
 
 WHOLE = ""
 """In place of a group: a stack with all servers, which takes any scenario."""
 
-_SHORT_S = 3.0
-"""About what a scenario takes that states no duration."""
 _WORTH_A_START_S = 45.0
 _MOST_SIDE_STACKS = 3
-
-
-def expected_s(scenario: Scenario) -> float:
-    return max(_SHORT_S, scenario.expected_duration_s, 60.0 * scenario.parameters.get("minutes", 0.0))
 
 
 def side_groups(scenarios: Sequence[Scenario], jobs: int | None) -> list[str]:
@@ -38,16 +33,20 @@ def side_groups(scenarios: Sequence[Scenario], jobs: int | None) -> list[str]:
 
 
 def _duration_s(scenarios: Sequence[Scenario], beside: Sequence[str]) -> float:
-    """The least time in which one whole stack and these others can do the work, to the second."""
+    return round(parallel_duration_s(scenarios, beside, expected_s))
+
+
+def parallel_duration_s(
+    scenarios: Sequence[Scenario], beside: Sequence[str], takes_s: Callable[[Scenario], float]
+) -> float:
+    """The least time in which one whole stack and these others can do the work."""
     stacks = Counter((WHOLE, *beside))
     work_s: dict[str, float] = defaultdict(float)
     for scenario in scenarios:
-        work_s[scenario.group if scenario.self_contained and scenario.group in stacks else WHOLE] += expected_s(
-            scenario
-        )
+        work_s[scenario.group if scenario.self_contained and scenario.group in stacks else WHOLE] += takes_s(scenario)
     # The whole stacks share the work of each group whose side stacks would end after them.
     shared_s, sharing = work_s.pop(WHOLE, 0.0), stacks[WHOLE]
     for group in sorted(work_s, key=lambda group: -work_s[group] / stacks[group]):
         if work_s[group] / stacks[group] > shared_s / sharing:
             shared_s, sharing = shared_s + work_s[group], sharing + stacks[group]
-    return round(max(shared_s / sharing, *map(expected_s, scenarios)))
+    return max((shared_s / sharing, *map(takes_s, scenarios)))

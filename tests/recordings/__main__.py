@@ -1,4 +1,4 @@
-"""``python -m tests.recordings add|pin``, which ``nox -s record`` runs."""
+"""``python -m tests.recordings add|pin|durations``, which ``nox -s record`` and ``nox -s durations`` run."""
 
 from __future__ import annotations
 
@@ -9,7 +9,12 @@ from pathlib import Path
 import click
 
 from sim.errors import BadInput
+from sim.record import RECORD_FILE, read_record
+from sim.report.write import find_run
+from sim.run.durations import MEASURED_FILE, Measured
+from sim.scenarios import SCENARIOS
 from tests.recordings.archive import RECORDINGS, SUFFIX, read_archive, read_run, recorded_names, write_archive
+from tests.recordings.durations import measured_in, update_table
 from tests.recordings.pins import pins_of
 from tests.recordings.scrubbing import leaks_in, scrubbed
 
@@ -39,6 +44,24 @@ def pin(recordings: Path) -> None:
     for name in recorded_names(recordings):
         pins = pins_of(read_archive(recordings / f"{name}{SUFFIX}"))
         (recordings / f"{name}.txt").write_text(pins, encoding="utf-8")
+
+
+@main.command()
+@click.argument("folders", metavar="FOLDER…", nargs=-1, required=True, type=click.Path(path_type=Path))
+@click.option("--table", type=click.Path(path_type=Path, dir_okay=False, exists=True), default=MEASURED_FILE)
+def durations(folders: Sequence[Path], table: Path) -> None:
+    """Update the scenarios' measured durations from folders of sim run. The last measurement counts."""
+    measured: dict[str, Measured] = {}
+    for folder in folders:
+        try:
+            found = measured_in(read_record(find_run(folder) / RECORD_FILE))
+        except BadInput as error:
+            raise click.UsageError(str(error)) from error
+        if not found:
+            raise click.UsageError(f"{folder} has no usable duration. Give a finished run that passed on real servers.")
+        measured |= found
+    rows = update_table(table, measured)
+    click.echo(f"{len(measured)} updated; {rows} of {len(SCENARIOS)} scenarios have a measured duration")
 
 
 def _add(recordings: Path, name: str, folder: Path) -> None:

@@ -12,10 +12,10 @@ import pytest
 from sim.backends.containers import backend as containers
 from sim.backends.preparing import StackOptions
 from sim.errors import BadInput
+from sim.run.durations import cost_s
 from sim.run.pipeline import RunRequest, Selection, selection_for
 from sim.run.selection import select
 from sim.run.sharding import ShardChoice, split
-from sim.run.sizing import expected_s
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS
 from tests.unit.samples.plan_sample import packaged
@@ -61,7 +61,8 @@ def test_a_cluster_is_started_by_a_second_shard_only_where_that_ends_sooner() ->
 
 
 def test_the_shards_of_all_scenarios_are_about_equally_long() -> None:
-    work_s = [sum(expected_s(SCENARIOS[name]) for name in shard) for shard in _split(list(SCENARIOS.values()), 4)]
+    costs_s = {name: cost_s(one, concurrent=bool(one.lane)) for name, one in SCENARIOS.items()}
+    work_s = [sum(costs_s[name] for name in shard) for shard in _split(list(SCENARIOS.values()), 4)]
     assert max(work_s) < 1.2 * sum(work_s) / 4
 
 
