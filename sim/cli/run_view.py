@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 from sim.checks.operations import WAITING
 from sim.cli.drill_view import LiveView, PlainView
 from sim.cli.progress import LiveProgress, PlainProgress, announce, console, is_live, startup_progress
-from sim.cli.spinner import Spinner, say
+from sim.cli.spinner import Spinner, is_animated, say
+from sim.cli.verdict_lines import verdict_lines
 from sim.history import ATTEMPT_MARK, Observation
 from sim.run.execution import Output
+from sim.run.live_verdict import VerdictUpdate
 from sim.scenario import Scenario
 from sim.support.contention import MOST_ATTEMPTS
 
@@ -49,6 +52,14 @@ class RunView:
             announce(scenario, number, total, stack)
         self._follow(scenario.name, is_drill=scenario.group == DRILLS and not stack)
 
+    def verdict(self, update: VerdictUpdate) -> None:
+        if not self._announces:
+            return
+        if self._drill is not None and update.verdict.scenario == self._scenario:
+            self.close()  # so that the verdict stands below the drill's last state
+            self._follow("", is_drill=False)
+        say("\n".join(verdict_lines(update, coloured=is_animated() and not os.environ.get("NO_COLOR"))))
+
     def _follow(self, scenario: str, *, is_drill: bool) -> None:
         self._scenario = scenario
         self._spinner = Spinner("running")
@@ -72,10 +83,10 @@ class RunView:
 
 @contextmanager
 def run_output(*, announces: bool = True) -> Iterator[Output]:
-    """The output of one run. ``announces``: print each scenario's name when it starts."""
+    """The output of one run. ``announces``: print each scenario's name when it starts, and then its verdict."""
     view = RunView(announces=announces)
     view.open()
     try:
-        yield Output(say, view.announce, view.startup, view.see)
+        yield Output(say, view.announce, view.startup, view.see, view.verdict)
     finally:
         view.close()

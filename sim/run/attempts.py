@@ -14,7 +14,7 @@ from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.support.contention import NoMeter
 from sim.topology.plan.model import Plan
 from sim.topology.resolved_image import ResolvedImage
-from sim.verdict import Status
+from sim.verdict import Status, Verdict
 
 _BITS_OF_A_NAME = 32
 
@@ -49,15 +49,25 @@ class _SameChoices(random.Random):
         return self.names.getrandbits(k) if k >= _BITS_OF_A_NAME else first
 
 
-def conclude_attempt(scenario: Scenario, context: ScenarioContext, began_s: float) -> str:
-    """Record the contention since ``began_s``. Returns what was short if that has left the attempt undecided."""
+def latest_evidence(context: ScenarioContext) -> Evidence:
+    """Of the scenario's latest attempt, from memory."""
+    seen = context.history.of(context.scenario)
+    return Evidence(seen, context.topology, context.plan.environment, images_of(context.plan))
+
+
+def conclude_attempt(scenario: Scenario, context: ScenarioContext, began_s: float) -> tuple[Verdict | None, str]:
+    """Record the contention since ``began_s``.
+
+    Returns the attempt's verdict if that took judging it, and what was short if contention has left it undecided.
+    """
     if isinstance(context.meter, NoMeter):
-        return ""
-    seen = context.history.of(scenario.name)
+        return None, ""
+    evidence = latest_evidence(context)
+    seen = evidence.observations
     if was_interrupted(seen):
-        return ""
-    evidence = Evidence(seen, context.topology, context.plan.environment, images_of(context.plan))
-    has_passed = judge_attempt(scenario, evidence)[0].status is Status.PASS
+        return None, ""
+    verdict, _ = judge_attempt(scenario, evidence)
+    has_passed = verdict.status is Status.PASS
     if not has_passed:  # most scenarios take less time than this wait
         context.meter.catch_up()
     ended_s = context.clock.now_s() - context.origin_s
@@ -65,6 +75,7 @@ def conclude_attempt(scenario: Scenario, context: ScenarioContext, began_s: floa
     recorded = Observation(ended_s, scenario.name, "rig", ops.CONTENTION, "", Outcome.OK, detail)
     context.history.append(recorded)
     if has_passed:
-        return ""
+        return verdict, ""
     (attempt,) = attempts_of(replace(evidence, observations=(*seen, recorded)))
-    return what_was_short(judge_attempt(scenario, attempt)[0], attempt.contention)
+    verdict, _ = judge_attempt(scenario, attempt)
+    return verdict, what_was_short(verdict, attempt.contention)

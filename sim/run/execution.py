@@ -38,6 +38,7 @@ from sim.record import (
 from sim.report.write import point_latest, write_run
 from sim.run.attempts import images_of
 from sim.run.lanes import Step
+from sim.run.live_verdict import LiveVerdict, VerdictUpdate
 from sim.run.scenario_runner import ScenarioRunner
 from sim.run.session import Session
 from sim.scenario import Scenario
@@ -62,13 +63,14 @@ class Announce(Protocol):
 class Output:
     """The callbacks that display a run's progress.
 
-    ``startup`` shows these servers while they start; ``listen`` gets observations.
+    ``startup`` shows these servers while they start; ``listen`` gets observations, and ``verdict`` each verdict.
     """
 
     say: Callable[[str], None]
     announce: Announce
     startup: Callable[[tuple[str, ...]], AbstractContextManager[StartupDisplay]]
     listen: Callable[[Observation], None] | None = None
+    verdict: Callable[[VerdictUpdate], None] = lambda _: None
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,7 +138,7 @@ class Run:
     ``directory`` is the run's own folder; ``clock`` is the platform's. ``left_out``: requested scenarios that do not
     apply to the topology. ``listen`` is called with each observation as it is made. ``resets``: the platform belongs to
     this run, and is reset after scenarios that change it. ``options``, ``shard`` and ``shards`` are those of the
-    record.
+    record. ``conclude`` is called with each verdict as it is reached.
     """
 
     document: TopologyFile
@@ -154,6 +156,7 @@ class Run:
     options: tuple[str, ...] = ()
     shard: int = 0
     shards: tuple[Shard, ...] = ()
+    conclude: Callable[[LiveVerdict], None] | None = None
 
     @property
     def history(self) -> Path:
@@ -184,7 +187,7 @@ class Run:
         runner = ScenarioRunner(
             self.document.topology, stack, self.clock, self.seed, history, began_s - from_s, self.resets
         )
-        session = Session(runner)
+        session = Session(runner, self.conclude)
         interrupt: KeyboardInterrupt | None = None
         try:
             session.start_metering(os.getpid())

@@ -92,8 +92,12 @@ def run_together(
     clock: Clock,
     announce: Callable[[Scenario], None],
     run: Callable[[Scenario, Clock], bool],
+    *,
+    on_end: Callable[[Scenario], None],
 ) -> bool:
     """Run a step. ``run`` returns False when sim failed on the way, and so does this if any scenario's did.
+
+    ``announce`` and ``on_end`` are called in this thread, before and after each scenario.
 
     An interrupt reaches each running scenario when it next waits, and is raised again once all have healed their
     faults. A second one is raised at once.
@@ -128,6 +132,7 @@ def run_together(
             if isinstance(outcome, BaseException):
                 raise outcome
             lanes.running.remove(scenario)
+            on_end(scenario)
             whole = whole and outcome
         return whole
 

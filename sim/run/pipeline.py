@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
@@ -17,8 +18,10 @@ from sim.report.write import PAGE_FILE, new_run_directory
 from sim.run.batches import Batch, Division, divide
 from sim.run.execution import Keep, Output, Run
 from sim.run.placement import Place, assign, places_for
+from sim.run.remaining_time import RemainingTime
 from sim.run.scheduler import Scheduler
 from sim.run.sharding import ShardChoice, split
+from sim.run.verdict_feed import VerdictFeed
 from sim.scenario import Scenario
 from sim.topology.model import Topology
 
@@ -100,7 +103,9 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
     """
     chosen = selection_for(request, output.say)
     with _new_run(request, chosen, output) as run:
-        scheduler = Scheduler(run, output, request.worker)
+        # Not the run's clock, which is simulated in memory: the user waits in real time.
+        verdicts = VerdictFeed(len(chosen.scenarios), RemainingTime(chosen.batches), time.monotonic, output.verdict)
+        scheduler = Scheduler(run, output, verdicts, request.worker)
         scheduler.execute(chosen.batches)
         return scheduler.report()
 

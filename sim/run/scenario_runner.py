@@ -11,16 +11,20 @@ from sim.actions.failed_requests.collecting import FailureRecorder
 from sim.backends.effects import Safeguard, Stopped
 from sim.backends.stack_under_test import Guarded, OnCluster, StackUnderTest
 from sim.checks.causes import AFTER, BEFORE, INTERRUPTED
+from sim.checks.judging import judge_attempt
 from sim.checks.operations import ABSENT, RESET, RIG_FAULT
 from sim.clock import Clock
 from sim.errors import SimError
 from sim.history import ATTEMPT_MARK, History, Observation, Outcome
-from sim.run.attempts import conclude_attempt, random_stream
+from sim.run.attempts import conclude_attempt, latest_evidence, random_stream
+from sim.run.live_verdict import LiveVerdict
 from sim.run.needed_servers import NeededServers
 from sim.scenario import Scenario, ScenarioContext
 from sim.support.contention import Meter, NoMeter
+from sim.support.redaction import redact
 from sim.topology.model import Topology
 from sim.topology.names import deployment_names
+from sim.verdict import Verdict
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +33,7 @@ class ScenarioRunner:
 
     ``resets``: reset the stack between scenarios where needed. Off where the stack belongs to the user.
     ``beside_others``: other scenarios run at the same time. ``undecided``: the scenarios whose last attempt contention
-    has left so, with what was short.
+    has left so, with what was short. ``judged``: the verdicts of last attempts, where finding that out gave one.
     """
 
     topology: Topology
@@ -44,6 +48,7 @@ class ScenarioRunner:
     meter: Meter = field(default_factory=NoMeter)
     attempt: int = 1
     undecided: dict[str, str] = field(default_factory=dict)
+    judged: dict[str, Verdict] = field(default_factory=dict)
 
     def run(self, scenarios: Sequence[Scenario], announce: Callable[[Scenario, int, int], None]) -> None:
         """Run the scenarios in order. An error in one ends only that scenario, not the run."""
@@ -137,6 +142,7 @@ class ScenarioRunner:
 
         An interruption is recorded before it is raised again.
         """
+        self.judged.pop(scenario.name, None)
         self._follow_pods()
         plan = self.stack.plan
         context = self._context(scenario)
@@ -170,9 +176,23 @@ class ScenarioRunner:
         if not whole:
             self.needed.forget()
         self.needed.record_down(scenario, context, AFTER, self._follow_pods)
-        if shortage := conclude_attempt(scenario, context, began_s):
-            self.undecided[scenario.name] = shortage
+        self._conclude_attempt(scenario, context, began_s)
         return whole
+
+    def _conclude_attempt(self, scenario: Scenario, context: ScenarioContext, began_s: float) -> None:
+        verdict, shortage = conclude_attempt(scenario, context, began_s)
+        if verdict is not None:
+            self.judged[scenario.name] = verdict
+        if shortage:
+            self.undecided[scenario.name] = shortage
+
+    def live_verdict(self, scenario: Scenario) -> LiveVerdict:
+        """Of a scenario that gets no further attempt. The last one decides, because only an UNKNOWN is repeated."""
+        verdict = self.judged.pop(scenario.name, None)
+        if verdict is None:
+            verdict, _ = judge_attempt(scenario, latest_evidence(self._context(scenario)))
+        reason = redact(str(verdict.reason), tuple(self.stack.secrets.values()))
+        return LiveVerdict(scenario.name, verdict.status, reason, verdict.beyond_fidelity, bool(verdict.contradiction))
 
     def _absent(self, scenario: Scenario) -> list[str]:
         """The kinds of servers and the services that it needs, and that the stack lacks."""

@@ -20,6 +20,7 @@ from sim.record import Record
 from sim.report.write import PAGE_FILE
 from sim.run.batches import Batch
 from sim.run.execution import Output, Run, StackResult
+from sim.run.verdict_feed import VerdictFeed
 from sim.run.workers.coordinator import Coordinator
 from sim.run.workers.messages import Assignment
 from sim.run.workers.worker import Worker, workers
@@ -33,6 +34,7 @@ class Scheduler:
 
     run: Run
     output: Output
+    verdicts: VerdictFeed
     worker: str = ""
     _results: list[StackResult] = field(default_factory=list)
     _durations_s: Counter[str] = field(default_factory=Counter)
@@ -81,6 +83,7 @@ class Scheduler:
         record = self.run.report(
             self._results, self._started_at or datetime.now(UTC), durations, interrupted=interrupted
         )
+        self.verdicts.reconcile(record.scenarios, ended_early=ended_by is not None)
         if isinstance(ended_by, Exception):
             self.output.say(f"Report of the scenarios that ran before: {self.run.directory / PAGE_FILE}")
         if ended_by is not None:
@@ -90,7 +93,11 @@ class Scheduler:
     def _execute(self, batch: Batch, names: Sequence[str]) -> None:
         place, backend = batch.place, batch.place.backend
         run = replace(
-            self.run, environment=place.options.environment, runtime=backend.runtime, resets=place.running is None
+            self.run,
+            environment=place.options.environment,
+            runtime=backend.runtime,
+            resets=place.running is None,
+            conclude=self.verdicts.conclude,
         )
         if place.running is not None:
             with backend.attach(place.running) as stack:
@@ -140,7 +147,7 @@ class Scheduler:
             for number, (request, stack) in enumerate(zip(requests, batch.stacks, strict=True), start=1)
         ]
         self._started_at = self._started_at or datetime.now(UTC)
-        with workers(self.worker, assignments) as opened:
+        with workers(self.worker, assignments, self.verdicts.conclude) as opened:
             coordinator = Coordinator(run, opened, self._announce, show, self.output.say, batch.keep.after)
             try:
                 coordinator.run_all(batch.steps, self._durations_s["scenarios_s"])
@@ -150,6 +157,7 @@ class Scheduler:
 
     def _announce(self, scenario: Scenario, stack: str = "") -> None:
         self._announced += 1
+        self.verdicts.begin(scenario.name)
         self.output.announce(scenario, self._announced, len(self.run.scenarios), stack)
 
     def _add(self, spent: Mapping[str, float]) -> None:

@@ -10,6 +10,7 @@ from sim.actions.failed_requests.monitoring import record_signals
 from sim.backends.containers.contention.meter import metering
 from sim.clock import Clock
 from sim.run.lanes import Step, run_together
+from sim.run.live_verdict import LiveVerdict
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Scenario
 from sim.support.contention import MOST_ATTEMPTS
@@ -19,10 +20,12 @@ from sim.support.contention import MOST_ATTEMPTS
 class Session:
     """Runs steps one after another, and resets the stack before a step where the one before has changed it.
 
-    A scenario that contention has left undecided is repeated after its step.
+    A scenario that contention has left undecided is repeated after its step. ``conclude`` gets each scenario's verdict
+    as soon as no further attempt can follow, and before the next step begins.
     """
 
     runner: ScenarioRunner
+    conclude: Callable[[LiveVerdict], None] | None = None
     _changed_by: str = ""
     begun: list[Scenario] = field(default_factory=list)
     _opened: ExitStack = field(default_factory=ExitStack)
@@ -41,16 +44,31 @@ class Session:
         if len(step) == 1:
             announce(step[0])
         if self._changed_by and not runner.reset_before(self._changed_by, *step):
+            for scenario in step:
+                self._conclude(scenario)
             return False
         if len(step) == 1:
             whole = runner.run_one(step[0])
+            self._conclude_if_decided(step[0])
         else:
-            whole = run_together(step, runner.stack, runner.clock, announce, self._run_beside_others)
+            whole = run_together(
+                step, runner.stack, runner.clock, announce, self._run_beside_others, on_end=self._conclude_if_decided
+            )
         reasons = (runner.reset_reason(scenario, whole=whole) for scenario in reversed(step))
         self._changed_by = next(filter(None, reasons), "")
         for scenario in step:
-            whole = self._repeat_while_undecided(scenario, whole=whole)
+            if scenario.name in runner.undecided:
+                whole = self._repeat_while_undecided(scenario, whole=whole)
+                self._conclude(scenario)
         return whole
+
+    def _conclude_if_decided(self, scenario: Scenario) -> None:
+        if scenario.name not in self.runner.undecided:
+            self._conclude(scenario)
+
+    def _conclude(self, scenario: Scenario) -> None:
+        if self.conclude is not None:
+            self.conclude(self.runner.live_verdict(scenario))
 
     def _repeat_while_undecided(self, scenario: Scenario, *, whole: bool) -> bool:
         """Each further attempt has the stack to itself, in the state that the first one found.

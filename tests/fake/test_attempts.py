@@ -13,6 +13,7 @@ from sim.checks.facts import Fact, ask, equals, until
 from sim.checks.findings import Findings
 from sim.history import Outcome, only
 from sim.record import ScenarioResult
+from sim.run.live_verdict import LiveVerdict
 from sim.run.scenario_runner import ScenarioRunner
 from sim.run.session import Session
 from sim.scenario import Evidence, Scenario, ScenarioContext
@@ -71,8 +72,11 @@ def _judge(evidence: Evidence) -> Verdict:
 
 def _result(run: FakePlatformRun, shares: Sequence[float], *, resets: bool = True) -> ScenarioResult:
     runner = ScenarioRunner(topology(), run.platform, run.clock, 1, run.history, run.clock.now_s(), resets)
-    Session(replace(runner, meter=_Machine(list(shares)))).run((run.scenario,), lambda _: None)
-    return run.judged(line for line in run.history if line.scenario == run.scenario.name)
+    shown: list[LiveVerdict] = []
+    Session(replace(runner, meter=_Machine(list(shares))), shown.append).run((run.scenario,), lambda _: None)
+    result = run.judged(line for line in run.history if line.scenario == run.scenario.name)
+    assert shown == [LiveVerdict.of(result)], "one verdict is shown, and it is the report's"
+    return result
 
 
 @pytest.mark.parametrize(

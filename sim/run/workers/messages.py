@@ -13,6 +13,7 @@ from sim.backends.containers.startup import Phase
 from sim.backends.interface import Backend, StackRequest
 from sim.errors import EXIT_BAD_INPUT, BadInput, RigError, SimError
 from sim.record import Host, ScenarioResult, ServerRow, StartupSpan
+from sim.run.live_verdict import LiveVerdict
 from sim.topology.plan.model import Plan
 
 
@@ -115,3 +116,5 @@ class CommandFailed:
 
 Command = Assignment | RunStep | ReportResults | EndWorker
 Answer = Started | StepEnded | Results | WorkerEnded | CommandFailed
+Notification = StartupProgress | LiveVerdict
+"""Any number of these come before an answer."""

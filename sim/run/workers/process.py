@@ -35,6 +35,7 @@ from sim.run.workers.messages import (
     Command,
     CommandFailed,
     EndWorker,
+    Notification,
     ReportResults,
     Results,
     RunStep,
@@ -50,7 +51,7 @@ from sim.topology.model import Topology
 _RECOVERY_DEADLINE_S = 15.0
 _POLL_S = 1.0
 
-Send = Callable[[Answer | StartupProgress], None]
+Send = Callable[[Answer | Notification], None]
 Table = Callable[[Topology], Mapping[str, Scenario]]
 """All scenarios for a topology, by name."""
 
@@ -96,9 +97,9 @@ def serve(table: Table, commands: BinaryIO, answers: BinaryIO, interruption: Int
     ears.start()
     lock = threading.Lock()
 
-    def send(answer: Answer | StartupProgress) -> None:
+    def send(answer: Answer | Notification) -> None:
         with lock, suppress(OSError):  # the parent has ended; the receiving thread will report that
-            pickle.dump(answer, answers)
+            answers.write(pickle.dumps(answer))  # in one piece: an interrupt can come while a verdict is sent
             answers.flush()
 
     assignment = mailbox.get()
@@ -177,7 +178,7 @@ class _Worker:
         if self.session is None:
             request, history = self.assignment.request, History(self.assignment.history)
             given = (request.file.topology, self.new.stack, request.clock, request.seed, history, command.origin_s)
-            self.session = Session(ScenarioRunner(*given, resets=True))
+            self.session = Session(ScenarioRunner(*given, resets=True), self.send)
             self.session.start_metering(os.getppid())
         step = tuple(replace(self.table[name], parameters=given) for name, given in command.scenarios.items())
         try:

@@ -7,7 +7,7 @@ import pickle
 import signal
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -21,17 +21,18 @@ from sim.record import ScenarioResult, ServerRow
 from sim.run.attempts import images_of
 from sim.run.execution import Run, StackResult
 from sim.run.lanes import Step
+from sim.run.live_verdict import LiveVerdict
 from sim.run.workers.distribution import StackCondition
 from sim.run.workers.messages import (
     Assignment,
     Command,
     CommandFailed,
     EndWorker,
+    Notification,
     ReportResults,
     Results,
     RunStep,
     Started,
-    StartupProgress,
     StepEnded,
     WorkerEnded,
 )
@@ -57,11 +58,12 @@ class WorkerDied(RigError):  # noqa: N818 - named after the event
 class Worker:
     """One stack and its worker process. One thread at a time sends commands; any thread may ``interrupt``.
 
-    ``ran`` are the scenarios started here, in order.
+    ``ran`` are the scenarios started here, in order. ``conclude`` gets their verdicts while a step runs.
     """
 
     assignment: Assignment
     process: subprocess.Popen[bytes]
+    conclude: Callable[[LiveVerdict], None]
     up: Started | None = None
     ran: list[Scenario] = field(default_factory=list)
     dead: bool = False
@@ -164,8 +166,10 @@ class Worker:
         try:
             pickle.dump(command, self.process.stdin)
             self.process.stdin.flush()
-            while isinstance(answer := pickle.load(self.process.stdout), StartupProgress):  # noqa: S301 - from our own child
-                if progress is not None:
+            while isinstance(answer := pickle.load(self.process.stdout), Notification):  # noqa: S301 - from our own child
+                if isinstance(answer, LiveVerdict):
+                    self.conclude(answer)
+                elif progress is not None:
                     progress.server(answer.server, answer.phase, answer.elapsed_s)
         except (OSError, EOFError, pickle.UnpicklingError) as error:
             self.dead = True
@@ -225,12 +229,14 @@ def drop_partial_line(path: Path) -> None:
 
 
 @contextmanager
-def workers(module: str, assignments: Sequence[Assignment]) -> Iterator[tuple[Worker, ...]]:
+def workers(
+    module: str, assignments: Sequence[Assignment], conclude: Callable[[LiveVerdict], None] = lambda _: None
+) -> Iterator[tuple[Worker, ...]]:
     """Starts one worker process per assignment, running ``module``. They always end with this process."""
     with ExitStack() as opened:
         started = []
         for assignment in assignments:
-            worker = Worker(assignment, _started(module))
+            worker = Worker(assignment, _started(module), conclude)
             opened.callback(worker.close)
             started.append(worker)
         for worker in started:

@@ -1,0 +1,54 @@
+"""The lines with which ``sim run`` shows a verdict while it goes on, for 80 columns.
+
+They are indented, so that a script that looks for the final table's rows in both streams finds each once.
+"""
+
+from __future__ import annotations
+
+import math
+from textwrap import wrap
+
+import click
+
+from sim.report.printable import one_line
+from sim.run.live_verdict import LiveVerdict, VerdictUpdate
+from sim.verdict import Status
+
+_COLUMNS = 80
+_NAME_COLUMNS = 46
+_INDENT = " " * len("  UNKNOWN ")
+_MOST_REASON_LINES = 3
+_COLOURS = {Status.PASS: "green", Status.FAIL: "red", Status.UNKNOWN: "yellow"}
+_STEP_S = 10
+_MINUTE_S = 60
+
+
+def verdict_lines(update: VerdictUpdate, *, coloured: bool) -> list[str]:
+    verdict = update.verdict
+    status = f"{verdict.status:<7}"
+    if coloured:
+        status = click.style(status, fg="cyan" if _qualifier(verdict) else _COLOURS[verdict.status])
+    lines = [f"  {status} {verdict.scenario:<{_NAME_COLUMNS}} {_progress(update)}"]
+    if verdict.status is not Status.PASS:
+        reason = _qualifier(verdict) + one_line(verdict.reason)
+        wrapped = wrap(reason, _COLUMNS - len(_INDENT), max_lines=_MOST_REASON_LINES, break_on_hyphens=False)
+        lines += [_INDENT + line for line in wrapped]
+    return lines
+
+
+def _qualifier(verdict: LiveVerdict) -> str:
+    if verdict.known_contradiction:
+        return "known contradiction: "
+    return "not provable on these images: " if verdict.beyond_fidelity else ""
+
+
+def _progress(update: VerdictUpdate) -> str:
+    if update.corrects is not None:
+        return f"CORRECTED, was {update.corrects.status}"
+    count = f"{update.done:>{len(str(update.total))}}/{update.total}"
+    return count if update.remaining_s is None else f"{count}, ~{_roughly(update.remaining_s)} left"
+
+
+def _roughly(seconds: float) -> str:
+    rounded_s = _STEP_S * max(1, math.ceil(seconds / _STEP_S))
+    return f"{rounded_s} s" if rounded_s < _MINUTE_S else f"{seconds / _MINUTE_S:.0f} min"
