@@ -1,0 +1,67 @@
+"""The README stays short and true to the tutorial, and the manual's links lead somewhere."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from sim.cli.docs import pages
+
+_ROOT = Path(__file__).resolve().parents[2]
+_README = _ROOT / "README.md"
+_FENCED = re.compile(r"^```(\w*)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
+
+
+def _pages() -> set[Path]:
+    return {_ROOT / path for path in pages(_ROOT).values()}
+
+
+def _blocks(text: str, language: str) -> list[str]:
+    return [block for named, block in _FENCED.findall(text) if named == language]
+
+
+def _prose(page: Path) -> str:
+    return _FENCED.sub("", page.read_text(encoding="utf-8"))
+
+
+def _links(page: Path) -> list[tuple[Path, str]]:
+    """The file and the anchor of each relative link."""
+    found = re.findall(r"\]\((?!\w+:)([^)#]*)#?([^)]*)\)", _prose(page))
+    return [((page.parent / (file or page.name)).resolve(), anchor) for file, anchor in found]
+
+
+def _anchors(page: Path) -> set[str]:
+    headings = re.findall(r"^#+ (.*)", _prose(page), re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", each.lower()).replace(" ", "-") for each in headings}
+
+
+def test_readme_has_at_most_900_words() -> None:
+    """As ``wc -w`` counts them."""
+    assert len(_README.read_text(encoding="utf-8").split()) <= 900
+
+
+def test_readme_example_has_the_commands_and_output_of_the_tutorial() -> None:
+    """``tests/docker/test_tutorial.py`` runs those commands."""
+    tutorial = (_ROOT / "docs/tutorial.md").read_text(encoding="utf-8").partition("\n## Optional")[0]
+    example = _README.read_text(encoding="utf-8").split("\n## ")[1]
+    _installation, *commands = _blocks(example, "sh")
+    lost, saved = _blocks(example, "text")
+    assert "".join(commands) == "".join(_blocks(tutorial, "sh"))
+    assert lost in tutorial
+    assert saved in tutorial
+
+
+def test_index_links_to_every_page() -> None:
+    index = _ROOT / "docs/index.md"
+    assert _pages() - {file for file, _ in _links(index)} == {index, _README}
+
+
+def test_every_link_leads_to_a_file_and_a_heading() -> None:
+    anchors = {page: _anchors(page) for page in _pages()}
+    broken = [
+        f"{page.name}: {file}#{anchor}"
+        for page in anchors
+        for file, anchor in _links(page)
+        if not file.exists() or (anchor and anchor not in anchors.get(file, ()))
+    ]
+    assert not broken
