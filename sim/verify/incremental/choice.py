@@ -21,7 +21,7 @@ from sim.verify.scope import Scope
 from sim.verify.steps.fast import rate_settings
 
 _OF_QUEUES = frozenset({"queue-on-one-node", "queue-under-replicated"})
-_ON_DEPENDENCIES = ("outage", "hang", "failover", "cold-start")
+_ON_DEPENDENCIES = ("outage", "hang", "failover", "read-only", "cold-start")
 _REPLACING = ("delete", "drain", "rollout", "kill")
 """One of these hits a dependency too: only a new pod shows a client that keeps an old address."""
 

@@ -93,10 +93,13 @@ def test_a_changed_client_has_its_servers_taken_away_and_their_jobs_run() -> Non
     assert _names(scope.started - scope.drilled) == {"db", "cache", "migrate", "other", "other-db"}
     hitting = [
         each
-        for each in ("kill", "delete", "outage", "hang", "failover", "cold-start", "memory")
+        for each in ("kill", "delete", "outage", "hang", "failover", "read-only", "cold-start", "memory")
         if scope.hits(each, db)
     ]
-    assert (hitting, scope.probes_connections) == (["delete", "outage", "hang", "failover", "cold-start"], False)
+    assert (hitting, scope.probes_connections) == (
+        ["delete", "outage", "hang", "failover", "read-only", "cold-start"],
+        False,
+    )
     assert _after_editing("web", drills=("kill",)).hits("kill", db)
 
 
