@@ -136,7 +136,7 @@ _OPTIONS = (
     click.option(
         "--complete",
         is_flag=True,
-        help="Drill every workload, also identical ones, and keep the real readiness delays.",
+        help="Drill every workload, also identical ones, hold each fault in full, and keep the real readiness delays.",
     ),
     click.option(
         "--against",
