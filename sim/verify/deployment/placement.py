@@ -8,6 +8,7 @@ from sim.backends.kubernetes.drilled import DrilledCluster
 from sim.backends.kubernetes.resources import NODES, Object, name_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
+from sim.manifests.read.values import entries
 
 _AVOIDED = {"key": "sim.local/avoided", "effect": "PreferNoSchedule"}
 _REPELLING = [{"key": f"sim.local/left-{number}", "effect": "PreferNoSchedule"} for number in range(4)]
@@ -41,16 +42,16 @@ def fits_on_any_node(workload: Workload, among: Collection[Workload]) -> bool:
     spec = workload.spec
     is_selective = any(spec.get(key) for key in ("nodeSelector", "nodeName", "hostNetwork"))
     has_affinity = any(at(spec, "affinity", kind, _REQUIRED) for kind in _AFFINITIES)
-    spreads = spec.get("topologySpreadConstraints") or ()
+    spreads = entries(spec.get("topologySpreadConstraints"))
     must_spread = any(at(spread, "whenUnsatisfiable") != "ScheduleAnyway" for spread in spreads)
-    ports = (port for container in workload.containers for port in container.spec.get("ports") or ())
+    ports = (port for container in workload.containers for port in entries(container.spec.get("ports")))
     has_host_port = any(at(port, "hostPort") for port in ports)
     pods_on_its_pvcs = sum(other.replicas for other in among if _named_pvcs(other) & _named_pvcs(workload))
     return not (is_selective or has_affinity or must_spread or has_host_port or pods_on_its_pvcs > 1)
 
 
 def _named_pvcs(workload: Workload) -> set[tuple[str, str]]:
-    names = (at(volume, "persistentVolumeClaim", "claimName") for volume in workload.spec.get("volumes") or ())
+    names = (at(volume, "persistentVolumeClaim", "claimName") for volume in entries(workload.spec.get("volumes")))
     return {(workload.namespace, str(name)) for name in names if name}
 
 

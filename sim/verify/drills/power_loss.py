@@ -18,7 +18,7 @@ from sim.history import Outcome
 from sim.manifests.discover.model import Server, Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods, first_servers
-from sim.verify.drills.restarts import have_restarted
+from sim.verify.drills.restarts import have_restarted, prompting_kubelets
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drills import Healing
@@ -117,7 +117,8 @@ def _cut(attempt: Attempt) -> Hits:
             return Hit.refused(began_s, f"{error.what} {error.evidence}")
         evidence = f"{', '.join(map(name_of, pods))} lost power; {canary}"
         refusal = "" if canary.proves_the_cut else f"{evidence}. Something may have synced the machine's disks."
-        is_over = have_restarted(view, moved.server.workload, moved.server.container.name, pods)
+        has_restarted = have_restarted(view, moved.server.workload, moved.server.container.name, pods)
+        is_over = prompting_kubelets(attempt.platform, moved.server.workload, has_restarted)
         return Hit(began_s, evidence, is_over, refusal=refusal)
 
     servers = _moved_servers(attempt)

@@ -3,10 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 
-from sim.backends.kubernetes.resources import Object, uid_of
+from sim.backends.kubernetes.resources import PODS, Object, name_of, uid_of
+from sim.errors import Refused
 from sim.manifests.discover.model import Workload
+from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import View
+
+_PROMPTED = "sim.local/prompted"
+_PROMPT_INTERVAL_S = 1.0
 
 
 def status_of(pod: Object, container: str) -> Object:
@@ -22,5 +28,28 @@ def have_restarted(view: View, workload: Workload, container: str, pods: Sequenc
     def check() -> bool:
         remaining = (pod for pod in view.pods(workload) if uid_of(pod) in restarts_before)
         return all(status_of(pod, container).get("restartCount", 0) > restarts_before[uid_of(pod)] for pod in remaining)
+
+    return check
+
+
+def prompting_kubelets(platform: Deployed, workload: Workload, is_over: Callable[[], bool]) -> Callable[[], bool]:
+    """The same check, which also changes an annotation of the pods for as long as it fails. For sim's own cluster.
+
+    However short a container's back-off is, the kubelet looks at its pod again only after 10 to 15 s, or on a change.
+    """
+    clock = platform.recorder.clock
+    prompted_s = clock.now_s()
+
+    def check() -> bool:
+        nonlocal prompted_s
+        if is_over():
+            return True
+        if clock.now_s() - prompted_s >= _PROMPT_INTERVAL_S:
+            prompted_s = clock.now_s()
+            change = {"metadata": {"annotations": {_PROMPTED: f"{prompted_s:.0f}"}}}
+            for pod in platform.view.pods(workload):
+                with suppress(Refused):  # it has just been replaced
+                    platform.cluster.api.patch(PODS, workload.namespace, name_of(pod), change)
+        return False
 
     return check

@@ -10,12 +10,14 @@ from sim.actions.load.pacing import Progress
 from sim.backends.kubernetes.resources import PODS
 from sim.errors import Unreachable
 from sim.history import Outcome
+from sim.support.waiting import poll
 from sim.verdict import Status
 from sim.verify.checks.survives.cascades import judge_cascades
 from sim.verify.drills import hang, kill, rollout
 from sim.verify.drills.drill import Attempt, Target
 from sim.verify.drills.holding import hold
 from sim.verify.drills.loads import Loads
+from sim.verify.drills.restarts import prompting_kubelets
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import Held
 from tests.unit.samples.verify_cluster_sample import Sample, pod_of
@@ -108,3 +110,12 @@ def test_a_baseline_is_short_after_a_recovery_unless_writes_are_at_stake(drill, 
     attempt = Attempt(platform, platform.recorder, [Target(workload, ())], lambda: None)
     Loads(drill, attempt, {workload.id: [load]}).await_baseline(follows_a_recovery=not is_first)
     assert len(load.confirmed_sent_s) == answers
+
+
+def test_the_kubelet_is_prompted_once_a_second_until_the_container_has_restarted():
+    sample = Sample(shared=False)
+    platform = sample.run(deployment("store", "redis:7"))
+    restart_s = sample.time.now_s() + 2.5
+    is_over = prompting_kubelets(platform, platform.workloads[0], lambda: sample.time.now_s() >= restart_s)
+    assert poll(is_over, sample.time, deadline_s=10, poll_s=0.25)
+    assert sample.sent == [("PATCH", PODS.path("shop", "store-0"))] * 2
