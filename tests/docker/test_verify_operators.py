@@ -155,6 +155,26 @@ def test_what_the_operator_rejects_fails_and_what_does_not_start_is_unknown(tmp_
     assert _results(report, "PASS").keys() >= {("does-not-start", "restored", ""), ("does-not-start", "pool", "")}
 
 
+def _with_certificate(name: str, **more: object) -> list[Object]:
+    """Its issuer is not in the manifests, and its pod does not start without the Secret."""
+    spec = {"secretName": name, "dnsNames": ["shop.example"], "issuerRef": {"kind": "ClusterIssuer", "name": "acme"}}
+    script = "grep -q CERTIFICATE /tls/tls.crt && exec sleep 600"
+    mount = {"name": "tls", "mountPath": "/tls"}
+    deployment, _ = web(name, "", {"command": ["sh", "-c", script], "volumeMounts": [mount]})
+    deployment["spec"]["template"]["spec"]["volumes"] = [{"name": "tls", "secret": {"secretName": name}}]
+    return [_object("cert-manager.io/v1", "Certificate", name, spec=spec | more), deployment]
+
+
+def test_cert_manager_issues_a_certificate_and_rejects_one_that_is_too_short_lived(tmp_path: Path) -> None:
+    brief, _ = _with_certificate("brief", duration="5m")
+
+    report = _verify(tmp_path, [*_with_certificate("web"), brief], 1, "--only", "1,3")
+
+    assert {subject for _, subject, _ in _errors(report)} == {"brief"}
+    assert ("does-not-start", "web", "") in _results(report, "PASS")
+    assert any("signed by an authority of sim's" in note for note in report["notes"])
+
+
 def _own_operator() -> list[Object]:
     rbac = "rbac.authorization.k8s.io"
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
