@@ -16,6 +16,7 @@ from sim.support.waiting import poll
 from tests.docker.client_manifests import LIVE, PAUSE, READY, REDIS, Object, redis, web, write_manifests
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
+from tests.recordings.kept_runs import keep_run
 
 _HEALTHY = READY | LIVE | PAUSE
 
@@ -53,6 +54,7 @@ def test_a_stuck_application_keeps_no_other_waiting(tmp_path: Path) -> None:
 
     assert done.returncode == 1, done.stderr
     assert_judged_alike(tmp_path / "reports" / "latest", 1, "def wait_for_redis")
+    keep_run("groups", tmp_path / "reports" / "latest")
     report = json.loads(done.stdout)
     failures = (each for each in report["results"] if each["status"] == "FAIL")
     assert {(each["rule"], each["subject"]) for each in failures if each["severity"] in {"error", "critical"}} == {
