@@ -18,6 +18,7 @@ from sim.backends.kubernetes.resources import BETA_CLASS, VOLUMES
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli.verify.command import verify_manifests
 from sim.errors import BadInput
+from sim.verify.context import RunState
 from sim.verify.deployment.cluster_source import drilled_cluster
 from sim.verify.deployment.requested_claims import requested_claims
 from tests.unit.samples.confined import confined_inventory, rabbitmq_cluster
@@ -210,10 +211,11 @@ def test_manifests_that_the_command_has_not_seen_are_checked_too(cluster: Stored
 
     def open_cluster(storage_class: str):
         options = SimpleNamespace(shared=None, deploy=Site("staging", Limits()))
-        return drilled_cluster(SimpleNamespace(options=options, inventory=inventory_of(_pvc(storage_class)), say=print))
+        inventory = inventory_of(_pvc(storage_class))
+        return drilled_cluster(SimpleNamespace(options=options, inventory=inventory, say=print, state=RunState()))
 
-    with pytest.raises(BadInput, match="retains volumes"):
-        open_cluster("kept")
+    with pytest.raises(BadInput, match="retains volumes"), open_cluster("kept"):
+        pass
     assert cluster.writes() == []
     with open_cluster("standard") as deployed:
         assert "shop" in deployed.namespaces
