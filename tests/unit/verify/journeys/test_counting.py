@@ -73,9 +73,10 @@ def test_writes_that_had_arrived_vanish_at_their_store(settings):
 @pytest.mark.parametrize(
     ("repeats", "expected"), [("forbidden", [("journey-repeats-writes", "worker", "error")]), ("allowed", [])]
 )
-def test_a_job_that_is_done_twice(settings, repeats, expected):
+@pytest.mark.parametrize("killed", [WORKER, STORE])
+def test_a_job_that_is_done_twice(settings, repeats, expected, killed):
     drilled = Drilled(Shop(), repeats=repeats, **settings)
-    drilled.drill("pod killed", [WORKER], _redeliver)
+    drilled.drill("pod killed", [killed], _redeliver)
     drilled.drill("rollout", [WEB])
     assert drilled.not_passed() == expected
 

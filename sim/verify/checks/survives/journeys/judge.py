@@ -157,7 +157,7 @@ class _Judge:
         repeated = turn.balance.repeated
         if not repeated:
             return None
-        workload = turn.suspects.busiest_program()
+        workload = turn.suspects.blame_for_repeat()
         return self._failed(self.rules.repeated, workload, turn, repeated, "took effect more than once")
 
     def _stuck(self, turn: _Turn) -> Result | None:
