@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager, ExitStack, nullcontext
+from contextlib import ExitStack
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 
@@ -237,14 +237,14 @@ class DrillRunner:
         platform, recorder = self.platform, attempt.recorder
         recovered: set[ObjectId] = set()
         try:
-            if drill.prepare:  # for the programs, that is where the fault begins
-                watch.await_baseline()
-                with self._with_cores(drill, attempt):
-                    watch.fault_begins()
+            with ExitStack() as cores:
+                if drill.prepare:  # for the programs, that is where the fault begins
+                    watch.await_baseline()
+                    self._begin_fault(drill, attempt, watch, cores)
                     attempt.begin(Phase.STARTING)
                     drill.prepare(attempt)
-                attempt.begin(Phase.BASELINE)
-            recovery, causes = self._disturb(drill, attempt, watch)
+                    attempt.begin(Phase.BASELINE)
+                recovery, causes = self._disturb(drill, attempt, watch, cores)
             for workload in attempt.workloads:
                 recovery.record(recorder, drill, workload, causes.get(workload.id))
             recovered = {workload.id for workload in attempt.workloads if workload.id not in causes}
@@ -267,7 +267,9 @@ class DrillRunner:
             readable = [workload.id for workload in written if platform.view.ready_pods(workload)]
             self.ledgers.take_inventories(attempt.recorder, readable)
 
-    def _disturb(self, drill: Drill, attempt: Attempt, watch: Watch) -> tuple[Recovery, dict[ObjectId, Cause]]:
+    def _disturb(
+        self, drill: Drill, attempt: Attempt, watch: Watch, cores: ExitStack
+    ) -> tuple[Recovery, dict[ObjectId, Cause]]:
         """Injects the fault under load, and waits. Returns the recovery, and why some workloads have not recovered."""
         platform, workloads = self.platform, attempt.workloads
         with under_load(drill, attempt, self.ledgers) as loads:
@@ -276,21 +278,27 @@ class DrillRunner:
             attempt.check()
             for workload in workloads:
                 platform.cluster.permit(effect_on(drill, self.survey, workload), workload.namespace)
-            with self._with_cores(drill, attempt):
-                attempt.begin(Phase.FAULT)
-                if watch.fault_s is None:
-                    watch.fault_begins()
-                recovery = Recovery(platform, drill.inject(attempt), loads.by_workload)
-                watch.hit = [workload_id for workload_id, hit in recovery.hits.items() if not hit.refusal]
-                attempt.begin(Phase.RECOVERY)
-                causes = self._wait_for_recovery(drill, attempt, recovery)
+            if watch.fault_s is None:
+                self._begin_fault(drill, attempt, watch, cores)
+            attempt.begin(Phase.FAULT)
+            recovery = Recovery(platform, drill.inject(attempt), loads.by_workload)
+            watch.hit = [workload_id for workload_id, hit in recovery.hits.items() if not hit.refusal]
+            attempt.begin(Phase.RECOVERY)
+            causes = self._wait_for_recovery(drill, attempt, recovery)
             platform.cluster.raise_if_stopped()
             loads.require_measurements()
         return recovery, causes
 
-    def _with_cores(self, drill: Drill, attempt: Attempt) -> AbstractContextManager[None]:
-        attempt.begin(Phase.QUEUED)
-        return self.restarts.admitted() if drill.restarts_targets else nullcontext()
+    def _begin_fault(self, drill: Drill, attempt: Attempt, watch: Watch, cores: ExitStack) -> None:
+        """Takes the turn's share of the cores, which lasts until its recovery.
+
+        A power loss must not queue again after its preparation: its test writes would keep the cores busy meanwhile.
+        """
+        if drill.restarts_targets:
+            attempt.begin(Phase.QUEUED)
+            cores.enter_context(self.restarts.admitted())
+        attempt.begin(Phase.FAULT)
+        watch.fault_begins()
 
     def _wait_for_recovery(self, drill: Drill, attempt: Attempt, recovery: Recovery) -> dict[ObjectId, Cause]:
         """Returns the causes of the workloads that do not recover."""
