@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
@@ -32,7 +32,6 @@ from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.preparing import StackOptions, TopologyFile, complete_plan, on_single_servers, planner
 from sim.backends.reset_report import Reset, Restored
 from sim.clock import SystemClock
-from sim.errors import Refused
 from sim.manifests.render.documented import documented_images
 from sim.manifests.render.kustomize.layout import Layout
 from sim.manifests.render.kustomize.tree import kustomize_tree
@@ -165,18 +164,9 @@ class BareCluster:
         began_s, found = time.monotonic(), self._namespaces() - self._own_namespaces
         for name in found:
             self.cluster.api.delete(NAMESPACES, "", name)
-
-        def terminating() -> set[str]:
-            # Unless a namespace changes, its controller looks again only after half of its pods' longest grace
-            # period. The Prometheus Operator gives them ten minutes.
-            names = self._namespaces() & found
-            change = {"metadata": {"annotations": {"sim.local/prompted": f"{time.monotonic():.0f}"}}}
-            for name in names:
-                with suppress(Refused):  # it has just gone
-                    self.cluster.api.patch(NAMESPACES, "", name, change)
-            return names
-
-        left = poll(terminating, SystemClock(), deadline_s=_TERMINATED_S, satisfied=lambda now: not now, poll_s=0.5)
+        left = poll(
+            lambda: self._namespaces() & found, SystemClock(), deadline_s=_TERMINATED_S, satisfied=lambda now: not now
+        )
         part = Restored("namespaces", "namespaces", tuple(sorted(found)), tuple(sorted(left)), len(found - left))
         return Reset((part,), round(time.monotonic() - began_s, 3))
 
