@@ -1,4 +1,4 @@
-"""A server hangs for longer than its clients' liveness probes tolerate: it accepts connections and answers nothing."""
+"""A server hangs until its clients' probes have shown what they do: it accepts connections and answers nothing."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A dependency goes away for longer than its clients' probes tolerate, and returns."""
+"""A dependency goes away until its clients' probes have shown what they do, and returns."""
 
 from __future__ import annotations
 
