@@ -13,6 +13,7 @@ import yaml
 
 from sim.clock import SystemClock
 from sim.support.waiting import poll
+from sim.verify.events.drill_names import FULL_STOP
 from tests.docker.client_manifests import LIVE, PAUSE, READY, REDIS, Object, redis, web, write_manifests
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
@@ -86,3 +87,20 @@ def test_ctrl_c_stops_every_group_and_blames_none(tmp_path: Path) -> None:
     assert [each for each in report["results"] if each["step"] == "survives" and each["status"] == "FAIL"] == []
     drills = {(span["group"], span["what"]) for span in report["timeline"] if span["phase"] == "baseline"}
     assert drills == {("first", "hang"), ("second", "hang")}
+
+
+def test_a_full_stop_does_not_keep_the_pods_of_another_group_from_starting(tmp_path: Path) -> None:
+    slow_to_stop = web("web", "", READY | {"lifecycle": {"preStop": {"exec": {"command": ["sleep", "25"]}}}})
+    (controller,) = (body for body in slow_to_stop if body["kind"] == "Deployment")
+    controller["kind"] = "StatefulSet"
+    controller["spec"]["serviceName"] = "web"
+    shop = [*redis(), *web("web", "", _HEALTHY, uses=REDIS)]
+    command = _command(tmp_path, "full-stop,cold-start", stopping=slow_to_stop, starting=shop)
+
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+
+    assert done.returncode == 0, done.stderr
+    ends_s = {
+        (span["group"], span["what"], span["phase"]): span["to_s"] for span in json.loads(done.stdout)["timeline"]
+    }
+    assert ends_s["starting", "cold start", "recovery"] < ends_s["stopping", FULL_STOP, "fault"]

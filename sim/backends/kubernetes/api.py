@@ -32,6 +32,7 @@ _MANAGER = "sim"
 UNAUTHORIZED, FORBIDDEN, NOT_FOUND, CONFLICT = "401", "403", "404", "409"
 """Values of ``Refused.code``."""
 MERGE_PATCH, JSON_PATCH = "application/merge-patch+json", "application/json-patch+json"
+STRATEGIC_MERGE_PATCH = "application/strategic-merge-patch+json"
 REVIEWS = Resource("authorization.k8s.io/v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview")
 """Creating one stores nothing: it asks for a permission."""
 

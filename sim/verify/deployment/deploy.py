@@ -13,6 +13,7 @@ from sim.clock import InterruptibleClock
 from sim.history import History
 from sim.record import HISTORY_FILE
 from sim.verify.checks.judge import Evidence
+from sim.verify.cluster import held_pods
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import find_workloads
 from sim.verify.cluster.recorder import Recorder
@@ -122,6 +123,7 @@ def _deploy(context: Verification, platform: Deployed) -> None:
     else:
         crowd_one_node(cluster)
     if cluster.kept:
+        held_pods.release_all(cluster.api)
         mark_inputs(adapted, list(context.inventory.workloads))
         manifests.earlier = Earlier.read(platform, cluster.kept.folder / _APPLIED_FILE)
         context.state.resources.callback(manifests.earlier.save)

@@ -6,21 +6,20 @@ The first pod stops first. It then knows that the others have newer data, and un
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sim.backends.kubernetes.drilled import DrilledCluster, apply_undo, cordon_of
-from sim.backends.kubernetes.resources import NODES, PODS, SERVICES, Object, name_of, namespace_of
+from sim.backends.kubernetes.resources import PODS, SERVICES, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.cluster.not_ready import Cause, why_unschedulable
-from sim.verify.cluster.view import controller_of, is_ready
+from sim.verify.cluster.held_pods import held
+from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.view import controller_of, has_ended, is_ending, is_ready
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods, are_gone
 from sim.verify.drills.survey import Survey
 from sim.verify.events import operations as ops
@@ -31,7 +30,6 @@ from sim.verify.events.drill_names import FULL_STOP
 _MAX_GRACE_PERIOD_S = 60
 """A preStop hook may wait for a quorum that never returns. A node that shuts down does not wait for it, either."""
 _POD_DELETION_TIMEOUT_S = _MAX_GRACE_PERIOD_S + 120.0
-_SCHEDULING_TIMEOUT_S = 60.0
 _LOG_READ_INTERVAL_S = 2.0
 
 
@@ -48,15 +46,9 @@ def _suits(survey: Survey, workload: Workload) -> bool:
 def _stop(attempt: Attempt) -> Hits:
     """Stops all pods of each target, and waits until it has started again or is seen not to."""
     platform, workloads = attempt.platform, attempt.workloads
-    clock = attempt.recorder.clock
-    began_s = clock.now_s()
+    began_s = attempt.recorder.clock.now_s()
     pods = {workload.id: platform.view.pods(workload) for workload in workloads}
     stopped = _stop_first_pods_first(platform, workloads, pods)
-
-    def are_scheduled() -> bool:
-        return not any(why_unschedulable(pod) for workload in stopped for pod in platform.view.pods(workload))
-
-    poll(are_scheduled, clock, deadline_s=_SCHEDULING_TIMEOUT_S)
     starts = {workload.id: _Start(platform, workload) for workload in stopped}
     causes = platform.wait_for(
         stopped, lambda workload: starts[workload.id].is_decided(), FULL_STOP, attempt.check, goal="to start again"
@@ -76,32 +68,33 @@ def _stop(attempt: Attempt) -> Hits:
 def _stop_first_pods_first(
     platform: Deployed, workloads: Sequence[Workload], pods: Mapping[ObjectId, Sequence[Object]]
 ) -> list[Workload]:
-    """Deletes each workload's first pod, and then its others. Returns the workloads whose pods have all ended."""
-    with _all_nodes_cordoned(platform.cluster):
+    """Deletes each workload's first pod, and then its others. Returns the workloads whose pods have all ended.
+
+    No new pod starts meanwhile. It would find those that are still stopping, and only sometimes.
+    """
+    with held(platform.cluster.api, (pod for own in pods.values() for pod in own if not is_ending(pod))):
         _delete_and_wait(platform, [(workload, pods[workload.id][:1]) for workload in workloads])
         _delete_and_wait(platform, [(workload, pods[workload.id][1:]) for workload in workloads])
-        return [workload for workload in workloads if are_gone(platform, workload, pods[workload.id])()]
-
-
-@contextmanager
-def _all_nodes_cordoned(cluster: DrilledCluster) -> Iterator[None]:
-    """Keeps new pods from starting. They would otherwise find those that are still stopping, and only sometimes."""
-    with ExitStack() as undoing:
-        for node in cluster.api.items(NODES):
-            if node["spec"].get("unschedulable"):
-                continue
-            cordon, undo = cordon_of(node)
-            undoing.callback(apply_undo, cluster.api, undo)
-            cluster.api.patch(NODES, "", name_of(node), cordon)
-        yield
+        stopped = [workload for workload in workloads if _have_ended(platform, workload, pods[workload.id])]
+    checks = [are_gone(platform, workload, pods[workload.id]) for workload in stopped]
+    poll(lambda: all(is_gone() for is_gone in checks), platform.recorder.clock, deadline_s=_POD_DELETION_TIMEOUT_S)
+    return stopped
 
 
 def _delete_and_wait(platform: Deployed, ending: Sequence[tuple[Workload, Sequence[Object]]]) -> None:
     for pod in (pod for _, pods in ending for pod in pods):
         grace_s = min(pod["spec"].get("terminationGracePeriodSeconds", _MAX_GRACE_PERIOD_S), _MAX_GRACE_PERIOD_S)
         platform.cluster.api.delete(PODS, namespace_of(pod), name_of(pod), {"gracePeriodSeconds": grace_s})
-    checks = [are_gone(platform, workload, pods) for workload, pods in ending]
-    poll(lambda: all(is_gone() for is_gone in checks), platform.recorder.clock, deadline_s=_POD_DELETION_TIMEOUT_S)
+    poll(
+        lambda: all(_have_ended(platform, workload, pods) for workload, pods in ending),
+        platform.recorder.clock,
+        deadline_s=_POD_DELETION_TIMEOUT_S,
+    )
+
+
+def _have_ended(platform: Deployed, workload: Workload, pods: Sequence[Object]) -> bool:
+    uids = set(map(uid_of, pods))
+    return all(has_ended(pod) for pod in platform.view.pods(workload) if uid_of(pod) in uids)
 
 
 @dataclass(slots=True)

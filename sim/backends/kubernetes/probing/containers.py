@@ -10,7 +10,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from sim.backends.kubernetes import streams
-from sim.backends.kubernetes.api import FORBIDDEN, KubernetesApi
+from sim.backends.kubernetes.api import FORBIDDEN, STRATEGIC_MERGE_PATCH, KubernetesApi
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
 from sim.clock import SystemClock
 from sim.errors import Refused, RigError, SimError
@@ -96,7 +96,7 @@ def run_in_pod(
             "PATCH",
             PODS.path(namespace_of(pod), name_of(pod), "ephemeralcontainers"),
             {"spec": {"ephemeralContainers": [container | {"securityContext": security} | (settings or {})]}},
-            headers={"Content-Type": "application/strategic-merge-patch+json"},
+            headers={"Content-Type": STRATEGIC_MERGE_PATCH},
         )
 
     try:
