@@ -34,22 +34,13 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.replication import Replication
 from sim.verify.cluster.shared_nodes import SharedNodes
 from sim.verify.cluster.shortened_delay import Delay
-from sim.verify.cluster.view import View, is_ending
+from sim.verify.cluster.view import View
+from sim.verify.cluster.wait_timer import ADDING_A_NODE, WaitTimer, allowed_wait_s
 from sim.verify.stopwatch import Stopwatch
 from sim.verify.supplied.model import Supplies
 
 _POLL_S = 0.25
-_PROGRESS_TIMEOUT_S = 120.0
-"""A wait ends when no workload has arrived for this long, beyond what their probes and grace periods allow."""
-_CONFIRMATION_PERIOD_S = 15.0
-"""For how long a cause must stay: operators make Secrets late, and the scheduler tries again only after 10 s."""
 _MAX_PATIENCE_FACTOR = 3.0
-_NODE_PROVISIONING_TIMEOUT_S = 600.0
-_OPERATED_TIMEOUT_S = 300.0
-"""An operator's probes allow an hour for a large database, and sim's are empty."""
-_MAX_WAIT_S = 1800.0
-"""No wait is longer, whatever the probes allow. What has not arrived by then is UNKNOWN."""
-_ADDING_A_NODE = "the cluster was still adding a node for it"
 _NOT_PULLED = frozenset({"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"})
 _LEFT_THE_ENGINE = "sim's nodes pull from the local engine, where that image may have been removed during the run"
 _LOG_LINES = 8
@@ -190,7 +181,7 @@ class Deployed:
             return cause
         # In the user's cluster a pod that fits on no node is what makes an autoscaler add one.
         is_coming = any(view.is_getting_a_node(pod) for pod in pods if name_of(pod) == cause.pod)
-        return replace(cause, seen_at_s=0.0, doubt=_ADDING_A_NODE if is_coming else cause.doubt)
+        return replace(cause, seen_at_s=0.0, doubt=ADDING_A_NODE if is_coming else cause.doubt)
 
     def message_of(self, workload: Workload, cause: Cause) -> str:
         """The cause's message, without what the workload's programs wrote unless that can be redacted."""
@@ -265,7 +256,7 @@ class Deployed:
         clock = self.recorder.clock
         self._waiting_since_s = began_s = clock.now_s()
         waiting = list(workloads)
-        timer = _WaitTimer()
+        timer = WaitTimer()
         while True:
             self.cluster.raise_if_stopped()
             check()
@@ -279,11 +270,11 @@ class Deployed:
             waiting = still_waiting
             causes = {workload.id: self.cause(workload) for workload in waiting}
             timer.note_causes(causes.values(), have_given_up=self._have_given_up(waiting))
-            allowed_s = {workload.id: self._allowed_s(workload, causes[workload.id]) for workload in waiting}
+            allowed_s = {workload.id: allowed_wait_s(self.view, workload, causes[workload.id]) for workload in waiting}
             if final_causes := timer.final_causes(causes, allowed_s):
                 return final_causes
             patience = self.patience()
-            left_s = (min(max(allowed_s.values()), _MAX_WAIT_S) - timer.time_since_arrival_s) * patience
+            left_s = timer.time_left_s(allowed_s) * patience
             self.say(waiting_text(doing, self._names(waiting), goal, waited_s=clock.now_s() - began_s, left_s=left_s))
             clock.sleep_s(_POLL_S)
             timer.waited_s += _POLL_S / patience
@@ -297,54 +288,10 @@ class Deployed:
         among = [workload.id for workload in self.inventory.workloads]
         return [shortest_name(workload.id, among) for workload in workloads]
 
-    def _allowed_s(self, workload: Workload, cause: Cause) -> float:
-        """How long it is waited for after the last arrival."""
-        if workload.created_for and not any(map(is_ending, self.view.pods(workload))):
-            return _OPERATED_TIMEOUT_S
-        between_pods_s = self.view.controller(workload).get("spec", {}).get("minReadySeconds", 0) * workload.replicas
-        new_node_s = _NODE_PROVISIONING_TIMEOUT_S if cause.doubt == _ADDING_A_NODE else 0.0
-        return float(_PROGRESS_TIMEOUT_S + _spec_allows_s(workload) + between_pods_s + new_node_s)
-
     def patience(self) -> float:
         """The factor by which waits are longer: time counts for less while more than two processes want each core."""
         host = self.cluster.host()
         return min(max(1.0, host.running / host.cpus / 2), _MAX_PATIENCE_FACTOR) if host else 1.0
-
-
-@dataclass(slots=True)
-class _WaitTimer:
-    """The times of one wait, in seconds that count for less on a busy machine.
-
-    A workload may fail only because it needs another, so a cause counts if it was seen after the last arrival.
-    """
-
-    waited_s: float = 0.0
-    _arrival_s: float = 0.0
-    _last_hope_s: float = 0.0
-    _arrival_epoch_s: float = field(default_factory=time.time)
-
-    @property
-    def time_since_arrival_s(self) -> float:
-        return self.waited_s - self._arrival_s
-
-    def note_arrival(self) -> None:
-        self._arrival_s = self._last_hope_s = self.waited_s
-        self._arrival_epoch_s = time.time()
-
-    def note_causes(self, causes: Iterable[Cause], *, have_given_up: bool) -> None:
-        if any(cause.seen_at_s < self._arrival_epoch_s for cause in causes):
-            self._last_hope_s = self.waited_s
-        elif have_given_up:
-            self._last_hope_s = -math.inf
-
-    def final_causes(self, causes: dict[ObjectId, Cause], allowed_s: Mapping[ObjectId, float]) -> dict[ObjectId, Cause]:
-        """The causes that end the wait; none while it is worth going on."""
-        are_confirmed = self.waited_s - self._last_hope_s > _CONFIRMATION_PERIOD_S
-        if are_confirmed or self.time_since_arrival_s > max(allowed_s.values()):
-            return causes
-        if self.time_since_arrival_s > _MAX_WAIT_S:
-            return {workload_id: _cut_short(cause, allowed_s[workload_id]) for workload_id, cause in causes.items()}
-        return {}
 
 
 def _may_be_the_cluster(workload: Workload, cause: Cause) -> str:
@@ -358,27 +305,3 @@ def _may_be_the_cluster(workload: Workload, cause: Cause) -> str:
     if cause.reason == UNSCHEDULABLE and "taint" in cause.message and workload.spec.get("tolerations"):
         return "sim has dropped its tolerations, without which it may fit on no node"
     return ""
-
-
-def _cut_short(cause: Cause, allowed_s: float) -> Cause:
-    """The cause, with a doubt if it is not definite and the workload was allowed more time than sim has waited."""
-    if cause.seen_at_s or allowed_s <= _MAX_WAIT_S:
-        return cause
-    return replace(cause, doubt=f"sim waited {_MAX_WAIT_S:.0f} s, and its probes and grace period allow longer")
-
-
-def _spec_allows_s(workload: Workload) -> float:
-    """The time that its pods may take on purpose to end and to start, one after the other."""
-
-    def integer(spec: object, key: str, default: int = 0) -> int:
-        value = spec.get(key) if isinstance(spec, Mapping) else None
-        return value if isinstance(value, int) else default
-
-    per_pod_s = integer(workload.spec, "terminationGracePeriodSeconds")
-    for container in workload.containers:
-        startup, readiness = (container.spec.get(kind) for kind in ("startupProbe", "readinessProbe"))
-        per_pod_s += integer(startup, "initialDelaySeconds") + integer(readiness, "initialDelaySeconds")
-        if startup:
-            per_pod_s += integer(startup, "failureThreshold", 3) * integer(startup, "periodSeconds", 10)
-        per_pod_s += integer(readiness, "successThreshold", 1) * integer(readiness, "periodSeconds")
-    return per_pod_s * workload.replicas
