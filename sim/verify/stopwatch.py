@@ -50,6 +50,12 @@ class Stopwatch:
     _spans: list[Span] = field(default_factory=list)
     _lap: _Lap | None = None
 
+    @property
+    def phase(self) -> Phase | None:
+        """The present one. Any thread may ask."""
+        lap = self._lap
+        return lap.phase if lap else None
+
     def for_group(self, group: str) -> Stopwatch:
         """One for the thread of a drill group, whose spans join this one's."""
         return Stopwatch(self.read, group, self._origin_s, self._spans)

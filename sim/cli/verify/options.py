@@ -136,7 +136,8 @@ _OPTIONS = (
     click.option(
         "--complete",
         is_flag=True,
-        help="Drill every workload, also identical ones, hold each fault in full, and keep the real readiness delays.",
+        help="Drill every workload, also identical ones, in one group. Hold each fault in full, and keep the real"
+        " readiness delays.",
     ),
     click.option(
         "--against",

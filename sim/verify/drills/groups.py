@@ -28,12 +28,16 @@ class Grouping:
     sockets: Collection[Socket] = ()
 
     @classmethod
+    def as_one(cls, platform: Deployed) -> Grouping:
+        return cls(platform, [_all_of(platform)])
+
+    @classmethod
     def predict(cls, platform: Deployed) -> Grouping:
         predicted = _joined(platform, _links_in_manifests(platform)) if _may_split(platform) else ()
         if len(predicted) > 1:
             with suppress(RigError):  # without evidence, all may depend on each other
                 return cls(platform, predicted, list_sockets(platform))
-        return cls(platform, [_all_of(platform)])
+        return cls.as_one(platform)
 
     def observed(self, journey_paths: Iterable[Collection[ObjectId]]) -> Sequence[Members]:
         """The predicted groups, joined wherever a journey or a connection has led from one to another."""

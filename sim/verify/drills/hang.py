@@ -71,7 +71,7 @@ DRILL = Drill(
     name=HANG,
     option="hang",
     facts=DrillFacts("it hung", replaces_pod=False, stops_all_pods=True),
-    does="Stops the server's processes, for longer than its clients' liveness probes tolerate",
+    does="Stops the server's processes, until its clients' liveness probes have had time to act",
     suits=_has_clients,
     aim=aim_in_turns,
     inject=_freeze,

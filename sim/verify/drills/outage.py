@@ -68,7 +68,7 @@ _REFUSAL = Drill(
     name="outage",
     option="outage",
     facts=DrillFacts("its clients' connections were reset", replaces_pod=False, stops_all_pods=True),
-    does="Refuses and resets the applications' connections to it, for longer than their liveness probes tolerate",
+    does="Refuses and resets the applications' connections to it, until their liveness probes have had time to act",
     suits=_is_needed,
     aim=aim_in_turns,
     inject=_refuse_clients,

@@ -10,6 +10,8 @@ from functools import partial
 
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.drills.groups import Members, group_name
+from sim.verify.report.time_spent import Phase
+from sim.verify.stopwatch import Stopwatch
 
 _PROGRESS_INTERVAL_S = 0.25
 _MAX_JUDGING_SHARE = 0.03
@@ -27,6 +29,7 @@ class SideBySide:
     drill: DrillGroup
     tell: Callable[[Mapping[int, float]], None]
     _progress: dict[int, str] = field(default_factory=dict)
+    _stopwatches: dict[int, Stopwatch] = field(default_factory=dict)
     _turn_ended_s: dict[int, float] = field(default_factory=dict)
     _told: Mapping[int, float] = field(default_factory=dict)
     _next_telling_s: float = 0.0
@@ -49,6 +52,7 @@ class SideBySide:
     def _run_one(self, number: int, members: Members) -> None:
         name = group_name(members)
         group = self.platform.drill_group(number, name, members)
+        self._stopwatches[number] = group.stopwatch
         group.say = lambda text: self._progress.update({number: f"{name}: {text}"})
         try:
             self.drill(group, partial(self._note_end_of_turn, number))
@@ -60,9 +64,11 @@ class SideBySide:
         self._turn_ended_s[number] = recorder.clock.now_s() - recorder.origin_s
 
     def _show_progress(self, runs: Mapping[int, Future[None]]) -> None:
-        """That of the first group which is still running: one line cannot follow them all."""
+        """That of the first group which is neither done nor queued: one line cannot follow them all."""
         running = [number for number, run in runs.items() if not run.done()]
-        if running and (text := self._progress.get(running[0])):
+        begun = [number for number in running if number in self._progress]
+        if active := [number for number in begun if self._stopwatches[number].phase is not Phase.QUEUED]:
+            text = self._progress[active[0]]
             self.platform.say(f"[{len(runs) - len(running)}/{len(runs)} groups done] {text}")
 
     def _tell_news(self) -> None:

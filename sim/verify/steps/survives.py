@@ -61,7 +61,7 @@ def survives(context: Verification) -> None:
         safeguards.require_health(platform)
     running = still_running(platform)
     recorder = platform.recorder.of(ops.SURVIVES)
-    grouping = Grouping.predict(platform)
+    grouping = Grouping.as_one(platform) if options.complete else Grouping.predict(platform)
     with tried_journeys(platform, recorder, options.journeys, context.state.secrets) as journeys:
         _run_drills(context, platform, running, journeys, grouping)
 

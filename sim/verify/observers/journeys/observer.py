@@ -163,6 +163,8 @@ class Journeys(TurnObserver):
         def have_written() -> bool:
             return all(len(running.writer.acknowledged) > running.acknowledged_before for running in reached)
 
+        for running in reached:
+            running.writer.renew_full_rate()
         poll(have_written, clock, deadline_s=_BASELINE_TIMEOUT_S)
         targets = {workload.id for workload in turn.targets}
         aimed_at = [running for running in reached if running.path.workers & targets]

@@ -43,6 +43,7 @@ class Writer:
     acknowledged: list[str] = field(default_factory=list)
     _sent: int = 0
     _surge_ends_s: float = 0.0
+    _full_rate_ends_s: float = 0.0
 
     @property
     def never_written_id(self) -> str:
@@ -69,6 +70,10 @@ class Writer:
                 return False
         return True
 
+    def renew_full_rate(self) -> None:
+        """A turn may have waited long for other drill groups before its fault begins."""
+        self._full_rate_ends_s = self.session.browser.site.clock.now_s() + _FULL_RATE_DURATION_S
+
     def surge(self) -> None:
         """Writes faster than the workers keep up with for a moment, so that they hold jobs when they are hit."""
         self._surge_ends_s = self.session.browser.site.clock.now_s() + _SURGE_DURATION_S
@@ -76,6 +81,7 @@ class Writer:
     @contextmanager
     def writing(self, recorder: Recorder) -> Iterator[None]:
         """Writes in the background. The last write is awaited, unless the block ends with an error or Ctrl-C."""
+        self.renew_full_rate()
         stop = threading.Event()
         thread = threading.Thread(target=self._keep_writing, args=(recorder, stop), name="journey", daemon=True)
         thread.start()
@@ -87,17 +93,16 @@ class Writer:
 
     def _keep_writing(self, recorder: Recorder, stop: threading.Event) -> None:
         clock = recorder.clock
-        began_s = clock.now_s()
         sent_s = float("-inf")
         while not stop.wait(_TICK_S):
             now_s = clock.now_s()
-            if now_s - sent_s >= 1 / self._current_rate_per_s(now_s, began_s):
+            if now_s - sent_s >= 1 / self._current_rate_per_s(now_s):
                 sent_s = now_s
                 self.write(recorder)
 
-    def _current_rate_per_s(self, now_s: float, began_s: float) -> float:
+    def _current_rate_per_s(self, now_s: float) -> float:
         if now_s < self._surge_ends_s:
             return self.rate_per_s * _SURGE_FACTOR
-        if now_s - began_s > _FULL_RATE_DURATION_S:
+        if now_s > self._full_rate_ends_s:
             return self.rate_per_s * _LATE_FACTOR
         return self.rate_per_s
