@@ -175,7 +175,8 @@ class Scenario:
     ``lane``: it may run at the same time as its neighbours in the table that have another lane. Scenarios that could
     see each other's traces, such as a test account, share a lane; without one it has the stack to itself. ``disrupts``
     are the kinds of servers that it stops, or must have to itself: no scenario that uses one of them runs meanwhile.
-    A lane such as ``crash/redis`` runs only beside other lanes of ``crash/``.
+    A lane such as ``crash/redis`` runs only beside other lanes of ``crash/``. ``keeps_to_one_service``: it stops and
+    looks at only the service of its lane, so two such scenarios do not disrupt each other.
 
     ``long_form``: further kinds of servers that it uses in a long run, where the platform has them.
 
@@ -228,6 +229,7 @@ class Scenario:
     disrupts: tuple[ServerKind, ...] = ()
     runs_first: bool = False
     effect: Effect = Effect.CHANGES_USER_DATA
+    keeps_to_one_service: bool = False
 
     @property
     def all_capabilities(self) -> tuple[Capability, ...]:

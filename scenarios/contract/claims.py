@@ -45,9 +45,10 @@ def scenario(key: str, claim: str) -> Scenario:
         source="compose/CONTRACT.md",
         requires=() if key == GATEWAY else services(key),
         capabilities=(Capability.FAULTS, Capability.PLANNED_SERVERS),
-        lane="contract",
+        lane=f"contract-{key}",
         # It stops a pod, and would take another scenario's login or consumer for the service's own.
         disrupts=needs,
+        keeps_to_one_service=key != GATEWAY,
     )
 
 

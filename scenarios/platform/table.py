@@ -12,13 +12,13 @@ from .last_items import last_items
 
 _JOURNEYS = [journey for journey in journeys.SCENARIOS if "rabbitmq" not in journey.needs]
 _WITH_DEAD_LETTERS = [journey for journey in journeys.SCENARIOS if "rabbitmq" in journey.needs]
-"""The broker's own scenarios take messages out of the same queues, so these have no lane."""
+"""The broker's own scenarios take messages out of the same queues, so these need the broker to themselves."""
 
 # Scenarios that only send requests come first, then many users at once, then faults.
 SCENARIOS = (
     *in_lane("shop", (*_JOURNEYS, shopping_journey.SCENARIO, compensation.SCENARIO, replicas.SCENARIO)),
-    *_WITH_DEAD_LETTERS,
-    last_items(),
+    # In the same step, which spares a reset, and after all its other scenarios that use these servers.
+    *in_lane("shop", (*_WITH_DEAD_LETTERS, last_items()), disrupts=("gateway", "service", "rabbitmq", "mysql")),
     *needing((gateway_errors.SCENARIO,), Capability.FAULTS),
     bad_messages(),
     *needing((service_trouble.SCENARIO, orders_killed_at_commit()), Capability.FAULTS),

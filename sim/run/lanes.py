@@ -71,7 +71,7 @@ class Lanes:
         return None
 
     def _disrupts(self, scenario: Scenario, other: Scenario) -> bool:
-        if not scenario.disrupts:
+        if not scenario.disrupts or (scenario.keeps_to_one_service and other.keeps_to_one_service):
             return False
         if other.name not in self._uses:
             self._uses[other.name] = used_kinds(other, self.plan)

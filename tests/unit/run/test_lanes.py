@@ -63,6 +63,15 @@ def test_the_crashes_of_independent_servers_run_together_but_beside_nothing_else
     assert (len(first), _begun(Lanes(list(step), plan())), len(last)) == (1, crashes, 1)
 
 
+def test_the_contracts_of_services_overlap_only_with_each_other() -> None:
+    services = ["contract/auth", "contract/orders"]
+    names = ["contract/api-gateway", *services, "platform/last-items"]
+    lanes = Lanes([SCENARIOS[name] for name in names], plan())
+    for together in (["contract/api-gateway"], services, ["platform/last-items"]):
+        assert _begun(lanes) == together
+        lanes.running.clear()
+
+
 def test_each_lane_runs_one_scenario_at_a_time_in_order() -> None:
     lanes = Lanes([*map(_scenario, ("a/1", "a/2", "b/1", "a/3"))], plan())
     assert _begun(lanes) == ["a/1", "b/1"]
