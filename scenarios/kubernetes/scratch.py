@@ -15,6 +15,7 @@ from sim.backends.kubernetes.resources import (
     NAMESPACES,
     PODS,
     SERVICE_ACCOUNTS,
+    STATEFUL_SETS,
     Object,
     Resource,
     name_of,
@@ -91,13 +92,16 @@ class Scratch:
         )
 
     def remove(self) -> None:
-        """Pods go first: the namespace controller takes its time, and they would be in the next scenario's way."""
-        api = self.context.cluster.api
+        """Pods go at once, as soon as their namespace admits no successors.
+
+        If the namespace controller finds a pod, it looks again only after half of its grace period. That of RabbitMQ
+        is a week.
+        """
+        self.delete(reversed(self._cluster_wide))
         for found in self._cluster_wide:
             if found["kind"] == NAMESPACES.kind:
-                for resource in (DEPLOYMENTS, PODS):
-                    api.request("DELETE", resource.path(name_of(found)))
-        self.delete(reversed(self._cluster_wide))
+                for resource in (DEPLOYMENTS, STATEFUL_SETS, PODS):
+                    self.context.cluster.api.request("DELETE", resource.path(name_of(found)), {"gracePeriodSeconds": 0})
 
 
 @contextmanager

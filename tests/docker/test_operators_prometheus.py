@@ -27,7 +27,7 @@ def bare(shared_cluster: RunningCluster) -> Iterator[BareCluster]:
     ensure_images(OPERATOR.components, say=print)
     found = BareCluster(ClusterAccess(shared_cluster, read_topology_file(None)), _ENVIRONMENT)
     yield found
-    found.reset()
+    assert not found.reset().problem
 
 
 def _verdict(bare: BareCluster, scenario: Scenario) -> Verdict:
