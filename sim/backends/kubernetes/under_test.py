@@ -151,7 +151,8 @@ class BareCluster:
         )
         self.control = ClusterControl(client, access.running, self.plan, self.secrets)
         self.servers = LiveServers(self.plan, self.control.endpoint, {}, self.control.execute, self.control.stream)
-        self._own_namespaces = self._namespaces()
+        # The agent creates that of the secret store on first use, and again whenever it is deleted.
+        self._own_namespaces = self._namespaces() | {STORE_NAMESPACE}
 
     def unready_servers(self) -> frozenset[str]:
         return frozenset()
