@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import secrets
 from contextlib import closing, contextmanager
 
 import pytest
@@ -58,6 +59,14 @@ def test_mysql_that_requires_tls_is_written_to_and_left_as_it_was():
         ledger.clear()
         assert ledger.inventory() == {}
         assert "sim_verify" not in sql("SHOW DATABASES")
+
+
+def test_rabbitmq_gives_back_more_messages_than_its_default_prefetch():
+    variables = {"RABBITMQ_DEFAULT_USER": "till", "RABBITMQ_DEFAULT_PASS": secrets.token_hex(8)}
+    with _ledger("rabbitmq", "rabbitmq:3.13", variables) as (_, _, ledger):
+        entries = [str(number) for number in range(2500)]
+        assert all(ledger.write(entry).outcome is Outcome.OK for entry in entries)
+        assert ledger.inventory().keys() == {"one", *entries}
 
 
 def test_mariadb_sets_a_database_up_and_its_connection_limit_is_no_damage():

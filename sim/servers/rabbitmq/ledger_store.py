@@ -17,7 +17,8 @@ from sim.servers.rabbitmq.publisher import ConfirmedPublisher
 _CALL_TIMEOUT_S = 15.0
 _READ_TIMEOUT_S = 30.0
 _END = "end of inventory "
-_MOST_PREFETCH = 2000
+_MOST_PREFETCH = 65535
+"""All that AMQP allows. For "no limit", a quorum queue takes 2,000."""
 
 
 class QueueLedgerStore:
