@@ -70,8 +70,9 @@ class _Books:
         missing = all_missing - self.lost - self.held
         vanished = missing & self.arrived
         stuck, delayed = _held_in_queues(count, sorted(missing - vanished), len(all_missing & self.held))
-        # One that turns up in the end was only later than sim waited.
-        lost = missing - stuck - delayed - self._whole_in(later)
+        lost = missing - stuck - delayed
+        if lost:  # one that turns up in the end was only later than sim waited
+            lost -= self._whole_in(later)
         repeated = {entry for ledger in ledgers.values() for entry in ledger.duplicated} - self.repeated
         self.arrived |= examined - all_missing
         self.lost |= lost
