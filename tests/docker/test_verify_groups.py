@@ -90,7 +90,9 @@ def test_ctrl_c_stops_every_group_and_blames_none(tmp_path: Path) -> None:
 
 
 def test_a_full_stop_does_not_keep_the_pods_of_another_group_from_starting(tmp_path: Path) -> None:
-    slow_to_stop = web("web", "", READY | {"lifecycle": {"preStop": {"exec": {"command": ["sleep", "25"]}}}})
+    slow_to_stop = web(
+        "web", "", READY | {"lifecycle": {"preStop": {"exec": {"command": ["sleep", "25"]}}}}, replicas=2
+    )
     (controller,) = (body for body in slow_to_stop if body["kind"] == "Deployment")
     controller["kind"] = "StatefulSet"
     controller["spec"]["serviceName"] = "web"
