@@ -53,6 +53,9 @@ def measure(commit: str, work: str, tree: Tree | None, pairs: int, reports: Path
             _sim(python, folder, ("images", "ensure"), _PASSED)
         if work == "shop":  # as it was at that commit
             tree = Tree(folder / "source/docs/examples/shop", ("overlays/corrected", "--build"))
+        if tree:
+            for side, python in sides.items():
+                _get_images(python, folder / f"{side}-images", tree)
         measured: dict[str, list[_Costs]] = {side: [] for side in sides}
         for number in range(pairs):
             for side in reversed(sides) if number % 2 else sides:
@@ -88,6 +91,12 @@ def install(commit: str, folder: Path) -> Path:
     subprocess.run([sys.executable, "-m", "venv", folder / "venv"], check=True)
     subprocess.run([python, "-m", "pip", "install", "--quiet", source], check=True)
     return python
+
+
+def _get_images(python: Path, copy: Path, tree: Tree) -> None:
+    """Starts the workloads once, so that no timed run builds an image of theirs or of the cluster."""
+    shutil.copytree(tree.folder, copy, symlinks=True)
+    _sim(python, copy, ("verify", *tree.arguments, "--drills", "kill"), _JUDGED)
 
 
 def _verify(python: Path, copy: Path, tree: Tree, reports: Path, work: str) -> _Costs:
