@@ -17,7 +17,6 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.discover.successors import Succession
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
-from sim.verdict import Fidelity
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import outcome_of
@@ -35,7 +34,7 @@ from sim.verify.observers.turn_observer import Disturbance
 from sim.verify.upgrade import data, files, services
 from sim.verify.upgrade.downtime import Downtime
 from sim.verify.upgrade.missing_keys import find_missing_key
-from sim.verify.upgrade.release import images_of, mark_hidden_changes
+from sim.verify.upgrade.release import mark_hidden_changes, runs_own_build_of_a_new_image
 from sim.verify.upgrade.servers import UpgradedServers, touched_servers
 from sim.verify.upgrade.transition import Transition
 from sim.verify.upgrade.update import Update
@@ -239,10 +238,7 @@ class _UpgradeDrill:
         if live and holds_updates_back(live):
             return "its update strategy does not replace the old pods"
         earlier = next((old for old in self.transition.before.workloads if old.id == workload.id), workload)
-        if (
-            images_of(earlier) != images_of(workload)
-            and self.transition.after.fidelity(workload) is Fidelity.SAME_SOFTWARE
-        ):
+        if runs_own_build_of_a_new_image(earlier, workload, self.transition.after.provided[workload.id]):
             return "its image changes, and sim ran a build of its own in place of the new one"
         return ""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 from collections.abc import Iterator, Mapping
 
+from sim.backends.kubernetes.drilled import Provided
 from sim.backends.kubernetes.resources import Object
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory, discover
@@ -12,6 +13,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import mapping
 from sim.topology.object_id import ObjectId
+from sim.verdict import Fidelity
 
 _HELM_HOOK = "helm.sh/hook"
 _CHANGED = "sim.local/changed"
@@ -72,7 +74,7 @@ def _has_reloader(manifest: Object) -> bool:
 
 def _replaces_pods(old: Workload, new: Workload, *, reloads: bool) -> bool:
     """Whether an image changes, or a setting of a workload that ``reloads``."""
-    return images_of(new) != images_of(old) or (reloads and new.containers != old.containers)
+    return _images_of(new) != _images_of(old) or (reloads and new.containers != old.containers)
 
 
 def _mark_template(workload: Workload, manifest: Object) -> None:
@@ -83,5 +85,12 @@ def _mark_template(workload: Workload, manifest: Object) -> None:
     metadata["annotations"] = {**(metadata.get("annotations") or {}), _CHANGED: "true"}
 
 
-def images_of(workload: Workload) -> list[str]:
+def runs_own_build_of_a_new_image(old: Workload, new: Workload, provided: Mapping[str, Provided | None]) -> bool:
+    """Whether sim's build runs in a container whose image the upgrade changes or adds."""
+    before = {container.name: container.image for container in old.containers}
+    running = (provided[each.name] for each in new.containers if each.image != before.get(each.name))
+    return any(image is not None and image.fidelity is Fidelity.SAME_SOFTWARE for image in running)
+
+
+def _images_of(workload: Workload) -> list[str]:
     return [container.image for container in workload.containers]
