@@ -14,7 +14,7 @@ from sim.support.wording import counted
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.predicted.readiness import EARLY_TRAFFIC
 from sim.verify.checks.subjects import Subjects
-from sim.verify.checks.survives.replacements import Replacement, is_error_in_a_stall, replacement_in
+from sim.verify.checks.survives.replacements import Replacement, replacement_in
 from sim.verify.checks.survives.requests import failures_in_words, how_it_failed
 from sim.verify.checks.survives.turns import all_needs, turns_in
 from sim.verify.events.clients import FirstAnswer, Request
@@ -28,7 +28,7 @@ DROPPED = Rule(
     promise="No request fails when a pod is replaced",
     finds="HTTP requests failed during a rollout, drain or pod deletion, although another pod was running and the "
     "dependencies were up. It is a warning with one replica, on a port named for metrics, or if requests only "
-    "timed out, or got an error status while the good answers stalled too.",
+    "timed out.",
     reason="Kubernetes sends SIGTERM while the pod is still being removed from the Service's endpoints. Users see "
     "errors on every deployment and node upgrade.",
     mend="Add a preStop sleep of about 5 s, so that traffic moves away first, and finish open requests on SIGTERM.",
@@ -133,8 +133,6 @@ def _doubtful(subject: str, failures: _Failures, replacements: Sequence[Replacem
         end = replacement.turn.end
         if replacement.doubtful and (shortage := shortage_in(end)):
             return DROPPED.unknown(subject, f"{what}, but {shortage}.", evidence, **details | undecided_by(end))
-    if all(is_error_in_a_stall(request, each.sent) for each in replacements for request in each.doubtful):
-        evidence += "; the good answers stalled then too, so its pods may only have lacked CPU"
     return DROPPED.failed(subject, f"{what}.", evidence, **details | {"severity": Severity.WARNING})
 
 

@@ -15,8 +15,6 @@ from sim.verify.events.pods import Change, PodEnding
 
 _ENDPOINT_PROPAGATION_DELAY_S = 2.0
 """Every cluster may send requests to a pod for this long after it has begun to end. Longer is the machine's delay."""
-_STALL_S = 0.5
-"""Beyond the usual latency. Few applications give a server less time than this."""
 _OF_CONNECTIONS = frozenset({"cut", "refused"})
 
 
@@ -109,8 +107,6 @@ def _failed_first_answers(
 def _was_dropped(request: Request, ends_s: Sequence[float], sent: Sequence[Request], *, is_contended: bool) -> bool:
     if request.failure in _OF_CONNECTIONS and _fell_on_an_end(request, ends_s, sent):
         return True
-    if is_error_in_a_stall(request, sent):
-        return False
     return bool(ends_s) and not is_contended and request.failure != "timeout"
 
 
@@ -134,23 +130,6 @@ def _fell_on_an_end(request: Request, ends_s: Sequence[float], sent: Sequence[Re
 
 def _was_stalled(request: Request, sent: Sequence[Request]) -> bool:
     """Whether it took far longer than usual. A pod without CPU may not get to it before its preStop pause is over."""
-    return request.latency_s > _usual_latency_s(request.path, sent) + _ENDPOINT_PROPAGATION_DELAY_S
-
-
-def is_error_in_a_stall(request: Request, sent: Sequence[Request]) -> bool:
-    """Whether it got an error status late, while a good answer was late too.
-
-    That is the application's own timeout. The pods that start, in any drill group, may have taken the cores.
-    """
-    if request.failure:
-        return False
-    late_s = _usual_latency_s(request.path, sent) + _STALL_S
-    meanwhile = (other for other in sent if other.t_s < request.ended_s and request.t_s < other.ended_s)
-    return request.latency_s > late_s and any(
-        other.is_ok and other.path == request.path and other.latency_s > late_s for other in meanwhile
-    )
-
-
-def _usual_latency_s(path: str, sent: Sequence[Request]) -> float:
-    latencies_s = [answered.latency_s for answered in sent if answered.is_ok and answered.path == path]
-    return median(latencies_s) if latencies_s else 0.0
+    latencies_s = [answered.latency_s for answered in sent if answered.is_ok and answered.path == request.path]
+    usual_s = median(latencies_s) if latencies_s else 0.0
+    return request.latency_s > usual_s + _ENDPOINT_PROPAGATION_DELAY_S
