@@ -69,6 +69,15 @@ def test_a_stuck_application_keeps_no_other_waiting(tmp_path: Path) -> None:
     assert faults.index(("healthy, hidden", "node drained")) < faults.index(("stuck", "node drained"))
 
 
+def test_complete_drills_unrelated_applications_as_one_group(tmp_path: Path) -> None:
+    command = _command(tmp_path, "delete", first=redis(), second=redis())
+
+    done = subprocess.run([*command, "--complete"], capture_output=True, text=True, check=False)
+
+    assert done.returncode == 0, done.stderr
+    assert {span["group"] for span in json.loads(done.stdout)["timeline"] if span["phase"] == "fault"} == {""}
+
+
 def test_ctrl_c_stops_every_group_and_blames_none(tmp_path: Path) -> None:
     shop = [*redis(), *web("web", "", _HEALTHY, uses=REDIS)]
     command, log = _command(tmp_path, "hang,cold-start", first=shop, second=shop), tmp_path / "progress"

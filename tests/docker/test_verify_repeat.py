@@ -42,6 +42,15 @@ def build() -> Iterator[Callable[[str], None]]:
             client.images.remove(each, force=True, noprune=True)
 
 
+def _hold_a_pod_as_a_killed_run_would(run: Callable[[str], subprocess.CompletedProcess[str]], kubectl: str) -> str:
+    """A full stop's finalizer stays on a deleted pod."""
+    (pod,) = re.findall(r"pod/other-\S+", run(f"{kubectl} get pods -o name").stdout)
+    patch = shlex.quote(json.dumps({"metadata": {"finalizers": ["sim.local/held"]}}))
+    run(f"{kubectl} patch {pod} --patch {patch}").check_returncode()
+    run(f"{kubectl} delete {pod} --wait=false --grace-period=1").check_returncode()
+    return pod
+
+
 def test_a_finding_is_repeated_debugged_and_fixed_without_starting_its_server_again(
     tmp_path: Path, build: Callable[[str], None]
 ) -> None:
@@ -61,7 +70,8 @@ def test_a_finding_is_repeated_debugged_and_fixed_without_starting_its_server_ag
     first = run(f"sim verify all.yaml --no-topology --only 5 --drills outage --image web={IMAGE} --keep --seed 7")
     (cluster,) = re.findall(r"The cluster (\S+) is kept", first.stderr)
     try:
-        server = f"sim cluster kubectl --stack {cluster} -- get pod cache-0 -o jsonpath={{.status.containerStatuses}}"
+        kubectl = f"sim cluster kubectl --stack {cluster} --"
+        server = f"{kubectl} get pod cache-0 -o jsonpath={{.status.containerStatuses}}"
         repeat, before = reconnects()["repeat"], run(server).stdout
         assert (first.returncode, f"Repeat: {repeat}\n" in first.stdout) == (1, True), first.stdout
         assert repeat.endswith("--only 5 --drills outage --workload cache --seed 7 --keep --reuse")
@@ -69,6 +79,7 @@ def test_a_finding_is_repeated_debugged_and_fixed_without_starting_its_server_ag
         assert '"GET / HTTP/1.1" 200' in run(logs).stdout
         assert run(f"{shell} -c 'echo $DEFECTS'").stdout.strip() == "connects-once"
 
+        held_pod = _hold_a_pod_as_a_killed_run_would(run, kubectl)
         build("")
         again = run(repeat)
 
@@ -76,5 +87,6 @@ def test_a_finding_is_repeated_debugged_and_fixed_without_starting_its_server_ag
         assert f"The cluster {cluster} is kept" in again.stderr
         assert "containerID" in before
         assert run(server).stdout == before
+        assert "NotFound" in run(f"{kubectl} get {held_pod}").stderr
     finally:
         run(f"sim cluster down --stack {cluster}")

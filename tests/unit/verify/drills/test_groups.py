@@ -19,6 +19,7 @@ from sim.verify.deployment.placement import fits_on_any_node
 from sim.verify.drills.groups import Grouping, group_name
 from sim.verify.drills.restart_limit import RestartLimit
 from sim.verify.drills.side_by_side import SideBySide
+from sim.verify.report.time_spent import Phase
 from tests.unit.samples.verify_cluster_sample import Sample, Time, pod_of
 from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, known, service
 
@@ -138,8 +139,9 @@ def test_a_third_restart_waits_unless_there_are_more_cores_or_idle_ones(cores, b
         assert clock.now_s() == pytest.approx(waits_s, abs=0.2)
 
 
-def _run_side_by_side(drill, tell=lambda _until_s: None):
+def _run_side_by_side(drill, tell=lambda _until_s: None, say=lambda _text: None):
     _, platform = _two_namespaces()
+    platform.say = say
     clock = InterruptibleClock()
     platform.recorder = replace(platform.recorder, clock=clock)
     platform.interrupt_threads = clock.interrupt_other_threads
@@ -157,6 +159,23 @@ def test_groups_run_at_the_same_time_and_each_sees_and_marks_its_own():
 
     history = _run_side_by_side(drill).recorder.history
     assert {seen.target: seen.detail["drill_group"] for seen in history} == {"blog": 1, "web": 2, "neighbour": 2}
+
+
+@pytest.mark.parametrize(("phase_of_blog", "shown"), [(Phase.QUEUED, "shop"), (Phase.CHECKING, "blog")])
+def test_the_progress_line_follows_the_first_group_that_is_not_queued(phase_of_blog, shown):
+    lines, seen, both = [], [], threading.Barrier(2, timeout=_DEADLINE_S)
+
+    def drill(group, _after_turn):
+        group.stopwatch.begin(phase_of_blog if group.stopwatch.group == "blog" else Phase.CHECKING, "drain")
+        group.say("drain")
+        both.wait()
+        next_line = len(lines) + 1  # one may be under way
+        poll(lambda: len(lines) > next_line, group.recorder.clock, deadline_s=_DEADLINE_S)
+        seen.append(lines[next_line])
+        both.wait()
+
+    _run_side_by_side(drill, say=lines.append)
+    assert set(seen) == {f"[0/2 groups done] {shown}: drain"}
 
 
 def test_an_error_is_raised_once_the_other_groups_have_finished():
