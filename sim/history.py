@@ -24,6 +24,8 @@ ATTEMPT_MARK = "sim-attempt"
 
 A scenario's second or third attempt begins with it. In ``sim verify`` each attempt of a drill's ``turn`` ends with it.
 """
+TIME_DECIMALS = 6
+"""A history file has its times to the microsecond."""
 _FLUSH_EVERY_S = 0.25
 
 
@@ -57,7 +59,7 @@ class Observation:
     def line(self) -> bytes:
         """One JSON object in UTF-8, without a line break. Kept fast: a ledger writes thousands per second."""
         document = {
-            "t_s": round(self.t_s, 6),
+            "t_s": round(self.t_s, TIME_DECIMALS),
             "scenario": self.scenario,
             "actor": self.actor,
             "op": self.op,

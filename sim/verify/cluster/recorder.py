@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from sim.clock import Clock
-from sim.history import History, Observation, Outcome
+from sim.history import TIME_DECIMALS, History, Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.verify.events import operations as ops
 from sim.verify.events.event import DRILL_GROUP
@@ -62,7 +62,8 @@ class Recorder:
             detail[key] = self._redacted[text]
         if self.drill_group:
             detail[DRILL_GROUP] = self.drill_group
-        self.history.append(Observation(now_s - self.origin_s, self.part, actor, op, target, outcome, detail))
+        t_s = round(now_s - self.origin_s, TIME_DECIMALS)  # as in the file, so that sim judge gives the same figures
+        self.history.append(Observation(t_s, self.part, actor, op, target, outcome, detail))
 
 
 def outcome_of(worked: object) -> Outcome:
