@@ -75,7 +75,7 @@ def test_complete_drills_unrelated_applications_as_one_group(tmp_path: Path) -> 
     done = subprocess.run([*command, "--complete"], capture_output=True, text=True, check=False)
 
     assert done.returncode == 0, done.stderr
-    assert {span["group"] for span in json.loads(done.stdout)["timeline"] if span["phase"] == "fault"} == {""}
+    assert {span["group"] for span in json.loads(done.stdout)["timeline"] if span["what"] == "pod deleted"} == {""}
 
 
 def test_ctrl_c_stops_every_group_and_blames_none(tmp_path: Path) -> None:
