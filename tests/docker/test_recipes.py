@@ -50,8 +50,8 @@ def test_a_recipe_builds(name: str) -> None:
         cleanup.callback(client.api.remove_image, way.name, noprune=True)
         series = list(map(str, way.build.series))
         assert (image.reference, image.version.split(".")[: len(series)]) == (way.name, series)
-        if image.software in LAYOUTS:
-            laid_out = like_official(client, image, _LOCK.components[way.component].image, print)
+        if image.software in LAYOUTS and (official := _LOCK.components[way.component].image):
+            laid_out = like_official(client, image, official, print)
             assert client.api.inspect_image(laid_out.reference)["Config"]["Entrypoint"]
 
 
