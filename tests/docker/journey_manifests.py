@@ -21,8 +21,8 @@ def _in_namespace(namespace: str, objects: list[Object]) -> list[Object]:
     return [each | {"metadata": each["metadata"] | {"namespace": namespace}} for each in (code, *objects)]
 
 
-def shop_with_worker(namespace: str, defect: str, *, job_s: float = 0.15) -> list[Object]:
-    uses = {"REDIS_HOST": "cache", "JOB_S": str(job_s)}
+def shop_with_worker(namespace: str, defect: str) -> list[Object]:
+    uses = {"REDIS_HOST": "cache"}
     return _in_namespace(namespace, [*redis(), *_program("web", defect, uses), *_program("worker", defect, uses)])
 
 

@@ -16,7 +16,7 @@ import redis
 
 DEFECT = os.environ["DEFECT"]
 QUEUE = os.environ.get("REDIS_HOST")
-JOB_S = float(os.environ.get("JOB_S", "0"))
+JOB_S = 0.15
 _HAS_FAILED = threading.Event()
 
 

@@ -21,9 +21,7 @@ def shop(shared_cluster: RunningCluster, tmp_path: Path, monkeypatch: pytest.Mon
     monkeypatch.delenv("SIM_PROJECT", raising=False)
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": _NAMESPACE}}
     manifests = tmp_path / "all.yaml"
-    # Beside another test, six writes a second get through: a worker with shorter jobs would be idle between them.
-    objects = shop_with_worker(_NAMESPACE, "takes-jobs-early", job_s=0.8)
-    manifests.write_text(yaml.safe_dump_all([namespace, *objects]))
+    manifests.write_text(yaml.safe_dump_all([namespace, *shop_with_worker(_NAMESPACE, "takes-jobs-early")]))
     (tmp_path / "sim.toml").write_text(journey_in(_NAMESPACE, reads=False))
     staging = _Staging(shared_cluster, tmp_path, _NAMESPACE, manifests)
     try:
