@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import gc
 import signal
 from collections import Counter
@@ -14,6 +15,26 @@ from hypothesis import HealthCheck, settings
 # that no run fails by chance.
 settings.register_profile("sim", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("sim")
+
+_parse = ast.parse
+
+
+def _parse_without_collecting(*args, **kwargs):
+    """Python 3.11.2 raises SystemError if one parse begins within another.
+
+    pytest parses the modules that a test imports late. A collection at that moment may finalize an earlier test's
+    failed asyncio task, whose traceback is logged, and to format a traceback parses its lines.
+    """
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        return _parse(*args, **kwargs)
+    finally:
+        if was_enabled:
+            gc.enable()
+
+
+ast.parse = _parse_without_collecting
 
 
 def pytest_configure() -> None:
