@@ -18,7 +18,7 @@ from sim.backends.control import Control, HostLoad, Limits, OneOffResult, Server
 from sim.backends.effects import Effect, Safeguard
 from sim.clock import Clock
 from sim.errors import RigError, Unreachable
-from sim.history import History, Observation, Outcome
+from sim.history import TIME_DECIMALS, History, Observation, Outcome
 from sim.released_names import also_called
 from sim.servers.kinds import KINDS
 from sim.servers.protocol import Servers
@@ -95,7 +95,8 @@ class ScenarioContext:
         Raises Stopped once a run on the user's cluster has to stop: what is seen after that is no evidence.
         """
         self.safeguard.raise_if_stopped()
-        self.history.append(Observation(now_s - self.origin_s, self.scenario, actor, op, target, outcome, detail))
+        t_s = round(now_s - self.origin_s, TIME_DECIMALS)  # as in the file, so that sim judge gives the same figures
+        self.history.append(Observation(t_s, self.scenario, actor, op, target, outcome, detail))
 
     def undoing(self, what: str, undo: Callable[[], object]) -> AbstractContextManager[None]:
         """Make a change inside this block; ``undo`` is called at its end, however the block ends.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any, cast
 
 import pytest
@@ -24,7 +25,7 @@ from sim.checks.facts import (
     until,
 )
 from sim.errors import Refused, Unreachable
-from sim.history import History, Observation, Outcome
+from sim.history import History, Observation, Outcome, read_history
 from sim.scenario import Evidence, ScenarioContext
 from sim.servers.protocol import Answer
 from sim.verdict import Status, failed, passed, unknown
@@ -210,3 +211,10 @@ def test_login_refused_for_another_reason_is_inconclusive() -> None:
     assert refused({**blocked, "code": "1045"}, ("1045",)) == ""
     assert refused({**blocked, "accepted": True}, ("1045",)) == "accepted, documented refused"
     assert "1129" in accepted(blocked, None)
+
+
+def test_a_scenario_is_judged_on_the_times_that_its_file_has(tmp_path) -> None:
+    history = History(tmp_path / "history.jsonl")
+    replace(_context(), history=history).record_at(7.5940504, "write", "db", Outcome.OK)
+    history.close()
+    assert list(history) == list(read_history(tmp_path / "history.jsonl"))
