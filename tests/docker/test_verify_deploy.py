@@ -283,7 +283,8 @@ def test_a_journey_runs_in_the_namespaces_that_it_has_created(theirs: _Theirs, m
     results = json.loads((theirs.folder / "reports/verify/latest/verify.json").read_text())["results"]
     of_journeys = {(each["rule"], each["subject"], each["status"]) for each in results if "journey" in each["rule"]}
     assert {each for each in of_journeys if each[2] != "PASS"} == {
-        ("journey-loses-writes", "Deployment early/worker", "FAIL")
+        ("journey-loses-writes", "Deployment early/worker", "FAIL"),
+        ("journey-not-tested", "Deployment healthy/worker", "UNKNOWN"),  # a kill from its pod may come between jobs
     }
     assert ("journey-loses-writes", "Deployment healthy/worker", "PASS") in of_journeys
 

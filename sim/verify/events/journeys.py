@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from enum import StrEnum
 
 from sim.servers.usage import Location
 from sim.verify.events import operations as ops
@@ -80,6 +81,13 @@ class Unfinished(Record):
     ids: tuple[str, ...] = ()
 
 
+class Idleness(StrEnum):
+    """Why a fault may have hit a worker between two jobs."""
+
+    NO_BACKLOG = "no-backlog"
+    KILLED_FROM_ITS_POD = "killed-from-its-pod"
+
+
 @dataclass(frozen=True, kw_only=True)
 class JourneyCounted(Event):
     """A journey's writes after a turn of a drill. FAILED if they could not be counted; UNSURE if sim did not try."""
@@ -95,5 +103,7 @@ class JourneyCounted(Event):
     """False if the writes that were sent after the drill have not arrived, either."""
     refusal: str = ""
     """Why no write was acknowledged any more after the drill; empty if one was."""
+    idleness: Idleness | None = None
+    """Of the workers among those that were hit."""
     waited_s: float = 0.0
     message: str = ""

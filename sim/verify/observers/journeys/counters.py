@@ -70,12 +70,13 @@ class ReadCounter:
     def count(self, ids: Sequence[str]) -> Found:
         answers: dict[str, Answer] = {}
         counts = dict.fromkeys(ids, 0)
-        for entry_id in self._not_overwritten(ids):
-            values = self.session.read_values[entry_id]
-            key = self._request_key(values)
-            if key not in answers:
-                answers[key] = self._read(values)
-            counts[entry_id] = self._occurrences(answers[key], values)
+        with self.session.lock:
+            for entry_id in self._not_overwritten(ids):
+                values = self.session.read_values[entry_id]
+                key = self._request_key(values)
+                if key not in answers:
+                    answers[key] = self._read(values)
+                counts[entry_id] = self._occurrences(answers[key], values)
         return {None: counts}
 
     def count_never_written(self, like_id: str, never_written_id: str) -> int:

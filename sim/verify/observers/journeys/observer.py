@@ -23,7 +23,8 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
-from sim.verify.events.journeys import journey_target
+from sim.verify.events.journeys import Idleness, journey_target
+from sim.verify.observers.journeys.backlog import build_backlog
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import secrets_of, values_from_secrets
 from sim.verify.observers.journeys.counters import StoreCounter
@@ -37,7 +38,6 @@ from sim.verify.observers.journeys.writer import Writer
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
 
 _BASELINE_TIMEOUT_S = 15.0
-_SURGE_LEAD_S = 0.75
 _SLOW_DRAIN_S = 15.0
 """A backlog that took this long to arrive after a drill halves the rate, down to a quarter of the first."""
 _FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE."
@@ -53,6 +53,7 @@ class _Running:
     settler: Settler
     resumption: Resumption
     acknowledged_before: int = 0
+    idleness: Idleness | None = None
 
     @property
     def path(self) -> JourneyPath:
@@ -166,12 +167,19 @@ class Journeys(TurnObserver):
         for running in reached:
             running.writer.renew_full_rate()
         poll(have_written, clock, deadline_s=_BASELINE_TIMEOUT_S)
-        targets = {workload.id for workload in turn.targets}
-        aimed_at = [running for running in reached if running.path.workers & targets]
-        for running in aimed_at:
-            running.writer.surge()
-        if aimed_at:
-            clock.sleep_s(_SURGE_LEAD_S)
+        self._in_parallel(partial(self._keep_workers_busy, turn), reached)
+
+    def _keep_workers_busy(self, turn: Disturbance, running: _Running) -> None:
+        running.idleness = None
+        workers = [workload for workload in turn.targets if workload.id in running.path.workers]
+        if not workers:
+            return
+        pod_count = max(len(self.platform.view.ready_pods(worker)) for worker in workers)
+        is_kill = not turn.facts.replaces_pod and not turn.facts.stops_all_pods
+        if not build_backlog(running.writer, running.settler.baseline, pod_count):
+            running.idleness = Idleness.NO_BACKLOG
+        elif is_kill and not self.platform.cluster.capabilities.controls_nodes:
+            running.idleness = Idleness.KILLED_FROM_ITS_POD
 
     def after_fault(self, turn: Disturbance, down: Collection[ObjectId]) -> None:
         if reached := self._reached_by(turn):
@@ -206,7 +214,7 @@ class Journeys(TurnObserver):
             settler.forget()
             record(Outcome.FAILED, message="; ".join(filter(None, (error.what, error.next_step))))
             return
-        record(Outcome.OK, **msgspec.to_builtins(settled))
+        record(Outcome.OK, idleness=running.idleness, **msgspec.to_builtins(settled))
         if settled.waited_s > baseline.latency_s + _SLOW_DRAIN_S and not settler.given_up:
             running.writer.rate_per_s = max(running.writer.rate_per_s / 2, baseline.rate_per_s / 4)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from http import HTTPStatus
@@ -39,9 +40,10 @@ class _StepError(RigError):
 
 @dataclass(slots=True)
 class Session:
-    """Is used by one thread at a time. Until it has an ``acknowledgement``, any status below 400 is one.
+    """Until it has an ``acknowledgement``, any status below 400 is one.
 
     ``read_values``: for each acknowledged write, the values of the placeholders in ``read`` as they were then.
+    A write holds the ``lock``, and so must whoever reads while another thread writes.
     """
 
     browser: Browser
@@ -57,6 +59,7 @@ class Session:
     """The status of that failure; 0 if there was no answer."""
     has_failed_for_now: bool = False
     """That failure may pass by itself."""
+    lock: threading.Lock = field(default_factory=threading.Lock)
     _setup_answers: dict[int, Answer] = field(default_factory=dict)
     _setup_s: float = float("-inf")
     _may_be_logged_out: bool = False
@@ -85,9 +88,10 @@ class Session:
     def write(self, id: str) -> OperationResult:  # noqa: A002 - as in LedgerStore
         """Sends one write, and never again. It is OK if acknowledged, and may have taken effect in any other case."""
         try:
-            if self._may_be_logged_out:
-                self.log_in_again()
-            self._write(id)
+            with self.lock:
+                if self._may_be_logged_out:
+                    self.log_in_again()
+                self._write(id)
         except SimError as error:
             answer = error.answer if isinstance(error, _StepError) else None
             self.last_failure = error.what

@@ -18,12 +18,14 @@ from sim.verify.observers.own_names import as_letters
 
 MAX_RATE_PER_S = 4.0
 _SURGE_FACTOR = 3.0
-_SURGE_DURATION_S = 6.0
-"""From before a fault until its signal has reached the worker, which takes a kill a few seconds."""
+_SURGE_DURATION_S = 5.0
+"""From the beginning of a fault until its signal has reached the worker, which takes a kill a few seconds."""
 _FULL_RATE_DURATION_S = 30.0
 _LATE_FACTOR = 0.25
 """In a long fault, the full rate would only pile up work to wait for."""
 _TICK_S = 0.02
+_MIN_PAUSE_S = 0.002
+"""Between two writes, so that a read gets its turn at the session."""
 _RETRY_S = 0.5
 _LAST_NUMBER = 10**ID_DIGITS - 1
 
@@ -42,6 +44,7 @@ class Writer:
     rate_per_s: float = MAX_RATE_PER_S
     acknowledged: list[str] = field(default_factory=list)
     _sent: int = 0
+    _last_unpaced: int = 0
     _surge_ends_s: float = 0.0
     _full_rate_ends_s: float = 0.0
 
@@ -74,9 +77,10 @@ class Writer:
         """A turn may have waited long for other drill groups before its fault begins."""
         self._full_rate_ends_s = self.session.browser.site.clock.now_s() + _FULL_RATE_DURATION_S
 
-    def surge(self) -> None:
+    def surge(self, unpaced_writes: int = 0) -> None:
         """Writes faster than the workers keep up with for a moment, so that they hold jobs when they are hit."""
         self._surge_ends_s = self.session.browser.site.clock.now_s() + _SURGE_DURATION_S
+        self._last_unpaced = max(self._last_unpaced, self._sent + unpaced_writes)
 
     @contextmanager
     def writing(self, recorder: Recorder) -> Iterator[None]:
@@ -94,10 +98,14 @@ class Writer:
     def _keep_writing(self, recorder: Recorder, stop: threading.Event) -> None:
         clock = recorder.clock
         sent_s = float("-inf")
-        while not stop.wait(_TICK_S):
+
+        def due_in_s() -> float:
             now_s = clock.now_s()
-            if now_s - sent_s >= 1 / self._current_rate_per_s(now_s):
-                sent_s = now_s
+            return 0.0 if self._sent < self._last_unpaced else sent_s + 1 / self._current_rate_per_s(now_s) - now_s
+
+        while not stop.wait(min(_TICK_S, max(_MIN_PAUSE_S, due_in_s()))):
+            if due_in_s() <= 0:
+                sent_s = clock.now_s()
                 self.write(recorder)
 
     def _current_rate_per_s(self, now_s: float) -> float:

@@ -141,7 +141,7 @@ class Drilled:
             **msgspec.to_builtins({"queues": self.baseline.queues, "stores": self.baseline.stores}),
         )
 
-    def drill(self, name: str, hit: list[str], fault: Any = lambda _shop: None) -> None:
+    def drill(self, name: str, hit: list[str], fault: Any = lambda _shop: None, idleness: Any = None) -> None:
         """Ten writes arrive, five wait in the queue when the fault comes, and six follow it."""
         recorder, shop = self.recorder.of(name), self.shop
         for number in range(20):
@@ -157,6 +157,7 @@ class Drilled:
         except SimError as error:
             self.settler.forget()
             outcome, detail = Outcome.FAILED, {"message": error.what}
+        detail["idleness"] = idleness
         recorder.record(ops.JOURNEY_COUNT, "Journey order", outcome, hit=hit, when="its pod was deleted", **detail)
 
     def results(self) -> list[Result]:

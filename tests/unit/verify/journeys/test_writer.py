@@ -26,3 +26,13 @@ def test_a_fault_meets_the_full_rate_however_long_its_turn_was_queued(waited_s):
         assert writes_after(waited_s)
         writer.renew_full_rate()
         assert writes_after(1 / writer.rate_per_s)
+
+
+def test_a_surge_begins_with_writes_that_do_not_wait_for_the_rate():
+    drilled = Drilled(Shop())
+    writer = drilled.writer
+    wanted = len(writer.acknowledged) + 3
+    writer.surge(unpaced_writes=3)
+    with writer.writing(drilled.recorder):
+        poll(lambda: len(writer.acknowledged) >= wanted, InterruptibleClock(), deadline_s=30.0)
+    assert len(writer.acknowledged) == wanted

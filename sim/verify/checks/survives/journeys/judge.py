@@ -19,13 +19,21 @@ from sim.verify.checks.survives.journeys.blame import Blame, Suspects
 from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_UPGRADE, NOT_TESTED, RuleSet
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import JobState, TurnEnd
-from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, journey_name
+from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried, JourneyWrite, journey_name
 
 _NAMED_IDS = 3
 _REDELIVER_SOONER = (
     "Shorten the time after which the broker redelivers a job, such as Celery's visibility_timeout, or have a worker"
     " take back the abandoned jobs when it starts."
 )
+_WHY_IDLE = {
+    Idleness.NO_BACKLOG: "sim saw no writes waiting for it when the fault began",
+    Idleness.KILLED_FROM_ITS_POD: "with --context, a kill ends process 1 only while it computes, not while it waits",
+}
+_KEEP_BUSY = {
+    Idleness.NO_BACKLOG: "Give the journey a write whose job takes longer, and a read that shows the job's result.",
+    Idleness.KILLED_FROM_ITS_POD: "Run the kill drill without --context.",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +46,10 @@ class _Turn:
     @property
     def drill(self) -> str:
         return self.balance.count.part
+
+    def idleness_of(self, workload: str) -> Idleness | None:
+        is_hit_worker = workload in self.suspects.journey.workers and workload in self.suspects.hit
+        return self.balance.count.idleness if is_hit_worker else None
 
 
 def judge_journeys(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -98,9 +110,10 @@ class _Judge:
             return
         counted = [turn for turn in turns if not self._why_not_counted(turn)]
         yield from self._not_counted(turns)
-        yield from self._judge(
-            self.rules.lost, counted, partial(self._loss, self._careless_program(counted)), "none is lost"
-        )
+        loss_in = partial(self._loss, self._careless_program(counted))
+        blamed = {failure.subject for failure in map(loss_in, counted) if failure}
+        yield from self._idle_workers(counted, blamed)
+        yield from self._judge(self.rules.lost, counted, loss_in, "none is lost")
         yield from self._judge(self.rules.stuck, counted, self._stuck, "none is stuck")
         if not self.journey.allows_repeats:
             yield from self._judge(self.rules.repeated, counted, self._repeat, "none is repeated")
@@ -116,7 +129,8 @@ class _Judge:
                 failures[failure.subject].append(failure)
             elif turn.balance.acknowledged and turn.balance.examined:
                 for workload in sorted(set(turn.suspects.hit).intersection(self.journey.path)):
-                    good_turns[workload].append(turn)
+                    if not turn.idleness_of(workload):
+                        good_turns[workload].append(turn)
         yield from map(_merged, failures.values())
         for workload, shown_in in good_turns.items():
             if workload not in failures:
@@ -128,6 +142,16 @@ class _Judge:
         message = f"Of {acknowledged} acknowledged writes of {self._name}, {holds} ({', '.join(drills)})."
         details = self._details(workload, drills) | {"numbers": {"acknowledged": acknowledged}}
         return rule.passed(workload, message, self._route(), **details)
+
+    def _idle_workers(self, turns: Sequence[_Turn], blamed: set[str]) -> Iterator[Result]:
+        """A drill shows nothing about a worker that may have held no job. Those ``blamed`` for a loss did hold one."""
+        for worker in sorted(set(self.journey.workers) - blamed):
+            by_drill = {turn.drill: idleness for turn in turns if (idleness := turn.idleness_of(worker))}
+            if by_drill:
+                what = f"does not show that {self.subjects.name(worker)} held a job ({', '.join(by_drill)})."
+                reasons = sorted(set(by_drill.values()))
+                details = NOT_CHECKED | {"mend": " ".join(_KEEP_BUSY[reason] for reason in reasons)}
+                yield self._unknown(what, details, *(_WHY_IDLE[reason] for reason in reasons), subject=worker)
 
     def _careless_program(self, turns: Sequence[_Turn]) -> Blame | None:
         """The first that has lost writes with its process. It is then also the one that drops them in an outage."""
@@ -242,8 +266,8 @@ class _Judge:
             return self._unknown(f"was not checked: {journey.message}.", details | NOT_CHECKED, *evidence)
         return self._unknown(f"fails before any fault: {journey.message.removesuffix('.')}.", details, *evidence)
 
-    def _unknown(self, what: str, details: Details, *evidence: str) -> Result:
-        subject = next(iter(self.journey.entries), self.journey.target)
+    def _unknown(self, what: str, details: Details, *evidence: str, subject: str = "") -> Result:
+        subject = subject or next(iter(self.journey.entries), self.journey.target)
         aspect = f"{self._name}, upgrade" if self.journey.part == ops.UPGRADE else self._name
         details = {"aspect": aspect, "place": self.subjects.place(subject), **details}
         return NOT_TESTED.unknown(subject, f"The {self._name} {what}", *evidence, **details)

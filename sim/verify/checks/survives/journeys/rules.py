@@ -49,7 +49,7 @@ NOT_TESTED = Rule(
     "A journey was not tested",
     finds="A journey fails before any fault, sim cannot show that it would notice a loss, or its writes cannot be "
     "counted after a drill. The result is UNKNOWN. It is not checked behind a stand-in, or with `--context` in a "
-    "namespace that is not disposable.",
+    "namespace that is not disposable. Nor is a worker in a drill that may have hit it between two jobs.",
     reason="Without it, nothing shows that the application keeps the writes that it accepts.",
     mend="Correct the request that the result names.",
     can_fail=False,

@@ -1,0 +1,40 @@
+"""Gives a journey's workers work before a fault. One that is hit between two jobs has nothing to lose."""
+
+from __future__ import annotations
+
+from sim.errors import SimError
+from sim.verify.observers.journeys.trial import Baseline
+from sim.verify.observers.journeys.writer import Writer
+
+_LEAD_S = 0.75
+"""Right after the first writes of a surge, even a worker that keeps up has a backlog."""
+_TIMEOUT_S = 4.0
+_POLL_S = 0.25
+
+
+def build_backlog(writer: Writer, baseline: Baseline, pod_count: int) -> bool:
+    """Starts a surge that lasts into the fault. Returns whether more writes are on their way than there are pods."""
+    site = writer.session.browser.site
+    wanted, earlier = pod_count + 1, len(writer.acknowledged)
+    began_s = site.clock.now_s()
+
+    def has_backlog() -> bool:
+        # The oldest is read last, since it is the first to arrive.
+        latest = writer.acknowledged[earlier:][::-1][:wanted]
+        return len(latest) == wanted and _are_on_their_way(latest, baseline)
+
+    writer.surge(unpaced_writes=wanted)
+    patience = site.pause(_LEAD_S)
+    while not (is_built := has_backlog()) and site.clock.now_s() - began_s < _TIMEOUT_S * patience:
+        writer.surge()
+        patience = site.pause(_POLL_S)
+    writer.surge()
+    return is_built
+
+
+def _are_on_their_way(ids: list[str], baseline: Baseline) -> bool:
+    try:
+        found = baseline.counter.count(ids)
+    except SimError:
+        return False
+    return all(any(found[source][entry_id] < baseline.usual[source] for source in found) for entry_id in ids)

@@ -1,0 +1,72 @@
+"""A worker passes only the drills in which writes were waiting for it."""
+
+from __future__ import annotations
+
+import pytest
+
+from sim.backends.kubernetes.probing.http_sender import HttpResponse
+from sim.verify.events.journeys import Idleness
+from sim.verify.observers.journeys.backlog import build_backlog
+from tests.unit.verify.journeys.shop import READ, STORE, WORKER, Drilled, Shop
+
+
+def _write_in_each_pause(drilled, rate_per_s):
+    """Takes the place of the writer's thread, which does not follow simulated time."""
+
+    def pause(duration_s):
+        for _ in range(round(duration_s * rate_per_s)):
+            drilled.shop.sleep_s(1 / rate_per_s)
+            drilled.writer.write(drilled.recorder)
+        return 1.0
+
+    drilled.shop.pause = pause
+
+
+@pytest.mark.parametrize("settings", [{"read": READ}, {}], ids=["by its read", "where they come to rest"])
+@pytest.mark.parametrize(
+    ("job_s", "rate_per_s", "pod_count", "is_built"),
+    [(0.15, 12, 1, True), (0.15, 12, 8, True), (0.15, 6, 1, False), (0.01, 12, 1, False), (0.09, 12, 8, False)],
+    ids=["a slow worker", "its many pods", "a slow web server", "a fast worker", "too few jobs for its pods"],
+)
+def test_a_backlog_is_observed(settings, job_s, rate_per_s, pod_count, is_built):
+    drilled = Drilled(Shop(job_s=job_s), **settings)
+    _write_in_each_pause(drilled, rate_per_s)
+
+    assert build_backlog(drilled.writer, drilled.baseline, pod_count) is is_built
+    assert (len(drilled.shop.jobs) > pod_count) is is_built
+
+
+def test_writes_that_were_lost_earlier_are_no_backlog():
+    drilled = Drilled(Shop())
+    drilled.shop.orders.clear()
+    assert not build_backlog(drilled.writer, drilled.baseline, 1)
+
+
+def test_a_read_that_fails_shows_no_backlog():
+    drilled = Drilled(Shop(job_s=1.0), read=READ)
+    _write_in_each_pause(drilled, 12)
+    send = drilled.shop.send
+    drilled.shop.send = lambda request, encoded, timeout_s: (
+        send(request, encoded, timeout_s) if encoded.body else HttpResponse(status=503)
+    )
+    assert not build_backlog(drilled.writer, drilled.baseline, 1)
+
+
+@pytest.mark.parametrize("idleness", Idleness)
+def test_a_worker_passes_only_the_drills_in_which_it_was_busy(idleness):
+    drilled = Drilled(Shop())
+    drilled.drill("pod killed", [WORKER, STORE], idleness=idleness)
+    (unknown,) = (result for result in drilled.results() if result.subject == WORKER)
+    assert (unknown.status, unknown.beyond_fidelity) == ("UNKNOWN", True)
+    assert unknown.message == "The journey order does not show that worker held a job (pod killed)."
+
+    drilled.drill("pod deleted", [WORKER, STORE])
+    passed = {(result.subject, result.facts.drills) for result in drilled.results() if result.status == "PASS"}
+    assert passed == {(WORKER, ("pod deleted",)), (STORE, ("pod killed", "pod deleted"))}
+    assert unknown in drilled.results()
+
+
+def test_a_loss_counts_without_a_backlog():
+    drilled = Drilled(Shop())
+    drilled.drill("pod killed", [WORKER], lambda shop: shop.jobs.pop(0), Idleness.NO_BACKLOG)
+    assert drilled.not_passed() == [("journey-loses-writes", "worker", "critical")]
