@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from dataclasses import replace
 
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.permissions import Disruption, permissions
@@ -13,13 +14,21 @@ from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone,
 from sim.verify.drills.survey import READ_PDBS, Survey
 from sim.verify.events.drill_facts import DrillFacts
 
+_WORKERS_TURN = -2
+"""Also before the programs with several pods, against which their downtime would count."""
+
 
 def _aim(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
     """Aims at the first pod of each workload that no earlier drill replaces.
 
-    The eviction of a workload's only pod was its deletion, and a start can take a minute.
+    The eviction of a workload's only pod was its deletion, and a start can take a minute. A journey's workers go
+    first: without the other pods they would run out of jobs before their SIGTERM.
     """
-    return first_pods(survey, [workload for workload in workloads if workload.id not in replaced], replaced)
+    targets = first_pods(survey, [workload for workload in workloads if workload.id not in replaced], replaced)
+    return [
+        replace(target, turn=_WORKERS_TURN) if target.workload.id in survey.holders_of_work else target
+        for target in targets
+    ]
 
 
 def _delete(attempt: Attempt) -> Hits:

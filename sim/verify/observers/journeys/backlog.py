@@ -10,6 +10,9 @@ _LEAD_S = 0.75
 """Right after the first writes of a surge, even a worker that keeps up has a backlog."""
 _TIMEOUT_S = 4.0
 _POLL_S = 0.25
+_SIGNAL_DELAY_S = 2.0
+"""From the deletion of several pods until a busy kubelet has sent them SIGTERM."""
+_DEEPENING_ATTEMPTS = 3
 
 
 def build_backlog(writer: Writer, baseline: Baseline, pod_count: int) -> bool:
@@ -30,6 +33,17 @@ def build_backlog(writer: Writer, baseline: Baseline, pod_count: int) -> bool:
         patience = site.pause(_POLL_S)
     writer.surge()
     return is_built
+
+
+def deepen_backlog(writer: Writer, baseline: Baseline) -> bool:
+    """For a fault that also stops the writes. Returns whether the backlog would last until its signal has arrived."""
+    for _ in range(_DEEPENING_ATTEMPTS):
+        latest = writer.acknowledged[-1:]
+        writer.session.browser.site.pause(_SIGNAL_DELAY_S)
+        writer.surge()
+        if _are_on_their_way(latest, baseline):
+            return True
+    return False
 
 
 def _are_on_their_way(ids: list[str], baseline: Baseline) -> bool:

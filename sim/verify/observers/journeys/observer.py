@@ -24,7 +24,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
 from sim.verify.events.journeys import Idleness, journey_target
-from sim.verify.observers.journeys.backlog import build_backlog
+from sim.verify.observers.journeys.backlog import build_backlog, deepen_backlog
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import secrets_of, values_from_secrets
 from sim.verify.observers.journeys.counters import StoreCounter
@@ -176,7 +176,11 @@ class Journeys(TurnObserver):
             return
         pod_count = max(len(self.platform.view.ready_pods(worker)) for worker in workers)
         is_kill = not turn.facts.replaces_pod and not turn.facts.stops_all_pods
-        if not build_backlog(running.writer, running.settler.baseline, pod_count):
+        may_stop_writes = any(workload.id in running.path.workloads - running.path.workers for workload in turn.targets)
+        has_backlog = build_backlog(running.writer, running.settler.baseline, pod_count)
+        if has_backlog and may_stop_writes:
+            has_backlog = deepen_backlog(running.writer, running.settler.baseline)
+        if not has_backlog:
             running.idleness = Idleness.NO_BACKLOG
         elif is_kill and not self.platform.cluster.capabilities.controls_nodes:
             running.idleness = Idleness.KILLED_FROM_ITS_POD

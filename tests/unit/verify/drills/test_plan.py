@@ -14,7 +14,7 @@ from sim.backends.kubernetes.shared.limits import Limits
 from sim.result import Result, Step
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.drills.drill import Drill
-from sim.verify.drills.plan import Planned, allowed_drills, plan
+from sim.verify.drills.plan import Planned, allowed_drills, plan, turns_of
 from sim.verify.drills.survey import Pdb, Survey
 from sim.verify.drills.table import chosen_drills
 from sim.verify.dry_run import plan_lines
@@ -202,3 +202,13 @@ def test_an_emptydir_inside_the_data_directory_spares_the_pod(path: str, is_drai
     pod["volumes"].append({"name": "more", **_EMPTY})
     pod["containers"][0]["volumeMounts"].append({"name": "more", "mountPath": path})
     assert (DRAIN in hits(planned(database)[0])) is is_drained
+
+
+def test_a_journeys_worker_is_deleted_while_the_other_pods_still_bring_it_jobs():
+    platform = Sample().run(deployment("api"), deployment("web"), deployment("worker"))
+    ids = {workload.name: workload.id for workload in platform.workloads}
+    survey = Survey(platform.view, platform.inventory, [], [], None, holders_of_work={ids["worker"]})
+
+    turns = turns_of(plan(chosen_drills(["delete"]), survey, platform.workloads), apart={ids["web"]})
+
+    assert [[target.workload.name for target in targets] for _, targets in turns] == [["worker"], ["web"], ["api"]]

@@ -6,7 +6,7 @@ import pytest
 
 from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.verify.events.journeys import Idleness
-from sim.verify.observers.journeys.backlog import build_backlog
+from sim.verify.observers.journeys.backlog import build_backlog, deepen_backlog
 from tests.unit.verify.journeys.shop import READ, STORE, WORKER, Drilled, Shop
 
 
@@ -34,6 +34,17 @@ def test_a_backlog_is_observed(settings, job_s, rate_per_s, pod_count, is_built)
 
     assert build_backlog(drilled.writer, drilled.baseline, pod_count) is is_built
     assert (len(drilled.shop.jobs) > pod_count) is is_built
+
+
+@pytest.mark.parametrize(("job_s", "lasts"), [(0.15, True), (1.0, True), (0.1, False)])
+def test_a_deep_backlog_lasts_after_the_writes_have_stopped(job_s, lasts):
+    drilled = Drilled(Shop(job_s=job_s))
+    _write_in_each_pause(drilled, 12)
+    assert build_backlog(drilled.writer, drilled.baseline, 1)
+
+    assert deepen_backlog(drilled.writer, drilled.baseline) is lasts
+    drilled.shop.sleep_s(2.0)
+    assert bool(drilled.shop.jobs) is lasts
 
 
 def test_writes_that_were_lost_earlier_are_no_backlog():

@@ -27,7 +27,7 @@ _REDELIVER_SOONER = (
     " take back the abandoned jobs when it starts."
 )
 _WHY_IDLE = {
-    Idleness.NO_BACKLOG: "sim saw no writes waiting for it when the fault began",
+    Idleness.NO_BACKLOG: "sim saw too few writes waiting for it when the fault began",
     Idleness.KILLED_FROM_ITS_POD: "with --context, a kill ends process 1 only while it computes, not while it waits",
 }
 _KEEP_BUSY = {
