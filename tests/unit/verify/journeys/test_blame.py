@@ -47,3 +47,19 @@ def test_a_server_that_has_lost_data_is_blamed_only_if_it_may_hold_the_writes(qu
     suspects = Suspects(replace(journey, path=_ALL, queues=queues, stores=stores), _ALL, lossy, _SUBJECTS)
 
     assert suspects.blame_for_loss(TurnBalance(count=count, writes=(), lost=("an id",))).workload == blamed
+
+
+@pytest.mark.parametrize(
+    ("fault", "rule"),
+    [
+        (lambda shop: shop.jobs.pop(0), "journey-loses-writes"),
+        (lambda shop: shop.jobs.append(shop.orders[-1]), "journey-repeats-writes"),
+    ],
+    ids=["lost", "repeated"],
+)
+@pytest.mark.parametrize(("hit", "blamed"), [([STORE, WEB], ["worker"]), ([WEB], ["worker", "web"])])
+def test_a_web_server_is_not_blamed_for_what_a_careless_worker_does_without_its_server(fault, rule, hit, blamed):
+    drilled = Drilled(Shop())
+    drilled.drill("pod killed", [WORKER], fault)
+    drilled.drill("pod deleted", hit, fault)
+    assert [(found, name) for found, name, _ in drilled.not_passed()] == [(rule, name) for name in blamed]

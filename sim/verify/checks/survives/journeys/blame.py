@@ -64,9 +64,13 @@ class Suspects:
         return holders_of_work[0] if workload in self.subjects.servers and len(holders_of_work) == 1 else workload
 
     def busiest_program(self) -> str:
-        """The one most likely to have held the writes; a server if no program was hit."""
+        """The one most likely to have held the writes; a server if no program was hit.
+
+        Also a server if it was hit with the web server and without the workers: any of its clients may be at fault.
+        """
         programs = [workload for workload in self.journey.path if workload not in self.subjects.servers]
-        return self._first_of(self.journey.workers, self.journey.entries, programs)
+        servers = self._servers() if self.journey.workers else []
+        return self._first_of(self.journey.workers, servers, self.journey.entries, programs)
 
     def _may_hold_writes(self, server: str) -> bool:
         """A cache beside the writes' way loses its keys in the same drain, and is not to blame."""
