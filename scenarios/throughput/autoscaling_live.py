@@ -23,6 +23,7 @@ from .checks.autoscaling_live import (
     QUIET,
     controller_for,
     documented_row,
+    is_steady_under_load,
     judge_autoscaling,
     seen_by,
 )
@@ -36,6 +37,9 @@ LOAD_PER_S = 40.0
 QUIET_PER_S = 1.0
 MEASURED_S = 8.0
 LOAD_S = 40.0
+LONGEST_LOAD_S = 120.0
+"""The load lasts until all pods are ready. A new pod's CPU use at its start can call for yet another."""
+_STEADY_SYNCS = 3
 TIME_SCALE = 10.0
 """The controller's 15 s become 1.5 s, its 5 minutes become 30 s."""
 QUIET_S = Timing().downscale_stabilisation_s / TIME_SCALE + 3.0
@@ -155,6 +159,8 @@ class _ControlLoop:
     controller: Controller
     conditions: dict[str, Any]
     current: int
+    steady_syncs: int = 0
+    """How many of the latest syncs in a row had all desired pods ready under load."""
 
     def actions(self, phase: str, duration_s: float) -> tuple[TimedAction, ...]:
         period_s = self.controller.timing.sync_s
@@ -179,6 +185,8 @@ class _ControlLoop:
             reason=decision.reason,
             percents=dict(decision.percents),
         )
+        is_steady = is_steady_under_load(sync | {"desired": decision.desired})
+        self.steady_syncs = self.steady_syncs + 1 if is_steady else 0
         self.fleet.scale(decision.desired)
         self.current = decision.desired
 
@@ -216,6 +224,11 @@ def run(context: ScenarioContext) -> None:
             )
             load = Segment(LOAD, LOAD_PER_S, LOAD_S)
             record(context, engine.name, gateway, engine.play(load, loop.actions(LOAD, LOAD_S)))
+            loaded_s = LOAD_S
+            while loaded_s < LONGEST_LOAD_S and loop.steady_syncs < _STEADY_SYNCS:
+                load = Segment(f"{LOAD}-{loaded_s:.0f}", LOAD_PER_S, LONGER_S)
+                record(context, engine.name, gateway, engine.play(load, loop.actions(LOAD, LONGER_S)))
+                loaded_s += LONGER_S
             quiet_s, waited_s = QUIET_S, 0.0
             while waited_s < LONGEST_S and loop.current > (row.min_replicas if waited_s else 0):
                 quiet = Segment(f"quiet-{waited_s:.0f}", QUIET_PER_S, quiet_s)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 import pytest
 
+from scenarios.throughput import autoscaling_live
 from scenarios.throughput import table as throughput
 from scenarios.throughput.broker_loss import broker_loss
 from scenarios.throughput.capacity_model import capacity_model
@@ -139,3 +140,11 @@ def test_history_contains_no_secrets(name: str, runs: _Runs) -> None:
     secrets = {*run.platform.secrets.values(), *doorman.passwords.values(), *doorman.refreshes}
     assert not [value for value in secrets if value in written]
     assert "eyJ" not in written
+
+
+@pytest.mark.parametrize(("longest_s", "verdict"), [(120.0, Status.PASS), (3.0, Status.UNKNOWN)])
+def test_the_load_lasts_until_all_replicas_are_ready(monkeypatch, longest_s, verdict) -> None:
+    monkeypatch.setattr(autoscaling_live, "LOAD_S", 3.0)
+    monkeypatch.setattr(autoscaling_live, "LONGEST_LOAD_S", longest_s)
+    result = FakePlatformRun(autoscaling_live.AUTOSCALING_LIVE).execute()
+    assert result.verdict is verdict, (result.reason, result.evidence)

@@ -181,14 +181,20 @@ def _lived_long_enough(name: str, syncs: Sequence[Mapping[str, Any]]) -> bool:
     return sum(any(pod["name"] == name for pod in sync["pods"]) for sync in syncs) > 5
 
 
+def is_steady_under_load(sync: Mapping[str, Any]) -> bool:
+    """Whether all desired pods are ready and have metrics, so that this sync shows how they share the work."""
+    pods = sync["pods"]
+    busy = sync["phase"] == LOAD and len(pods) == int(sync["current"]) == int(sync["desired"])
+    return busy and len(pods) > 1 and all(pod["ready"] and pod["cpu_micro"] is not None for pod in pods)
+
+
 def _check_spread(syncs: Sequence[Mapping[str, Any]], findings: Findings) -> None:
     """Checks that each pod does its share of the work while all desired pods are ready and under load."""
     spent: dict[str, float] = {}
     whole = most = 0
     for sync in syncs:
         pods = sync["pods"]
-        busy = sync["phase"] == LOAD and len(pods) == int(sync["current"]) == int(sync["desired"])
-        if busy and len(pods) > 1 and all(p["ready"] and p["cpu_micro"] is not None for p in pods):
+        if is_steady_under_load(sync):
             if len(pods) > most:
                 spent, whole, most = {}, 0, len(pods)
             if len(pods) == most:
