@@ -280,6 +280,7 @@ class DrillRunner:
                 platform.cluster.permit(effect_on(drill, self.survey, workload), workload.namespace)
             if watch.fault_s is None:
                 self._begin_fault(drill, attempt, watch, cores)
+                attempt.check()  # a journey's backlog takes seconds to build
             attempt.begin(Phase.FAULT)
             recovery = Recovery(platform, drill.inject(attempt), loads.by_workload)
             watch.hit = [workload_id for workload_id, hit in recovery.hits.items() if not hit.refusal]
