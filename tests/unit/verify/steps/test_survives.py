@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from unittest.mock import Mock
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
 from sim.backends.kubernetes.resources import PODS
+from sim.errors import RigError
 from sim.history import Outcome
 from sim.verify.drills import kill
-from sim.verify.drills.drill import Target
+from sim.verify.drills.drill import Attempt, Target
 from sim.verify.drills.plan import Planned
 from sim.verify.drills.runner import DrillRunner
 from sim.verify.drills.survey import Survey
@@ -21,6 +22,18 @@ from tests.unit.samples.verify_cluster_sample import Sample, pod_of
 from tests.unit.samples.verify_live_sample import deployment, inventory_of, subject
 
 WEB = deployment("web")
+
+
+def _runner(platform, running, clients):
+    return DrillRunner(
+        platform=platform,
+        survey=Survey(platform.view, platform.inventory, (), (), None),
+        ledgers=Mock(),
+        clients=clients,
+        running=running,
+        restarts=MagicMock(),
+        options=LiveOptions(),
+    )
 
 
 @pytest.mark.parametrize(
@@ -60,21 +73,31 @@ def test_drills_are_counted_without_gaps_and_keep_their_turns_in_the_history():
     platform = replace(Sample(shared=False).run(WEB, deployment("dropped-out")), say=lines.append)
     workloads = {workload.name: workload for workload in platform.workloads}
     planned = [Planned(kill.DRILL, [Target(workloads[name], ())], ()) for name in ("web", "dropped-out", "web", "web")]
-    runner = DrillRunner(
-        platform=platform,
-        survey=Survey(platform.view, platform.inventory, (), (), None),
-        ledgers=Mock(),
-        clients=Mock(),
-        running=[workloads["web"]],
-        restarts=Mock(),
-        options=LiveOptions(),
-    )
+    runner = _runner(platform, [workloads["web"]], Mock())
     attempts = Mock()
 
     runner.follow(planned, attempts, after_drill=lambda: None)
 
     assert lines == ["drill 1 of 4", "drill 2 of 3", "drill 3 of 3"]
     assert [call.args[1] for call in attempts.run_until_decided.call_args_list] == [1, 3, 4]
+
+
+@pytest.mark.parametrize(("exceeds_limit", "ending"), [(True, "too many requests"), (False, "injected")])
+def test_no_fault_follows_if_the_error_limit_is_exceeded_while_a_backlog_is_built(monkeypatch, exceeds_limit, ending):
+    monkeypatch.setattr("sim.verify.drills.runner.under_load", MagicMock())
+    platform = Sample(shared=False).run(WEB)
+    drill = replace(kill.DRILL, inject=Mock(side_effect=RigError("injected")))
+    clients = MagicMock()
+    watch = clients.watching.return_value.__enter__.return_value
+    watch.fault_s = None
+
+    def check():
+        if exceeds_limit and watch.fault_begins.called:
+            raise RigError("too many requests have failed")
+
+    attempt = Attempt(platform, platform.recorder, [Target(platform.workloads[0], ())], check)
+    with pytest.raises(RigError, match=ending):
+        _runner(platform, list(platform.workloads), clients)._attempt(drill, attempt)
 
 
 def test_the_note_on_shapes_tells_workloads_of_one_name_apart():
