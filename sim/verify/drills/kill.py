@@ -61,6 +61,7 @@ DRILL = Drill(
     facts=DrillFacts(
         "its process was killed",
         replaces_pod=False,
+        kills_process=True,
         caveat="A kill keeps the page cache, so this says nothing about a power loss.",
     ),
     does="Kills the server or a journey's worker, from an ephemeral container",

@@ -26,6 +26,8 @@ class DrillFacts:
     judges_writes: bool = True
     drops_unsynced: bool = False
     """The volumes lose what was not synced."""
+    kills_process: bool = False
+    """The fault is a kill of one container's process."""
     caveat: str = ""
     """What it does not show when no write was lost."""
     reconnect_fix: str = ""

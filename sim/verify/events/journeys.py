@@ -85,6 +85,8 @@ class Idleness(StrEnum):
     """Why a fault may have hit a worker between two jobs."""
 
     NO_BACKLOG = "no-backlog"
+    BACKLOG_NOT_COUNTED = "backlog-not-counted"
+    SEVERAL_WORKERS = "several-workers"
     KILLED_FROM_ITS_POD = "killed-from-its-pod"
 
 
@@ -107,3 +109,4 @@ class JourneyCounted(Event):
     """Of the workers among those that were hit."""
     waited_s: float = 0.0
     message: str = ""
+    """Why the writes could not be counted. If it is OK: why their backlog could not, before the fault."""

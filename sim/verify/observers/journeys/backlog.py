@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from sim.errors import SimError
 from sim.verify.observers.journeys.trial import Baseline
 from sim.verify.observers.journeys.writer import Writer
@@ -15,40 +17,48 @@ _SIGNAL_DELAY_S = 2.0
 _DEEPENING_ATTEMPTS = 3
 
 
-def build_backlog(writer: Writer, baseline: Baseline, pod_count: int) -> bool:
-    """Starts a surge that lasts into the fault. Returns whether more writes are on their way than there are pods."""
-    site = writer.session.browser.site
-    wanted, earlier = pod_count + 1, len(writer.acknowledged)
-    began_s = site.clock.now_s()
+@dataclass(slots=True)
+class BacklogBuilder:
+    """``count_failure``: why its latest count of the writes failed; empty if it did not."""
 
-    def has_backlog() -> bool:
-        # The oldest is read last, since it is the first to arrive.
-        latest = writer.acknowledged[earlier:][::-1][:wanted]
-        return len(latest) == wanted and _are_on_their_way(latest, baseline)
+    writer: Writer
+    baseline: Baseline
+    count_failure: str = ""
 
-    writer.surge(unpaced_writes=wanted)
-    patience = site.pause(_LEAD_S)
-    while not (is_built := has_backlog()) and site.clock.now_s() - began_s < _TIMEOUT_S * patience:
+    def build(self, pod_count: int) -> bool:
+        """Starts a surge that lasts into the fault. Returns whether more than ``pod_count`` writes are on their way."""
+        writer, site = self.writer, self.writer.session.browser.site
+        wanted, earlier = pod_count + 1, len(writer.acknowledged)
+        began_s = site.clock.now_s()
+
+        def has_backlog() -> bool:
+            # The oldest is read last, since it is the first to arrive.
+            latest = writer.acknowledged[earlier:][::-1][:wanted]
+            return len(latest) == wanted and self._are_on_their_way(latest)
+
+        writer.surge(unpaced_writes=wanted)
+        patience = site.pause(_LEAD_S)
+        while not (is_built := has_backlog()) and site.clock.now_s() - began_s < _TIMEOUT_S * patience:
+            writer.surge()
+            patience = site.pause(_POLL_S)
         writer.surge()
-        patience = site.pause(_POLL_S)
-    writer.surge()
-    return is_built
+        return is_built
 
-
-def deepen_backlog(writer: Writer, baseline: Baseline) -> bool:
-    """For a fault that also stops the writes. Returns whether the backlog would last until its signal has arrived."""
-    for _ in range(_DEEPENING_ATTEMPTS):
-        latest = writer.acknowledged[-1:]
-        writer.session.browser.site.pause(_SIGNAL_DELAY_S)
-        writer.surge()
-        if _are_on_their_way(latest, baseline):
-            return True
-    return False
-
-
-def _are_on_their_way(ids: list[str], baseline: Baseline) -> bool:
-    try:
-        found = baseline.counter.count(ids)
-    except SimError:
+    def deepen(self) -> bool:
+        """For a fault that also stops the writes. Returns whether the backlog would last until its signal arrives."""
+        for _ in range(_DEEPENING_ATTEMPTS):
+            latest = self.writer.acknowledged[-1:]
+            self.writer.session.browser.site.pause(_SIGNAL_DELAY_S)
+            self.writer.surge()
+            if self._are_on_their_way(latest):
+                return True
         return False
-    return all(any(found[source][entry_id] < baseline.usual[source] for source in found) for entry_id in ids)
+
+    def _are_on_their_way(self, ids: list[str]) -> bool:
+        try:
+            found = self.baseline.counter.count(ids)
+        except SimError as error:
+            self.count_failure = error.what
+            return False
+        self.count_failure = ""
+        return all(any(found[source][entry_id] < self.baseline.usual[source] for source in found) for entry_id in ids)

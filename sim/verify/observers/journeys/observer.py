@@ -24,7 +24,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
 from sim.verify.events.journeys import Idleness, journey_target
-from sim.verify.observers.journeys.backlog import build_backlog, deepen_backlog
+from sim.verify.observers.journeys.backlog import BacklogBuilder
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import secrets_of, values_from_secrets
 from sim.verify.observers.journeys.counters import StoreCounter
@@ -54,6 +54,7 @@ class _Running:
     resumption: Resumption
     acknowledged_before: int = 0
     idleness: Idleness | None = None
+    backlog_count_failure: str = ""
 
     @property
     def path(self) -> JourneyPath:
@@ -170,19 +171,21 @@ class Journeys(TurnObserver):
         self._in_parallel(partial(self._keep_workers_busy, turn), reached)
 
     def _keep_workers_busy(self, turn: Disturbance, running: _Running) -> None:
-        running.idleness = None
+        running.idleness, running.backlog_count_failure = None, ""
         workers = [workload for workload in turn.targets if workload.id in running.path.workers]
         if not workers:
             return
         pod_count = max(len(self.platform.view.ready_pods(worker)) for worker in workers)
-        is_kill = not turn.facts.replaces_pod and not turn.facts.stops_all_pods
         may_stop_writes = any(workload.id in running.path.workloads - running.path.workers for workload in turn.targets)
-        has_backlog = build_backlog(running.writer, running.settler.baseline, pod_count)
+        builder = BacklogBuilder(running.writer, running.settler.baseline)
+        has_backlog = builder.build(pod_count)
         if has_backlog and may_stop_writes:
-            has_backlog = deepen_backlog(running.writer, running.settler.baseline)
-        if not has_backlog:
+            has_backlog = builder.deepen()
+        if builder.count_failure:
+            running.idleness, running.backlog_count_failure = Idleness.BACKLOG_NOT_COUNTED, builder.count_failure
+        elif not has_backlog:
             running.idleness = Idleness.NO_BACKLOG
-        elif is_kill and not self.platform.cluster.capabilities.controls_nodes:
+        elif turn.facts.kills_process and not self.platform.cluster.capabilities.controls_nodes:
             running.idleness = Idleness.KILLED_FROM_ITS_POD
 
     def after_fault(self, turn: Disturbance, down: Collection[ObjectId]) -> None:
@@ -218,7 +221,9 @@ class Journeys(TurnObserver):
             settler.forget()
             record(Outcome.FAILED, message="; ".join(filter(None, (error.what, error.next_step))))
             return
-        record(Outcome.OK, idleness=running.idleness, **msgspec.to_builtins(settled))
+        record(
+            Outcome.OK, idleness=running.idleness, message=running.backlog_count_failure, **msgspec.to_builtins(settled)
+        )
         if settled.waited_s > baseline.latency_s + _SLOW_DRAIN_S and not settler.given_up:
             running.writer.rate_per_s = max(running.writer.rate_per_s / 2, baseline.rate_per_s / 4)
 

@@ -121,7 +121,7 @@ class Shop:
 class Drilled:
     """A journey through the shop that has passed its trial, with the history that the observer would write."""
 
-    def __init__(self, shop: Shop, **settings: Any) -> None:
+    def __init__(self, shop: Shop, workers: tuple[str, ...] = (WORKER,), **settings: Any) -> None:
         (journey,) = parse_journeys([{"name": "order", "write": WRITE, **settings}], Path("sim.toml"))
         self.shop, self.secrets = shop, set()
         self.recorder = Recorder(History(), shop, 0.0, self.secrets, ops.SURVIVES)
@@ -135,13 +135,15 @@ class Drilled:
             Outcome.OK,
             request=str(journey.write),
             entries=[WEB],
-            workers=[WORKER],
-            path=[STORE, WEB, WORKER],
+            workers=list(workers),
+            path=[STORE, WEB, *workers],
             allows_repeats=journey.allows_repeats,
             **msgspec.to_builtins({"queues": self.baseline.queues, "stores": self.baseline.stores}),
         )
 
-    def drill(self, name: str, hit: list[str], fault: Any = lambda _shop: None, idleness: Any = None) -> None:
+    def drill(
+        self, name: str, hit: list[str], fault: Any = lambda _shop: None, idleness: Any = None, message: str = ""
+    ) -> None:
         """Ten writes arrive, five wait in the queue when the fault comes, and six follow it."""
         recorder, shop = self.recorder.of(name), self.shop
         for number in range(20):
@@ -153,7 +155,8 @@ class Drilled:
             shop.sleep_s(1 / self.baseline.rate_per_s)
         refusal = "" if self.writer.write_until_acknowledged(recorder, 60.0) else self.writer.session.last_failure
         try:
-            outcome, detail = Outcome.OK, msgspec.to_builtins(self.settler.count(recorder)) | {"refusal": refusal}
+            outcome, detail = Outcome.OK, msgspec.to_builtins(self.settler.count(recorder))
+            detail |= {"refusal": refusal, "message": message}
         except SimError as error:
             self.settler.forget()
             outcome, detail = Outcome.FAILED, {"message": error.what}

@@ -6,8 +6,12 @@ import pytest
 
 from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.verify.events.journeys import Idleness
-from sim.verify.observers.journeys.backlog import build_backlog, deepen_backlog
+from sim.verify.observers.journeys.backlog import BacklogBuilder
 from tests.unit.verify.journeys.shop import READ, STORE, WORKER, Drilled, Shop
+
+
+def _builder(drilled):
+    return BacklogBuilder(drilled.writer, drilled.baseline)
 
 
 def _write_in_each_pause(drilled, rate_per_s):
@@ -32,7 +36,7 @@ def test_a_backlog_is_observed(settings, job_s, rate_per_s, pod_count, is_built)
     drilled = Drilled(Shop(job_s=job_s), **settings)
     _write_in_each_pause(drilled, rate_per_s)
 
-    assert build_backlog(drilled.writer, drilled.baseline, pod_count) is is_built
+    assert _builder(drilled).build(pod_count) is is_built
     assert (len(drilled.shop.jobs) > pod_count) is is_built
 
 
@@ -40,9 +44,9 @@ def test_a_backlog_is_observed(settings, job_s, rate_per_s, pod_count, is_built)
 def test_a_deep_backlog_lasts_after_the_writes_have_stopped(job_s, lasts):
     drilled = Drilled(Shop(job_s=job_s))
     _write_in_each_pause(drilled, 12)
-    assert build_backlog(drilled.writer, drilled.baseline, 1)
+    assert _builder(drilled).build(1)
 
-    assert deepen_backlog(drilled.writer, drilled.baseline) is lasts
+    assert _builder(drilled).deepen() is lasts
     drilled.shop.sleep_s(2.0)
     assert bool(drilled.shop.jobs) is lasts
 
@@ -50,17 +54,41 @@ def test_a_deep_backlog_lasts_after_the_writes_have_stopped(job_s, lasts):
 def test_writes_that_were_lost_earlier_are_no_backlog():
     drilled = Drilled(Shop())
     drilled.shop.orders.clear()
-    assert not build_backlog(drilled.writer, drilled.baseline, 1)
+    assert not _builder(drilled).build(1)
 
 
-def test_a_read_that_fails_shows_no_backlog():
-    drilled = Drilled(Shop(job_s=1.0), read=READ)
+@pytest.mark.parametrize(("failing_s", "is_built"), [(60.0, False), (1.5, True)])
+def test_a_read_shows_no_backlog_for_as_long_as_it_fails(failing_s, is_built):
+    shop = Shop(job_s=1.0)
+    drilled = Drilled(shop, read=READ)
     _write_in_each_pause(drilled, 12)
-    send = drilled.shop.send
-    drilled.shop.send = lambda request, encoded, timeout_s: (
-        send(request, encoded, timeout_s) if encoded.body else HttpResponse(status=503)
+    send, recovers_s = shop.send, shop.time_s + failing_s
+    shop.send = lambda request, encoded, timeout_s: (
+        send(request, encoded, timeout_s) if encoded.body or shop.time_s > recovers_s else HttpResponse(status=503)
     )
-    assert not build_backlog(drilled.writer, drilled.baseline, 1)
+    builder = _builder(drilled)
+
+    assert builder.build(1) is is_built
+    assert ("503" in builder.count_failure) is not is_built
+
+
+def test_a_backlog_that_could_not_be_counted_is_reported_with_its_cause():
+    drilled = Drilled(Shop())
+    drilled.drill("pod killed", [WORKER], idleness=Idleness.BACKLOG_NOT_COUNTED, message="GET /orders answered 503")
+
+    (unknown,) = drilled.results()
+    assert "GET /orders answered 503" in unknown.evidence
+    assert "longer" not in unknown.mend
+
+
+@pytest.mark.parametrize(("workers", "status"), [((WORKER,), "PASS"), ((WORKER, "Deployment shop/mailer"), "UNKNOWN")])
+def test_no_worker_passes_on_a_backlog_that_may_be_that_of_another(workers, status):
+    drilled = Drilled(Shop(), workers)
+    drilled.drill("pod deleted", [WORKER, STORE])
+    assert {(result.subject, result.status) for result in drilled.results()} == {(WORKER, status), (STORE, "PASS")}
+
+    drilled.drill("pod killed", [WORKER], lambda shop: shop.jobs.pop(0))
+    assert drilled.not_passed() == [("journey-loses-writes", "worker", "critical")]
 
 
 @pytest.mark.parametrize("idleness", Idleness)

@@ -28,10 +28,14 @@ _REDELIVER_SOONER = (
 )
 _WHY_IDLE = {
     Idleness.NO_BACKLOG: "sim saw too few writes waiting for it when the fault began",
+    Idleness.BACKLOG_NOT_COUNTED: "sim could not count the waiting writes when the fault began",
+    Idleness.SEVERAL_WORKERS: "writes were waiting, but sim cannot tell for which of the journey's workers",
     Idleness.KILLED_FROM_ITS_POD: "with --context, a kill ends process 1 only while it computes, not while it waits",
 }
 _KEEP_BUSY = {
     Idleness.NO_BACKLOG: "Give the journey a write whose job takes longer, and a read that shows the job's result.",
+    Idleness.BACKLOG_NOT_COUNTED: "Check that the journey's writes can be read while more of them arrive.",
+    Idleness.SEVERAL_WORKERS: "If its writes need only one of the workers, verify it with replicas: 0 for the others.",
     Idleness.KILLED_FROM_ITS_POD: "Run the kill drill without --context.",
 }
 
@@ -48,8 +52,13 @@ class _Turn:
         return self.balance.count.part
 
     def idleness_of(self, workload: str) -> Idleness | None:
-        is_hit_worker = workload in self.suspects.journey.workers and workload in self.suspects.hit
-        return self.balance.count.idleness if is_hit_worker else None
+        workers = self.suspects.journey.workers
+        if workload not in workers or workload not in self.suspects.hit:
+            return None
+        if idleness := self.balance.count.idleness:
+            return idleness
+        # The backlog is the journey's: a fast worker may be idle while a slow one has it.
+        return Idleness.SEVERAL_WORKERS if len(workers) > 1 else None
 
 
 def judge_journeys(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -151,7 +160,9 @@ class _Judge:
                 what = f"does not show that {self.subjects.name(worker)} held a job ({', '.join(by_drill)})."
                 reasons = sorted(set(by_drill.values()))
                 details = NOT_CHECKED | {"mend": " ".join(_KEEP_BUSY[reason] for reason in reasons)}
-                yield self._unknown(what, details, *(_WHY_IDLE[reason] for reason in reasons), subject=worker)
+                count_failures = {turn.balance.count.message for turn in turns if turn.idleness_of(worker)} - {""}
+                evidence = [*(_WHY_IDLE[reason] for reason in reasons), *sorted(count_failures)]
+                yield self._unknown(what, details, *evidence, subject=worker)
 
     def _careless_program(self, turns: Sequence[_Turn]) -> Blame | None:
         """The first that has lost writes with its process. It is then also the one that drops them in an outage."""
