@@ -129,8 +129,10 @@ def test_cluster_that_is_kept_comes_last() -> None:
     ],
 )
 def test_side_stacks_start_where_they_save_more_than_a_start(
-    patterns: tuple[str, ...], jobs: int | None, groups: list[str]
+    monkeypatch: pytest.MonkeyPatch, patterns: tuple[str, ...], jobs: int | None, groups: list[str]
 ) -> None:
+    """By the declared durations, which do not change with each new measurement."""
+    monkeypatch.setattr("sim.run.durations._measured", dict)
     assert side_groups(select(SCENARIOS, patterns), jobs) == groups
 
 
