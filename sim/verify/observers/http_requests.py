@@ -34,6 +34,7 @@ _MAX_CLIENT_DURATION_S = 3600.0
 _QUEUEING_THRESHOLD_S = 0.5
 _MIN_BASELINE_ANSWERS = 2
 _ROUTING_TIMEOUT_S = 10.0
+_WARM_UP_TIMEOUT_S = 30.0
 _THREAD_JOIN_TIMEOUT_S = 10.0
 _TURNED_AWAY = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.TOO_MANY_REQUESTS})
 """A program may decide at any time that sim asks too often."""
@@ -92,28 +93,38 @@ def reachable_routes(platform: Deployed, options: LiveOptions) -> list[Route]:
 
 
 def _first_answers(platform: Deployed, routes: Sequence[Route]) -> dict[Route, HttpAnswer]:
-    """The answer of each route, which is asked again for a while after a refusal or a server error.
+    """The answer of each route, which is asked again for a while after a refusal, a server error or a timeout.
 
-    kube-proxy follows a Ready pod with a delay, to the program and from there to its servers.
+    kube-proxy follows a Ready pod with a delay, to the program and from there to its servers. And a program that
+    is Ready before it has warmed up has the very defect that the drills look for.
     """
     latest: dict[Route, HttpAnswer] = {}
+    clock, patience = platform.recorder.clock, platform.patience()
+    began_s = clock.now_s()
 
     def unsettled() -> list[Route]:
-        return [route for route in routes if route not in latest or _may_be_early(latest[route])]
+        waited_s = clock.now_s() - began_s
+        return [route for route in routes if route not in latest or waited_s < _retry_for_s(latest[route]) * patience]
+
+    asked = list(routes)
 
     def are_final() -> bool:
-        asked = unsettled()
         # A program's first answer may take long, so the second counts.
         answers = _ask(platform, [replace(_client(platform, [route]), count=2) for route in asked])
         latest.update((asked[answer.client], answer) for answer in answers)
-        return not unsettled()
+        asked[:] = unsettled()
+        return not asked
 
-    poll(are_final, platform.recorder.clock, deadline_s=_ROUTING_TIMEOUT_S * platform.patience(), poll_s=1.0)
+    poll(are_final, clock, deadline_s=_WARM_UP_TIMEOUT_S * patience, poll_s=1.0)
     return latest
 
 
-def _may_be_early(answer: HttpAnswer) -> bool:
-    return answer.failure == "refused" or answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR
+def _retry_for_s(answer: HttpAnswer) -> float:
+    if answer.failure == "timeout":
+        return _WARM_UP_TIMEOUT_S
+    if answer.failure == "refused" or answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+        return _ROUTING_TIMEOUT_S
+    return 0.0
 
 
 def await_routing(platform: Deployed, routes: Routes) -> None:

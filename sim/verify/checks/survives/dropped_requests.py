@@ -5,19 +5,21 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from http import HTTPStatus
 
 from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Rule, Severity, Step, measured
 from sim.support.wording import counted
+from sim.verdict import Status
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.predicted.readiness import EARLY_TRAFFIC
-from sim.verify.checks.subjects import Subjects
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects
 from sim.verify.checks.survives.replacements import Replacement, replacement_in
 from sim.verify.checks.survives.requests import failures_in_words, how_it_failed
 from sim.verify.checks.survives.turns import all_needs, turns_in
-from sim.verify.events.clients import FirstAnswer, Request
+from sim.verify.events.clients import FirstAnswer, Request, RouteTried
 from sim.verify.events.drills import DrillSubject
 
 DROPPED = Rule(
@@ -35,6 +37,7 @@ DROPPED = Rule(
 )
 _EARLY_TRAFFIC = measured(EARLY_TRAFFIC)
 _MIN_REQUESTS = 10
+_NAME_A_PATH = "Have it become Ready only once that path answers, or name one that works under urls in sim.toml."
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +73,7 @@ def _drills(replacements: Sequence[Replacement]) -> tuple[str, ...]:
 def judge_dropped(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     subjects = Subjects(inventory)
     by_program = _replacements_by_program(observations, subjects)
+    tried = RouteTried.all_in(observations)
     for workload in DrillSubject.all_in(observations):
         subject = workload.target
         if replacements := by_program.get(subject):
@@ -77,8 +81,33 @@ def judge_dropped(observations: Sequence[Observation], inventory: Inventory) -> 
             # Nobody is promised that a single pod always answers, and Prometheus scrapes pods past their Service.
             if workload.wanted == 1 or _only_metrics_failed(replacements, inventory):
                 details["severity"] = Severity.WARNING
-            yield from _judge_old_pods(subject, replacements, details)
-            yield from _judge_new_pods(subject, replacements, details)
+            yield from _judge_program(subject, replacements, tried, details)
+
+
+def _judge_program(
+    subject: str, replacements: Sequence[Replacement], tried: Sequence[RouteTried], details: Details
+) -> Iterator[Result]:
+    missed = _missed_beside_probes(replacements, tried)
+    for result in (*_judge_old_pods(subject, replacements, details), *_judge_new_pods(subject, replacements, details)):
+        if result.status is not Status.PASS or not missed:
+            yield result
+        elif result.rule is DROPPED:
+            message = "Only its probes' paths were tested: the others failed before the fault."
+            yield DROPPED.unknown(subject, message, *missed, **details | NOT_CHECKED | {"mend": _NAME_A_PATH})
+
+
+def _missed_beside_probes(replacements: Sequence[Replacement], tried: Sequence[RouteTried]) -> list[str]:
+    """If only probes' paths were tested: the other paths of their ports, except those that answer with a 4xx status."""
+    sent = [request for replacement in replacements for request in replacement.sent]
+    if not all(request.probe for request in sent):
+        return []
+    ports = {(request.target, request.port) for request in sent}
+    others = (route for route in tried if not route.probe and (route.target, route.port) in ports)
+    return [
+        f"GET {route.path}: {'it had answered before the drills' if route.is_ok else how_it_failed(route)}"
+        for route in others
+        if not HTTPStatus.BAD_REQUEST <= route.status < HTTPStatus.INTERNAL_SERVER_ERROR
+    ]
 
 
 def _replacements_by_program(observations: Sequence[Observation], subjects: Subjects) -> dict[str, list[Replacement]]:

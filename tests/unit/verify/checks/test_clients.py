@@ -45,6 +45,7 @@ def turn(
     wanted: int = 2,
     busy: float = 0.0,
     began_s: float = 0.0,
+    good_requests: int = 30,
 ) -> list[Observation]:
     """Web needs store, and answers well for 30 s, but for what happens ``during`` the drill."""
     facts = {"when": "", "is_routine": drill == "rollout", "stops_all_pods": drill in {"outage", "hang", "cold start"}}
@@ -52,7 +53,7 @@ def turn(
     history = [
         seen(ops.SUBJECT, WEB, wanted=wanted, fidelity="documented"),
         seen(ops.DEPENDS, WEB, on=[subject(STORE)]),
-        *(request(each) for each in range(30)),
+        *(request(each) for each in range(good_requests)),
         seen(ops.SAMPLE, WEB, at_s=6, left=left),
         *during,
         seen(ops.TURN, "", at_s=30, outside_share=busy, **ended),
@@ -125,6 +126,30 @@ def test_a_new_pod_that_is_ready_and_refuses_is_named_as_the_cause(failure: str,
     results = list(judge_dropped(turn(_ENDING, first, request(10.5, failure)), SHOP))
     assert outcomes(results, "traffic-before-ready") == [(expected, "web")]
     assert ("error", "web") not in outcomes(results, "requests-dropped")
+
+
+@pytest.mark.parametrize(
+    ("tried", "during", "expected"),
+    [
+        (request(0, "timeout"), (), "UNKNOWN"),
+        (request(0, status=503), (), "UNKNOWN"),
+        (request(0), (request(1, "timeout"), request(11, "timeout")), "UNKNOWN"),
+        (request(0), (request(1), request(11)), "PASS"),
+        (request(0, status=404), (), "PASS"),
+        (request(0, "timeout", port=9000), (), "PASS"),
+        (request(0, "timeout"), (request(1, path="/cart"), request(11, path="/cart")), "PASS"),
+        (request(0, "timeout"), (request(9.8, "cut", path="/healthz", probe=True),), "error"),
+    ],
+)
+def test_a_probes_path_does_not_pass_in_place_of_one_that_was_failing(tried, during, expected):
+    probes = [request(at_s, path="/healthz", probe=True) for at_s in range(30)]
+    first = replace(request(9, path="/healthz", probe=True, pod="web-2"), op=ops.FIRST_ANSWER, target=subject(WEB))
+    history = turn(_ENDING, replace(tried, op=ops.ROUTE), first, *probes, *during, good_requests=0)
+
+    results = list(judge_dropped(history, SHOP))
+
+    assert outcomes(results, "requests-dropped") == [(expected, "web")]
+    assert outcomes(results, "traffic-before-ready") == ([("PASS", "web")] if expected == "PASS" else [])
 
 
 def stuck(outcome: Outcome) -> Observation:

@@ -205,3 +205,24 @@ def test_a_path_counts_although_kube_proxy_was_late(
     found = requesting._first_answers(platform, routes_of(platform.inventory, platform.workloads, LiveOptions()))
     assert {each.status == 200 for each in found.values()} == {counts}
     assert sample.time.at_s < 15
+
+
+@pytest.mark.parametrize(("warm_up_s", "status", "most_s"), [(0, 200, 0), (8, 200, 11), (25, 200, 28), (999, 0, 35)])
+def test_a_path_that_times_out_is_asked_again_while_its_program_warms_up(monkeypatch, warm_up_s, status, most_s):
+    sample = Sample(shared=False)
+    platform = sample.run(WEB, service("web", 80))
+    began_s = sample.time.at_s
+
+    def answers(_relay, clients, clock):
+        (client,) = clients
+        for _ in range(client.count):
+            if sample.time.at_s - began_s < warm_up_s:
+                clock.sleep_s(5.0)
+                yield HttpAnswer(0, 0, 0.0, 5.0, 0, "timeout", kept_alive=False, retried=False)
+            else:
+                yield HttpAnswer(0, 0, 0.0, 0.0, 200, "", kept_alive=False, retried=False)
+
+    monkeypatch.setattr(requesting, "all_answers", answers)
+    found = requesting._first_answers(platform, routes_of(platform.inventory, platform.workloads, LiveOptions())[:1])
+    assert [answer.status for answer in found.values()] == [status]
+    assert sample.time.at_s - began_s <= most_s
