@@ -37,7 +37,10 @@ DROPPED = Rule(
 )
 _EARLY_TRAFFIC = measured(EARLY_TRAFFIC)
 _MIN_REQUESTS = 10
-_NAME_A_PATH = "Have it become Ready only once that path answers, or name one that works under urls in sim.toml."
+_NAME_A_PATH = (
+    "Have it become Ready only once that path answers, or name one that works: under urls in sim.toml, or with --url"
+    " if you use --context."
+)
 
 
 @dataclass(frozen=True, slots=True)

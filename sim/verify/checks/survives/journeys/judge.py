@@ -35,7 +35,10 @@ _WHY_IDLE = {
 _KEEP_BUSY = {
     Idleness.NO_BACKLOG: "Give the journey a write whose job takes longer, and a read that shows the job's result.",
     Idleness.BACKLOG_NOT_COUNTED: "Check that the journey's writes can be read while more of them arrive.",
-    Idleness.SEVERAL_WORKERS: "If its writes need only one of the workers, verify it with replicas: 0 for the others.",
+    Idleness.SEVERAL_WORKERS: (
+        "If its writes need only one worker, verify a copy of the manifests in which the others have replicas: 0,"
+        " without --context."
+    ),
     Idleness.KILLED_FROM_ITS_POD: "Run the kill drill without --context.",
 }
 
