@@ -113,6 +113,8 @@ def _first_answers(platform: Deployed, routes: Sequence[Route]) -> dict[Route, H
         answers = _ask(platform, [replace(_client(platform, [route]), count=2) for route in asked])
         latest.update((asked[answer.client], answer) for answer in answers)
         asked[:] = unsettled()
+        if asked:
+            platform.say(f"waiting until {asked[0].service.id.name} answers GET {asked[0].path}")
         return not asked
 
     poll(are_final, clock, deadline_s=_WARM_UP_TIMEOUT_S * patience, poll_s=1.0)

@@ -91,6 +91,17 @@ def test_no_worker_passes_on_a_backlog_that_may_be_that_of_another(workers, stat
     assert drilled.not_passed() == [("journey-loses-writes", "worker", "critical")]
 
 
+@pytest.mark.parametrize(
+    ("workers", "advice"), [((WORKER,), "takes longer"), ((WORKER, "Deployment shop/mailer"), "only one worker")]
+)
+def test_longer_jobs_are_advised_only_where_they_can_lead_to_a_pass(workers, advice):
+    drilled = Drilled(Shop(), workers)
+    drilled.drill("pod deleted", [WORKER], idleness=Idleness.NO_BACKLOG)
+
+    (unknown,) = drilled.results()
+    assert advice in unknown.mend
+
+
 @pytest.mark.parametrize("idleness", Idleness)
 def test_a_worker_passes_only_the_drills_in_which_it_was_busy(idleness):
     drilled = Drilled(Shop())

@@ -211,7 +211,8 @@ def test_a_path_counts_although_kube_proxy_was_late(
 def test_a_path_that_times_out_is_asked_again_while_its_program_warms_up(monkeypatch, warm_up_s, status, most_s):
     sample = Sample(shared=False)
     platform = sample.run(WEB, service("web", 80))
-    began_s = sample.time.at_s
+    began_s, said = sample.time.at_s, []
+    monkeypatch.setattr(platform, "say", said.append)
 
     def answers(_relay, clients, clock):
         (client,) = clients
@@ -226,3 +227,4 @@ def test_a_path_that_times_out_is_asked_again_while_its_program_warms_up(monkeyp
     found = requesting._first_answers(platform, routes_of(platform.inventory, platform.workloads, LiveOptions())[:1])
     assert [answer.status for answer in found.values()] == [status]
     assert sample.time.at_s - began_s <= most_s
+    assert set(said) == ({"waiting until web answers GET /"} if warm_up_s else set())

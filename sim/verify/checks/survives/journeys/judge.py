@@ -29,7 +29,7 @@ _REDELIVER_SOONER = (
 _WHY_IDLE = {
     Idleness.NO_BACKLOG: "sim saw too few writes waiting for it when the fault began",
     Idleness.BACKLOG_NOT_COUNTED: "sim could not count the waiting writes when the fault began",
-    Idleness.SEVERAL_WORKERS: "writes were waiting, but sim cannot tell for which of the journey's workers",
+    Idleness.SEVERAL_WORKERS: "sim cannot tell for which of the journey's workers a write is waiting",
     Idleness.KILLED_FROM_ITS_POD: "with --context, a kill ends process 1 only while it computes, not while it waits",
 }
 _KEEP_BUSY = {
@@ -58,10 +58,8 @@ class _Turn:
         workers = self.suspects.journey.workers
         if workload not in workers or workload not in self.suspects.hit:
             return None
-        if idleness := self.balance.count.idleness:
-            return idleness
         # The backlog is the journey's: a fast worker may be idle while a slow one has it.
-        return Idleness.SEVERAL_WORKERS if len(workers) > 1 else None
+        return Idleness.SEVERAL_WORKERS if len(workers) > 1 else self.balance.count.idleness
 
 
 def judge_journeys(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
