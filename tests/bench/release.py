@@ -20,6 +20,8 @@ TARGETS = {"main-job": 0.75, "full": 1.0, "shop": 0.5, "applications": 0.4, "ver
 _SINCE, _SINCE_TARGET = "verify --since", 0.2
 _REPOSITORY = Path(__file__).parents[2]
 _PASSED, _JUDGED = (0,), (0, 1)
+_MAX_ATTEMPTS_OF_EARLIER_COMMIT = 3
+"""It has defects that were fixed since. The present code gets one attempt."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,14 +116,22 @@ def _verify(python: Path, copy: Path, tree: Tree, reports: Path, work: str) -> _
 
 def _sim(python: Path, folder: Path, words: Sequence[str], good: Collection[int]) -> _Cost:
     """Outside the repository, where ``-m sim`` would find the present code for both sides."""
+    attempts = 1 if python == Path(sys.executable) else _MAX_ATTEMPTS_OF_EARLIER_COMMIT
+    for _ in range(attempts):
+        if cost := _cost_of([str(python), "-P", "-m", "sim", *words], folder, good):
+            return cost
+    sys.exit(1)
+
+
+def _cost_of(command: Sequence[str], folder: Path, good: Collection[int]) -> _Cost | None:
+    """None if its exit code is not a ``good`` one."""
     began_s = time.monotonic()
-    with subprocess.Popen(
-        [python, "-P", "-m", "sim", *words], cwd=folder, stdout=subprocess.PIPE, text=True
-    ) as process:
+    with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout
         said = process.stdout.read()
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)
     if process.returncode not in good:
-        sys.exit(f"{said}\n{python} -m sim {' '.join(words)} exited with {process.returncode}; its time is void.")
+        print(f"{said}\n{' '.join(command)} exited with {process.returncode}; its time is void.", file=sys.stderr)
+        return None
     return _Cost(round(time.monotonic() - began_s, 1), usage.ru_maxrss * 1024)
