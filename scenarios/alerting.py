@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass
 
@@ -63,11 +63,10 @@ def see_alerts(context: ScenarioContext, *causes: Cause) -> None:
         _record_channels(context, cause, RESOLVED, heard[cause.alert])
 
 
-def about_platform(topology: Topology, **labels: str) -> str:
-    """Selects alerts with these labels in Prometheus, without those about the machine that it all runs on."""
-    jobs = [job.name for job in topology.monitoring.prometheus.scrape_jobs if job.target == "node"]
-    matchers = (*(f'{name}="{value}"' for name, value in labels.items()), *(f'job!="{name}"' for name in jobs))
-    return f"ALERTS{{{','.join(matchers)}}}"
+def about_platform(topology: Topology, alerts: Iterable[Mapping[str, str]]) -> list[Mapping[str, str]]:
+    """Leaves out the alerts about the machine that it all runs on."""
+    jobs = {job.name for job in topology.monitoring.prometheus.scrape_jobs if job.target == "node"}
+    return [labels for labels in alerts if labels.get("job") not in jobs]
 
 
 def _record_states(context: ScenarioContext, phase: str, wanted: str, deadlines_s: Mapping[Cause, float]) -> None:
@@ -100,10 +99,13 @@ def _record_states(context: ScenarioContext, phase: str, wanted: str, deadlines_
 def _state(context: ScenarioContext, cause: Cause, prometheus: str, before: str) -> tuple[str, str]:
     """The alert's state, and an empty message; without an answer the state ``before``, and the error."""
     try:
-        found = context.servers.prometheus(prometheus).query(about_platform(context.topology, alertname=cause.alert))
+        server = context.servers.prometheus(prometheus)
+        if server.rules().get(cause.alert, {}).get("health") == "unknown":
+            return before, "the rule has not been evaluated since Prometheus started"
+        active = about_platform(context.topology, server.active_alerts())
     except SimError as error:
         return before, error.what
-    states = {labels["alertstate"] for labels, _ in found}
+    states = {labels["alertstate"] for labels in active if labels["alertname"] == cause.alert}
     return (FIRING if FIRING in states else next(iter(states), INACTIVE)), ""
 
 

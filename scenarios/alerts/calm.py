@@ -34,11 +34,12 @@ def record_alerts(context: ScenarioContext) -> None:
     untriggered = [rule.name for rule in untested(context.topology)]
 
     def read(prometheus: MetricsServer) -> Mapping[str, Any]:
-        active = prometheus.query(about_platform(context.topology))
+        evaluated = [name for name, rule in prometheus.rules().items() if rule["health"] == "ok"]
+        active = about_platform(context.topology, prometheus.active_alerts())
         return {
             "unseen": sum(target.health == "unknown" for target in prometheus.targets()),
-            "evaluated": [name for name, rule in prometheus.rules().items() if rule["health"] == "ok"],
-            "active": sorted({(labels["alertname"], labels["alertstate"]) for labels, _ in active}),
+            "evaluated": evaluated,
+            "active": sorted({(labels["alertname"], labels["alertstate"]) for labels in active}),
             "disturbed": _is_disturbed(context, prometheus),
             "untested": untriggered,
         }
@@ -51,9 +52,11 @@ def record_alerts(context: ScenarioContext) -> None:
         return poll(partial(read, prometheus), context.clock, deadline_s=_QUIET_S, satisfied=is_calm, poll_s=_POLL_S)
 
     def watched(prometheus: MetricsServer, since_s: float) -> Mapping[str, Any]:
-        seen, firing = settled(prometheus), about_platform(context.topology, alertstate=FIRING)
-        fired = prometheus.query(f"max_over_time({firing}[{round(context.clock.now_s() - since_s)}s])")
-        active = {*seen["active"], *((labels["alertname"], FIRING) for labels, _ in fired)}
+        seen = settled(prometheus)
+        range_s = round(context.clock.now_s() - since_s)
+        samples = prometheus.query(f'max_over_time(ALERTS{{alertstate="{FIRING}"}}[{range_s}s])')
+        fired = about_platform(context.topology, (labels for labels, _ in samples))
+        active = {*seen["active"], *((labels["alertname"], FIRING) for labels in fired)}
         return {**seen, "active": sorted(active), "watched_s": watched_s}
 
     prometheuses = [context.servers.prometheus(spec.name) for spec in context.plan.of_kind("prometheus")]

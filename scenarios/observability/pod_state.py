@@ -90,11 +90,12 @@ def _limits(context: ScenarioContext) -> None:
 
 def _crash_loop(context: ScenarioContext) -> None:
     victim, source = context.plan.of_kind(_VICTIM)[0], context.plan.of_kind(_KIND)[0].aliases[-1]
-    selector = f'ALERTS{{alertname="{CRASH_LOOP.alert}",alertstate="{FIRING}",pod="{victim.hostname}"}}'
+    wanted = {"alertname": CRASH_LOOP.alert, "alertstate": FIRING, "pod": victim.hostname}
 
     def targets(prometheus: str) -> list[str]:
-        firing = context.servers.prometheus(prometheus).query(selector)
-        return sorted({labels.get("instance", "").partition(":")[0] for labels, _ in firing})
+        active = context.servers.prometheus(prometheus).active_alerts()
+        firing = (labels for labels in active if wanted.items() <= labels.items())
+        return sorted({labels.get("instance", "").partition(":")[0] for labels in firing})
 
     def record(phase: str, deadline_s: float) -> None:
         for prometheus in context.plan.of_kind("prometheus"):

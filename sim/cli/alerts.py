@@ -44,7 +44,7 @@ def alerts(*, name: str | None, stack: str | None, last: int, as_json: bool) -> 
     found = open_stack(connect(), resolve_stack_id(stack))
     if not (found.plan.of_kind("prometheus") and found.plan.of_kind("alert-sink")):
         raise BadInput(f"The stack {found.id} has no monitoring.", next_step="start one without --only")
-    rules, sources = any_prometheus(found, lambda server: (server.rules(), alert_sources(server.query("ALERTS"))))
+    rules, sources = any_prometheus(found, lambda server: (server.rules(), alert_sources(server.active_alerts())))
     if name is not None and name not in rules:
         near = difflib.get_close_matches(name, rules, n=3, cutoff=0.4) or rules
         raise BadInput(f"No alert is called {name!r}.", next_step=f"one of {', '.join(near)}")

@@ -31,6 +31,13 @@ class MetricsServer(Protocol):
         """Alert name → ``{"expr", "for_s", "severity", "state", "health"}``."""
         ...
 
+    def active_alerts(self) -> tuple[Mapping[str, str], ...]:
+        """The labels of each pending or firing alert, with ``alertname`` and ``alertstate``.
+
+        A query for ``ALERTS`` is no substitute: for five minutes, it also returns those from before a restart.
+        """
+        ...
+
     def alertmanagers(self) -> tuple[str, ...]: ...
     def metrics(self) -> frozenset[str]:
         """The names of all stored metrics, and of those that targets announce but have no sample yet."""

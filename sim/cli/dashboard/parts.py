@@ -124,7 +124,7 @@ def _network(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Map
 
 
 def _alerts(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
-    rules, sources = any_prometheus(view.stack, lambda server: (server.rules(), alert_sources(server.query("ALERTS"))))
+    rules, sources = any_prometheus(view.stack, lambda server: (server.rules(), alert_sources(server.active_alerts())))
     summaries = {rule.name: rule.summary for rule in view.topology.monitoring.prometheus.rules}
     active = {name: rule for name, rule in rules.items() if rule["state"] in {"firing", "pending"}}
     return {"active": active, "sources": sources, "summaries": summaries, "known": len(rules)}

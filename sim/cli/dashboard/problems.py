@@ -57,10 +57,10 @@ def broken_servers(rows: Iterable[ServerRow], plan: Plan) -> list[BrokenServer]:
     return sorted(found, key=lambda one: (not one.down, bool(one.waits_for)))
 
 
-def alert_sources(series: Iterable[tuple[Mapping[str, str], float]]) -> Mapping[str, Sequence[str]]:
-    """Alert → what it is about, from the samples of Prometheus' ``ALERTS``."""
+def alert_sources(alerts: Iterable[Mapping[str, str]]) -> Mapping[str, Sequence[str]]:
+    """Alert → what it is about, from the labels of the active alerts."""
     found: dict[str, set[str]] = {}
-    for labels, _ in series:
+    for labels in alerts:
         if source := next((labels[name] for name in _NAMING_LABELS if labels.get(name)), ""):
             found.setdefault(labels.get("alertname", ""), set()).add(source)
     return {alert: sorted(sources) for alert, sources in found.items()}

@@ -50,6 +50,9 @@ class PrometheusServer:
             for rule in group["rules"]
         }
 
+    def active_alerts(self) -> tuple[Mapping[str, str], ...]:
+        return tuple({**alert["labels"], "alertstate": alert["state"]} for alert in self._ask("alerts")["alerts"])
+
     def alertmanagers(self) -> tuple[str, ...]:
         """``host:port`` of each Alertmanager it sends alerts to."""
         found = self._ask("alertmanagers")["activeAlertmanagers"]

@@ -154,6 +154,14 @@ class FakeMetricsServer:
     def rules(self) -> Mapping[str, Mapping[str, Any]]:
         return {n: {**rule, "state": self._evaluate(n, rule)} for n, rule in self._reached().rules.items()}
 
+    def active_alerts(self) -> tuple[Mapping[str, str], ...]:
+        return tuple(
+            {**labels, "alertname": name, "alertstate": rule["state"]}
+            for name, rule in self.rules().items()
+            if rule["state"] != "inactive"
+            for labels in self._alert_labels(rule["expr"])
+        )
+
     def alertmanagers(self) -> tuple[str, ...]:
         return tuple(sorted(self._reached().alertmanagers))
 
@@ -178,10 +186,7 @@ class FakeMetricsServer:
 
     def _select(self, metric: str) -> Iterator[tuple[Mapping[str, str], float]]:
         if metric == "ALERTS":
-            for name, rule in self.rules().items():
-                if rule["state"] != "inactive":
-                    alert = {"__name__": metric, "alertname": name, "alertstate": rule["state"]}
-                    yield from (({**labels, **alert}, 1.0) for labels in self._alert_labels(rule["expr"]))
+            yield from (({**labels, "__name__": metric}, 1.0) for labels in self.active_alerts())
             return
         for target in self._reached().targets:
             page = self._page(target)

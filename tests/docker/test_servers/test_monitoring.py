@@ -123,6 +123,33 @@ def test_prometheus_tells_its_rules_and_where_alerts_go(prometheus: PrometheusSe
     assert prometheus.alertmanagers() == ("127.0.0.1:9093",)
 
 
+def test_an_alert_from_before_a_restart_is_active_only_if_its_cause_lasts(engine: docker.DockerClient) -> None:
+    command = ("prometheus", "--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus")
+    rules = _RULES + "      - {alert: Ended, expr: vector(2) > 0}\n"
+    files = {"/etc/prometheus/prometheus.yml": _PROMETHEUS, "/etc/prometheus/rules.yml": rules}
+    with container(engine, "prometheus", command, files=files, user="root") as running:
+
+        def endpoint() -> Endpoint:
+            running.container.reload()  # a restart may change its address
+            (network,) = running.container.attrs["NetworkSettings"]["Networks"].values()
+            return Endpoint(network["IPAddress"], 9090)
+
+        def states() -> dict[str, str]:
+            running.wait_ready(ready_probe(server_spec("prometheus"), lambda _port: endpoint(), {}), DEADLINE_S)
+            _until(lambda: all(rule["health"] == "ok" for rule in server.rules().values()))
+            return {labels["alertname"]: labels["alertstate"] for labels in server.active_alerts()}
+
+        server = PrometheusServer("prometheus-0", endpoint)
+        assert states() == {"Always": "pending", "Ended": "firing"}
+        _until(lambda: bool(server.query('ALERTS{alertname="Ended"}')))
+
+        running.execute("", ["sed", "-i", "s/vector(2)/vector(0)/", "/etc/prometheus/rules.yml"], {})
+        running.container.restart(timeout=0)
+
+        assert states() == {"Always": "pending"}
+        assert server.query('ALERTS{alertname="Ended"}'), "the stored series outlives the alert"
+
+
 def test_prometheus_answers_queries_and_refuses_nonsense(prometheus: PrometheusServer) -> None:
     """A vector has labels, a scalar none; a broken expression is refused with its status."""
     assert prometheus.query("scalar(vector(4))") == (({}, 4.0),)

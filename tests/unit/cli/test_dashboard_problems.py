@@ -30,8 +30,8 @@ def test_a_dead_database_comes_before_the_service_that_waits_for_it() -> None:
 
 
 def test_an_alert_is_named_by_its_sources() -> None:
-    series = [({"alertname": "Down", "instance": name}, 1.0) for name in ("b", "a", "b")]
-    assert alert_sources([*series, ({"alertname": "Sum"}, 1.0)]) == {"Down": ["a", "b"]}
+    alerts = [{"alertname": "Down", "instance": name} for name in ("b", "a", "b")]
+    assert alert_sources([*alerts, {"alertname": "Sum"}]) == {"Down": ["a", "b"]}
 
 
 def test_only_a_backlog_without_a_consumer_is_stuck() -> None:
