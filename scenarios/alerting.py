@@ -11,6 +11,7 @@ from sim.checks.alerted import AFTER, BEFORE, DURING, FIRING, INACTIVE, RESOLVED
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
+from sim.servers.monitoring_protocol import MetricsServer
 from sim.support.waiting import poll
 from sim.topology.model import Topology
 
@@ -69,6 +70,11 @@ def about_platform(topology: Topology, alerts: Iterable[Mapping[str, str]]) -> l
     return [labels for labels in alerts if labels.get("job") not in jobs]
 
 
+def is_unevaluated(prometheus: MetricsServer, alert: str) -> bool:
+    """After a start, Prometheus lists no alert of a rule until it has evaluated that rule."""
+    return prometheus.rules().get(alert, {}).get("health") == "unknown"
+
+
 def _record_states(context: ScenarioContext, phase: str, wanted: str, deadlines_s: Mapping[Cause, float]) -> None:
     """Record each alert's state on every Prometheus, as soon as it is the expected one or at its deadline."""
     began_s = context.clock.now_s()
@@ -100,7 +106,7 @@ def _state(context: ScenarioContext, cause: Cause, prometheus: str, before: str)
     """The alert's state, and an empty message; without an answer the state ``before``, and the error."""
     try:
         server = context.servers.prometheus(prometheus)
-        if server.rules().get(cause.alert, {}).get("health") == "unknown":
+        if is_unevaluated(server, cause.alert):
             return before, "the rule has not been evaluated since Prometheus started"
         active = about_platform(context.topology, server.active_alerts())
     except SimError as error:

@@ -12,13 +12,15 @@ from sim.actions.faults.pause import Pause
 from sim.checks import operations as ops
 from sim.checks.alerted import AFTER, BEFORE, DURING, FIRING
 from sim.checks.facts import ask
-from sim.errors import SimError
+from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
+from sim.servers.monitoring_protocol import MetricsServer
 from sim.support.waiting import poll
 from sim.topology.plan.model import ServerKind, ServerSpec
 from sim.topology.plan.replicas import pods_of, with_replicas
 
+from ..alerting import is_unevaluated
 from ..alerts.causes import CRASH_LOOP, crash_at_start
 from ..failover.serving import serves
 from . import pod_series
@@ -30,6 +32,7 @@ _VICTIM: Final = "node-exporter"
 """No other server depends on it, and it starts at once."""
 _REPORTED_S: Final = 60.0
 _FIRES_S: Final = 120.0
+_EVALUATION_TIMEOUT_S: Final = 90.0
 _POLL_S: Final = 0.5
 _MEMORY_SHARE: Final = 4.0
 """The changed limit as a multiple of the memory in use: enough that no alert fires."""
@@ -88,13 +91,22 @@ def _limits(context: ScenarioContext) -> None:
     _compare(context, AFTER, RESOURCE_LIMITS)
 
 
+def _await_evaluation(context: ScenarioContext, prometheus: MetricsServer, alert: str) -> None:
+    def is_evaluated() -> bool:
+        return not is_unevaluated(prometheus, alert)
+
+    if not poll(is_evaluated, context.clock, deadline_s=_EVALUATION_TIMEOUT_S, poll_s=_POLL_S):
+        raise RigError(f"{prometheus.name} has not evaluated {alert} within {_EVALUATION_TIMEOUT_S:.0f} s.")
+
+
 def _crash_loop(context: ScenarioContext) -> None:
     victim, source = context.plan.of_kind(_VICTIM)[0], context.plan.of_kind(_KIND)[0].aliases[-1]
     wanted = {"alertname": CRASH_LOOP.alert, "alertstate": FIRING, "pod": victim.hostname}
 
     def targets(prometheus: str) -> list[str]:
-        active = context.servers.prometheus(prometheus).active_alerts()
-        firing = (labels for labels in active if wanted.items() <= labels.items())
+        server = context.servers.prometheus(prometheus)
+        _await_evaluation(context, server, CRASH_LOOP.alert)
+        firing = (labels for labels in server.active_alerts() if wanted.items() <= labels.items())
         return sorted({labels.get("instance", "").partition(":")[0] for labels in firing})
 
     def record(phase: str, deadline_s: float) -> None:

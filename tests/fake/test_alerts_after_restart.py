@@ -38,9 +38,10 @@ def test_an_alert_that_is_still_active_counts_unless_it_is_about_the_machine(mon
     assert (result.verdict is Status.PASS) == (job == "node"), result.reason
 
 
+@pytest.mark.parametrize("name", [_DATABASE_ALERT, "observability/state-crash-loop"])
 @pytest.mark.parametrize(("unevaluated_s", "verdict"), [(30, Status.PASS), (130, Status.UNKNOWN)])
-def test_a_rule_that_was_not_evaluated_yet_is_not_known_to_be_inactive(monkeypatch, unevaluated_s, verdict):
-    run = FakePlatformRun(SCENARIOS[_DATABASE_ALERT])
+def test_a_rule_that_was_not_evaluated_yet_is_not_known_to_be_inactive(monkeypatch, name, unevaluated_s, verdict):
+    run = FakePlatformRun(SCENARIOS[name])
     rules, evaluated_at_s = FakeMetricsServer.rules, run.clock.now_s() + unevaluated_s
 
     def evaluated_late(server):
