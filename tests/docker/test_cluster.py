@@ -9,6 +9,7 @@ import re
 import signal
 import socket
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -106,6 +107,20 @@ def test_port_forward_also_reaches_a_server_on_the_pods_loopback(cluster: Runnin
     with near, near.makefile("rb") as answer:
         streams.forward(cluster.api, {"metadata": _named(_POD)}, _LOOPBACK_PORT, far, request)
         assert answer.read().endswith(b"served\n")
+
+
+def test_no_port_forward_ends_before_its_answer(cluster: RunningCluster) -> None:
+    """Each sends its request while it reads the channels' first messages. Few of those calls would ever collide."""
+    pod, request = {"metadata": _named(_POD)}, b"GET / HTTP/1.0\r\n\r\n"
+
+    def is_answered() -> bool:
+        near, far = socket.socketpair()
+        near.settimeout(DEADLINE_S)
+        with ThreadPoolExecutor(1) as pool, near, near.makefile("rb") as lines:
+            pool.submit(streams.forward, cluster.api, pod, _LOOPBACK_PORT, far, request)
+            return b"served\n" in lines
+
+    assert [number for number in range(1000) if not is_answered()] == []
 
 
 def test_top_shows_the_selected_pods_and_every_node(cluster: RunningCluster) -> None:

@@ -8,7 +8,7 @@ import ssl
 import threading
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, suppress
 from importlib import import_module
 from typing import Any
 from urllib.parse import urlencode
@@ -17,6 +17,7 @@ from sim.backends.kubernetes.api import KubernetesApi, Rejected
 from sim.backends.kubernetes.login import Login
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
 from sim.errors import Refused, RigError, Unreachable
+from sim.support.duplex_socket import DuplexSocket
 
 _INPUT, OUTPUT, ERRORS, _STATUS, _CLOSE = 0, 1, 2, 3, 255
 _CLOSES_INPUT = "v5.channel.k8s.io"
@@ -49,35 +50,13 @@ class Channels:
                 raise Unreachable(f"No stream to {self._pod} was opened.", evidence=str(error)[:300]) from error
 
         self._socket = api.persisting(connect)
-        self._connection: socket.socket = self._socket.sock
-        self._connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        # While a file of it is open, closing a socket does not free its descriptor.
-        self._descriptor = self._connection.makefile("rb", buffering=0)
-        self._lock = threading.Lock()
-        self._users = 0
-        self._is_closed = False
-
-    @contextmanager
-    def _in_use(self) -> Iterator[None]:
-        """The last thread to leave a closed stream frees its descriptor.
-
-        The next connection of this process gets that number. A thread that was still about to read or write would
-        take that connection's bytes, or add its own.
-        """
-        with self._lock:
-            self._users += 1
-        try:
-            yield
-        finally:
-            with self._lock:
-                self._users -= 1
-                if self._is_closed and not self._users:
-                    self._descriptor.close()
+        self._socket.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self._connection = DuplexSocket(self._socket.sock)
+        self._socket.sock = self._connection
 
     def send(self, data: bytes, channel: int = _INPUT) -> None:
         try:
-            with self._in_use():
-                self._socket.send_binary(bytes([channel]) + data)
+            self._socket.send_binary(bytes([channel]) + data)
         except Exception as error:  # as above
             raise Unreachable(f"The stream to {self._pod} was interrupted.", evidence=str(error)[:300]) from error
 
@@ -92,9 +71,8 @@ class Channels:
     def receive(self, timeout_s: float | None) -> tuple[int, bytes] | None:
         """The next channel and data; None once the other side has closed."""
         try:
-            with self._in_use():
-                self._socket.settimeout(timeout_s)
-                message = self._socket.recv()
+            self._connection.settimeout(timeout_s)
+            message = self._socket.recv()
         except Exception as error:  # as above
             if not self._socket.connected:
                 return None
@@ -103,11 +81,7 @@ class Channels:
 
     def close(self) -> None:
         """From any thread."""
-        with self._in_use():
-            self._is_closed = True
-            with suppress(OSError):  # it wakes a thread that reads
-                self._connection.shutdown(socket.SHUT_RDWR)
-            self._socket.shutdown()
+        self._connection.close()
 
 
 def _websocket(login: Login, url: str) -> Any:
