@@ -84,6 +84,6 @@ class DuplexSocket:
             raise TimeoutError("timed out")
 
     def _free_descriptor_if_unused(self) -> None:
-        """The process's next connection gets that number, and a thread that is about to wait would wait for that."""
+        """The kernel reuses a freed descriptor, so a thread that is about to poll could poll another connection."""
         if self._is_closed and not self._waiting_threads:
             self._connection.close()

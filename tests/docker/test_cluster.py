@@ -110,7 +110,7 @@ def test_port_forward_also_reaches_a_server_on_the_pods_loopback(cluster: Runnin
 
 
 def test_no_port_forward_ends_before_its_answer(cluster: RunningCluster) -> None:
-    """Each sends its request while it reads the channels' first messages. Few of those calls would ever collide."""
+    """A port-forward begins by writing and reading at once. A race between the two is rare, so it takes many."""
     pod, request = {"metadata": _named(_POD)}, b"GET / HTTP/1.0\r\n\r\n"
 
     def is_answered() -> bool:
