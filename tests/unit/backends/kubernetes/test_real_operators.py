@@ -119,6 +119,21 @@ def test_a_crash_is_reported_once_the_container_has_ended_and_left_its_log() -> 
         wait_for_deployments(api, [deployment], SteppedClock())
 
 
+@pytest.mark.parametrize("lines_after", [0, 2000])
+def test_an_error_is_shown_wherever_it_stands_in_the_usage_text(lines_after: int) -> None:
+    deployment = traefik_objects("traefik", "traefik", {}, "")[-1]
+    pod = {**deployment["spec"]["template"], "metadata": {"name": "traefik-1", "uid": "1"}, "status": {}}
+    log = ["Usage:", '{"level":"error","error":"unknown option"}', *["  --option"] * lines_after]
+
+    def request(*_: str, parameters: dict[str, str]) -> Mock:
+        return Mock(text="\n".join(log[-int(parameters["tailLines"]) :]))
+
+    api = Mock(get=lambda *_: None, items=lambda resource, *_, **__: [pod] if resource == PODS else [], request=request)
+    with pytest.raises(NotReady, match="unknown option") as failure:
+        wait_for_deployments(api, [deployment], SteppedClock())
+    assert len(str(failure.value).splitlines()) < 25
+
+
 def _strict(schema: Any) -> Any:
     """As the API server reads it."""
     if not isinstance(schema, dict):

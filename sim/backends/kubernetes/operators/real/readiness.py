@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 
+from sim.backends.containers.log_excerpt import log_excerpt
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.health import HEALTHY, health_of
 from sim.backends.kubernetes.operators.kinds import REFRESHED
-from sim.backends.kubernetes.pod_trouble import SHOWN_LOG_LINES, is_hopeless, last_events, restarts_of, state_of
+from sim.backends.kubernetes.pod_trouble import is_hopeless, last_events, restarts_of, state_of
 from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import DEPLOYMENTS, PODS, Object, name_of, namespace_of, uid_of
 from sim.clock import Clock
@@ -16,6 +17,8 @@ from sim.errors import NotReady, Refused
 
 _READY_S = 300.0
 _POLL_S = 0.5
+_SEARCHED_LINES = 5000
+"""A log has stdout and stderr in no fixed order, so a long usage text may follow the error."""
 
 
 def wait_for_deployments(api: KubernetesApi, deployments: Sequence[Object], clock: Clock) -> None:
@@ -66,14 +69,14 @@ def _not_ready(api: KubernetesApi, deployment: Object, pod: Object | None, waite
     lines = ["Events:", *last_events(api, namespace, name_of(pod or deployment))]
     if pod is not None:
         lines.insert(0, f"{restarts_of(pod)} restarts")
-        asked = {"container": pod["spec"]["containers"][0]["name"], "tailLines": str(SHOWN_LOG_LINES)}
+        asked = {"container": pod["spec"]["containers"][0]["name"], "tailLines": str(_SEARCHED_LINES)}
         # A container that has just been restarted has not failed yet.
         for previous in ("true", "false"):
             with suppress(Refused):
                 path = PODS.path(namespace, name_of(pod), "log")
                 log = api.request("GET", path, parameters=asked | {"previous": previous}).text
                 if log and not log.startswith("unable to retrieve container logs"):
-                    lines += ["Log:", *(f"  {line}" for line in log.splitlines())]
+                    lines += ["Log:", *(f"  {line}" for line in log_excerpt(log).splitlines())]
                     break
     state = state_of(pod) if pod else "it has no new pod"
     return NotReady(name_of(deployment), waited_s, state, evidence="\n".join(lines), next_step="sim doctor")
