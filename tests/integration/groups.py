@@ -16,13 +16,20 @@ _SWEEPING = ("test_stack", "test_doctor", "test_leftovers", "test_images")
 
 @dataclass(frozen=True, slots=True)
 class LongTest:
-    """``id`` is pytest's node id, without the group that pytest-xdist appends to it."""
+    """``id`` is that of :func:`id_of`, without the group that pytest-xdist appends to it."""
 
     id: str
     group: str
 
 
 LONG_TEST = pytest.StashKey[LongTest]()
+
+
+def id_of(item: pytest.Item) -> str:
+    """Pytest's node id. Schemathesis gives the tests of all operations the same one, and only their names differ."""
+    if item.nodeid.endswith(item.name):
+        return item.nodeid
+    return f"{item.nodeid.rpartition('::')[0]}::{item.name}"
 
 
 def group_of(item: pytest.Item) -> str:

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.integration.durations import longest_first, read_durations_s
-from tests.integration.groups import LONG_TEST, ON_SERVERS, LongTest, group_of
+from tests.integration.groups import LONG_TEST, ON_SERVERS, LongTest, group_of, id_of
 from tests.integration.parts import split
 from tests.integration.results import (
     FAILED,
@@ -49,7 +49,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     others = [item for item in items if not item.path.is_relative_to(folder)]
     long = [item for item in items if item.path.is_relative_to(folder)]
     for item in long:
-        item.stash[LONG_TEST] = LongTest(item.nodeid, group_of(item))
+        item.stash[LONG_TEST] = LongTest(id_of(item), group_of(item))
         item.add_marker(pytest.mark.xdist_group(item.stash[LONG_TEST].group))
     tests = [item.stash[LONG_TEST] for item in long]
     chosen = set(_chosen(config, tests))

@@ -39,6 +39,15 @@ def test_is_skipped(): pytest.skip()
 def test_fails_in_its_teardown(leaves_a_container): pass
 def test_is_killed(): os.environ.get("FIXED") or os._exit(9)
 """
+_OPERATIONS = """
+import schemathesis
+
+get = {"get": {"responses": {"200": {"description": "found"}}}}
+schema = schemathesis.openapi.from_dict({"openapi": "3.0.0", "paths": {"/broken": get, "/healthy": get}})
+
+@schema.parametrize()
+def test_answers(case): assert case.path == "/healthy"
+"""
 _PREFIX = "tests/docker/test_outcomes.py::test_"
 
 
@@ -88,6 +97,19 @@ def test_a_killed_run_counts_and_the_next_one_runs_only_what_has_not_passed(root
     again = _run(root, "pytest", "tests/docker", "--not-passed", "-k", "not teardown and not skipped", FIXED="1")
     assert "2 passed, 3 deselected" in again.stdout
     assert _run(root, "tests.integration", "results", "tests/docker", "-knot teardown and not skipped").returncode == 0
+
+
+def test_a_failed_operation_is_not_hidden_by_the_next_one_of_its_test(root: Path) -> None:
+    file = "tests/docker/test_operations.py"
+    _commit(root, {file: _OPERATIONS, ".git/info/exclude": ".hypothesis\n.schemathesis\n"})
+    plugins = {"PYTEST_PLUGINS": "schemathesis.pytest.plugin"}
+    assert "0 of 2 tests passed" in _run(root, "tests.integration", "results", file, **plugins).stdout
+    assert _run(root, "pytest", file, **plugins).returncode == 1
+
+    listed = _run(root, "tests.integration", "results", file, **plugins)
+
+    assert listed.stdout.splitlines()[0] == f"failed   {file}::test_answers[GET /broken]"
+    assert "1 of 2 tests passed" in listed.stdout
 
 
 def test_a_tree_that_changes_during_a_run_is_not_its_commit(root: Path) -> None:
