@@ -96,7 +96,10 @@ def _await_evaluation(context: ScenarioContext, prometheus: MetricsServer, alert
         return not is_unevaluated(prometheus, alert)
 
     if not poll(is_evaluated, context.clock, deadline_s=_EVALUATION_TIMEOUT_S, poll_s=_POLL_S):
-        raise RigError(f"{prometheus.name} has not evaluated {alert} within {_EVALUATION_TIMEOUT_S:.0f} s.")
+        raise RigError(
+            f"{prometheus.name} has not evaluated {alert} within {_EVALUATION_TIMEOUT_S:.0f} s.",
+            next_step="read its file in the report's logs/",
+        )
 
 
 def _crash_loop(context: ScenarioContext) -> None:

@@ -117,8 +117,10 @@ def test_no_port_forward_ends_before_its_answer(cluster: RunningCluster) -> None
         near, far = socket.socketpair()
         near.settimeout(DEADLINE_S)
         with ThreadPoolExecutor(1) as pool, near, near.makefile("rb") as lines:
-            pool.submit(streams.forward, cluster.api, pod, _LOOPBACK_PORT, far, request)
-            return b"served\n" in lines
+            forwarding = pool.submit(streams.forward, cluster.api, pod, _LOOPBACK_PORT, far, request)
+            is_served = b"served\n" in lines
+        forwarding.result()
+        return is_served
 
     assert [number for number in range(1000) if not is_answered()] == []
 
