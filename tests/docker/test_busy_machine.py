@@ -88,7 +88,8 @@ def test_a_verification_repeats_a_drill_and_a_load_test_beside_busy_loops(tmp_pa
     chosen = ("--only", "3,5,6", "--drills", "rollout", "--workload", "stalling", "--workload", "healthy")
     command = [*SIM, "verify", str(manifests), "--no-topology", *chosen, "--json", "--report", "reports"]
 
-    with _busy_loops(per_core=1):
+    # With one loop a core, so light a load gets its turn almost at once, and may lose too little to be excused.
+    with _busy_loops(per_core=2):
         done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
 
     assert done.returncode == 3, done.stderr
