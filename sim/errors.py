@@ -49,6 +49,12 @@ class RigError(SimError):
     exit_code = EXIT_UNKNOWN
 
 
+class OwnScenarioError(SimError):
+    """The code of a scenario that the user wrote has an error. The message begins with its file and line."""
+
+    exit_code = EXIT_UNKNOWN
+
+
 class NotReady(SimError):  # noqa: N818 - the Kubernetes term
     """A server did not become ready in time. ``server`` names it; ``waited_s`` is the time waited."""
 

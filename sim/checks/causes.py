@@ -35,6 +35,12 @@ def rig_faults(observations: Sequence[Observation]) -> tuple[str, ...]:
     return tuple(_fault_text(o) for o in only(observations, ops.RIG_FAULT))
 
 
+def is_own_scenarios_error(observations: Sequence[Observation]) -> bool:
+    """Whether the first of the :func:`rig_faults` is an error in a scenario that the user wrote."""
+    faults = only(observations, ops.RIG_FAULT)
+    return bool(faults and faults[0].detail.get("own_scenario"))
+
+
 def was_interrupted(observations: Sequence[Observation]) -> bool:
     return any(
         o.detail.get("message") == INTERRUPTED or o.detail.get("stopped") for o in only(observations, ops.RIG_FAULT)

@@ -13,12 +13,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
+from typing import SupportsFloat
 
 from sim.checks import causes
 from sim.checks.attempts import attempts_of, over_attempts, with_shortage
 from sim.checks.operations import ABSENT, RIG_FAULT, SERVER_DOWN
 from sim.checks.subjects import subject_of
-from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
+from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput, OwnScenarioError
 from sim.history import Observation, only, read_history
 from sim.record import (
     HISTORY_FILE,
@@ -44,6 +45,7 @@ INSTRUMENTS = frozenset({"alert-sink", "certificate-monitor"})
 _SERVICE_KINDS = frozenset({"gateway", "service"})
 _STAND_INS = "service"
 
+_OWN_ERROR = "error in your scenario"
 _WORDING = ("claim", "source", "reason", "evidence", "about", "cause")
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
 
@@ -222,7 +224,8 @@ def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> tupl
             return failed(reason, *lines, numbers=verdict.numbers), "" if verdict.data_fault else cause
     verdict = _on_these_images(scenario, evidence, fidelity, verdict)
     undecided = bool(faults) and verdict.status is Status.UNKNOWN and not verdict.beyond_fidelity
-    return verdict, f"sim failed: {faults[0].splitlines()[0]}" if undecided else ""
+    blamed = _OWN_ERROR if causes.is_own_scenarios_error(observations) else "sim failed"
+    return verdict, f"{blamed}: {faults[0].splitlines()[0]}" if undecided else ""
 
 
 def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[str]) -> Verdict:
@@ -234,15 +237,16 @@ def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[st
     verdict = _ask(scenario, evidence)
     if not faults:
         return verdict
-    # An interrupted scenario lacks later observations, which must not count as a failure.
-    if verdict.status is Status.FAIL and (verdict.data_fault or not causes.was_interrupted(evidence.observations)):
-        return replace(verdict, evidence=(*(f"sim failed during the scenario: {f}" for f in faults), *verdict.evidence))
+    is_own_error = causes.is_own_scenarios_error(evidence.observations)
+    blamed = _OWN_ERROR if is_own_error else "sim failed during the scenario"
+    # A scenario that was cut short lacks later observations, which must not count as a failure.
+    is_cut_short = is_own_error or causes.was_interrupted(evidence.observations)
+    if verdict.status is Status.FAIL and (verdict.data_fault or not is_cut_short):
+        return replace(verdict, evidence=(*(f"{blamed}: {f}" for f in faults), *verdict.evidence))
     lines = (*faults, f"the evaluation gave: {verdict.reason}")
     if verdict.status is Status.UNKNOWN:
-        return unknown(
-            f"sim failed during the scenario: {faults[0]}", *lines, *verdict.evidence, numbers=verdict.numbers
-        )
-    return unknown(f"sim failed during the scenario: {faults[0]}", *lines)
+        return unknown(f"{blamed}: {faults[0]}", *lines, *verdict.evidence, numbers=verdict.numbers)
+    return unknown(f"{blamed}: {faults[0]}", *lines)
 
 
 def _on_these_images(scenario: Scenario, evidence: Evidence, fidelity: Fidelity, verdict: Verdict) -> Verdict:
@@ -261,17 +265,20 @@ def _on_these_images(scenario: Scenario, evidence: Evidence, fidelity: Fidelity,
 def _ask(scenario: Scenario, evidence: Evidence) -> Verdict:
     try:
         verdict = scenario.judge(evidence)
-        wrong = _malformed(verdict)
+        wrong = malformed(verdict)
+    except OwnScenarioError as error:
+        return unknown(f"{_OWN_ERROR}'s judge function: {error}")
     except Exception as error:  # noqa: BLE001 - a judge's exception is a bug in sim, not a platform failure
         return unknown(f"the scenario's judge function failed: {scenario.name}: {type(error).__name__}: {error}")
     return unknown(f"the scenario's judge function failed: {scenario.name}: {wrong}") if wrong else verdict
 
 
-def _malformed(verdict: object) -> str:
+def malformed(verdict: object) -> str:
+    """What is wrong with a judge's answer; empty for a valid verdict."""
     if not isinstance(verdict, Verdict):
         return f"it answered {type(verdict).__name__}, not a verdict"
     for name, number in verdict.numbers.items():
-        if not math.isfinite(number):
+        if not isinstance(number, SupportsFloat) or not math.isfinite(number):
             return f"the number {name} is {number}"
     return ""
 

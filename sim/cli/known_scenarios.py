@@ -13,8 +13,10 @@ from typing import Any, TypeVar
 import click
 
 from sim.errors import BadInput
+from sim.run.own_scenarios import with_located_errors
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS, scenarios_for
+from sim.support.user_code import UserCode, error_text
 from sim.topology.model import Topology
 
 ENTRY_POINTS = "sim.scenarios"
@@ -22,6 +24,7 @@ ENTRY_POINTS = "sim.scenarios"
 FOLDERS_VARIABLE = "SIM_SCENARIOS"
 """The folders, as in ``PATH``. The processes of ``sim run --jobs`` inherit it, so that they know the same scenarios."""
 _LIST = "SCENARIOS"
+_PACKAGE = "sim_own_scenarios"
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -69,11 +72,12 @@ def _keep_folders(_context: click.Context, _option: click.Parameter, folders: tu
 def _installed() -> Iterator[tuple[str, Scenario]]:
     for point in entry_points(group=ENTRY_POINTS):
         origin = f"{point.dist.name if point.dist else 'a package'} ({point.value})"
+        code = UserCode(origin, package=point.module.partition(".")[0])
         try:
             offered = point.load()
-        except Exception as error:
-            raise _not_loaded(origin, error) from error
-        yield from _listed(origin, getattr(offered, _LIST, offered))
+        except (Exception, SystemExit) as error:
+            raise _not_loaded(code, error) from error
+        yield from _listed(code, getattr(offered, _LIST, offered))
 
 
 def _in_folders() -> Iterator[tuple[str, Scenario]]:
@@ -91,34 +95,27 @@ def _in_folders() -> Iterator[tuple[str, Scenario]]:
 
 
 def _in_file(file: Path) -> Iterator[tuple[str, Scenario]]:
-    spec = importlib.util.spec_from_file_location(f"sim_own_scenarios.{file.stem}", file)
+    spec = importlib.util.spec_from_file_location(f"{_PACKAGE}.{file.stem}", file)
     if spec is None or spec.loader is None:
         raise BadInput(f"{file} is not a Python file.")
     module = importlib.util.module_from_spec(spec)
     sys.modules[spec.name] = module  # dataclasses look their module up
+    code = UserCode(str(file), _PACKAGE)
     try:
         spec.loader.exec_module(module)
-    except Exception as error:
-        raise _not_loaded(str(file), error) from error
-    yield from _listed(str(file), getattr(module, _LIST, ()))
+    except (Exception, SystemExit) as error:
+        raise _not_loaded(code, error) from error
+    yield from _listed(code, getattr(module, _LIST, ()))
 
 
-def _listed(origin: str, offered: object) -> Iterator[tuple[str, Scenario]]:
+def _listed(code: UserCode, offered: object) -> Iterator[tuple[str, Scenario]]:
     values = offered.values() if isinstance(offered, Mapping) else offered
     listed = tuple(values) if isinstance(values, Iterable) else (values,)
     if not all(isinstance(one, Scenario) for one in listed):
-        raise BadInput(f"{origin}: {_LIST} is not a list of scenarios.", next_step=f"{_LIST} = [Scenario(…)]")
+        raise BadInput(f"{code.origin}: {_LIST} is not a list of scenarios.", next_step=f"{_LIST} = [Scenario(…)]")
     for scenario in listed:
-        yield origin, scenario
+        yield code.origin, with_located_errors(scenario, code)
 
 
-def _not_loaded(origin: str, error: Exception) -> BadInput:
-    """The error with the line of the user's own file that led to it."""
-    frame = error.__traceback__
-    line = 0
-    while frame is not None:
-        if frame.tb_frame.f_code.co_filename == origin:
-            line = frame.tb_lineno
-        frame = frame.tb_next
-    where = f"{origin}:{line}" if line else origin
-    return BadInput(f"{where} cannot be loaded.", evidence=f"{type(error).__name__}: {error}")
+def _not_loaded(code: UserCode, error: BaseException) -> BadInput:
+    return BadInput(f"{code.location(error) or code.origin} cannot be loaded.", evidence=error_text(error))

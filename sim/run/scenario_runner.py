@@ -14,7 +14,7 @@ from sim.checks.causes import AFTER, BEFORE, INTERRUPTED
 from sim.checks.judging import judge_attempt
 from sim.checks.operations import ABSENT, RESET, RIG_FAULT
 from sim.clock import Clock
-from sim.errors import SimError
+from sim.errors import OwnScenarioError, SimError
 from sim.history import ATTEMPT_MARK, History, Observation, Outcome
 from sim.run.attempts import conclude_attempt, latest_evidence, random_stream
 from sim.run.live_verdict import LiveVerdict
@@ -22,6 +22,7 @@ from sim.run.needed_servers import NeededServers
 from sim.scenario import Scenario, ScenarioContext
 from sim.support.contention import Meter, NoMeter
 from sim.support.redaction import redact
+from sim.support.user_code import error_text
 from sim.topology.model import Topology
 from sim.topology.names import deployment_names
 from sim.verdict import Verdict
@@ -219,10 +220,14 @@ def _run(scenario: Scenario, context: ScenarioContext, safeguard: Safeguard) -> 
         # The observations so far are still judged, but an interrupted scenario must not pass as complete.
         context.record(RIG_FAULT, "", Outcome.FAILED, message=INTERRUPTED)
         raise
+    except OwnScenarioError as error:
+        crashed = not isinstance(error.__cause__, SimError)
+        context.record(RIG_FAULT, "", Outcome.FAILED, message=str(error), own_scenario=True, rig_error=crashed)
+        return False
     except SimError as error:
-        context.record(RIG_FAULT, "", Outcome.FAILED, message=str(error))
+        context.record(RIG_FAULT, "", Outcome.FAILED, message=error_text(error))
         return False
     except Exception as error:  # noqa: BLE001 - a bug in a scenario must neither end the run nor look like a pass
-        context.record(RIG_FAULT, "", Outcome.FAILED, message=f"{type(error).__name__}: {error}", rig_error=True)
+        context.record(RIG_FAULT, "", Outcome.FAILED, message=error_text(error), rig_error=True)
         return False
     return True
