@@ -15,13 +15,14 @@ from sim.errors import BadInput, RigError
 from sim.servers.kinds import KINDS
 from sim.servers.mysql.plan import server_flags
 from sim.servers.planning.budget import budget, does_not_fit
+from sim.servers.planning.differences import EVERY_SERVER, POLICIES
 from sim.servers.planning.pods import COMPONENTS, build_plan, server_kinds
 from sim.servers.service.plan import given_images
 from sim.topology.load import parse_topology, self_contained, topology_remarks, topology_text
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment, deployment_names
 from sim.topology.plan.backing import one_node_departure, with_one_broker_node
-from sim.topology.plan.model import Plan, ServerKind
+from sim.topology.plan.model import Departure, Plan, ServerKind
 from sim.topology.policy.objects import NetworkPolicy
 from sim.topology.programs import programs
 from sim.topology.resolved_image import ResolvedImage
@@ -129,12 +130,27 @@ def planner(
             backing=options.backing,
             also=options.also,
         )
-        if options.one_broker_node:
-            plan = replace(plan, departures=(*plan.departures, one_node_departure(document.topology)))
+        plan = replace(plan, departures=_departures_with(options, plan, document.topology))
         policies = plan.policies if options.policies is None else options.policies
         return replace(plan, policies=policies, audit_policies=options.audit_policies)
 
     return plan_on
+
+
+def _departures_with(options: StackOptions, plan: Plan, topology: Topology) -> tuple[Departure, ...]:
+    """Adds the differences from the document that the user's options make."""
+    departures = list(plan.departures)
+    if options.one_broker_node:
+        departures.append(one_node_departure(topology))
+    if not options.enforce_limits:
+        section = topology.environments[plan.environment].section
+        departures.append(Departure(EVERY_SERVER, "no resource limit is applied", "--limits none", section))
+    is_enforced = options.enforce_policies and not options.audit_policies
+    if options.policies is not None or not is_enforced:
+        what = "yours replace the documented ones" if is_enforced else "they block nothing"
+        departures = [departure for departure in departures if departure.server != POLICIES]
+        departures.append(Departure(POLICIES, what, "as requested", topology.security.network_policies.section))
+    return tuple(departures)
 
 
 def available_kinds(topology: Topology, environment: EnvironmentName) -> set[ServerKind]:

@@ -49,6 +49,8 @@ class Kind:
     """Matches the log of a start that will never finish. That server is restarted once, as its startup probe would."""
     transient_crash: re.Pattern[str] | None = None
     """Matches the log of a start that lost a race and exited. That server is restarted once, as a kubelet would."""
+    has_documented_settings: bool = False
+    """Its plan declares each setting that differs from the document's. Otherwise all its settings count as sim's."""
     on_request: bool = False
     """It runs only when a scenario needs it or the user names it."""
     optional_image: bool = False

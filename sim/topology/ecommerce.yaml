@@ -438,7 +438,7 @@ cache:
   image: redis:7-alpine
   port: 6379
   dataPath: /data
-  args: [redis-server, --requirepass, $(REDIS_PASSWORD)]  # C19
+  args: [redis-server, --requirepass, $(REDIS_PASSWORD)]  # C19, C36
   resources:
     requests: {memory: 128Mi, cpu: 100m}
     limits: {memory: 256Mi, cpu: 200m}
@@ -794,6 +794,8 @@ contradictions:
       One shared script creates auth_db and grants it to auth_user on all eleven servers. That user exists on one of them;
       on the other ten MySQL answers error 1410 and the first start fails.
     default: Each server creates its own database and its own user.
+    damage: does-not-start
+    change: an init script per database
     section: "5"
   - id: C2
     what: >-
@@ -802,28 +804,42 @@ contradictions:
     default: The flag is passed only to a server that supports it; sim reports when it is omitted.
     section: "5"
   - id: C3
-    what: The bucket table calls sav private; the setup job then opens it to anonymous download.
-    default: Private, as in the table.
+    what: >-
+      The bucket table calls sav private; the setup job then opens it to anonymous download, which also lets anybody list
+      each of the three buckets.
+    default: Private, as in the table. The public buckets can be read, but not listed.
+    damage: exposes-data
+    change: keep attachments private
     section: "7"
   - id: C4
     what: Four services need Redis and three need MinIO, but no rule lets either through the deny-all policy.
     default: Rules for exactly the documented users of each.
+    damage: does-not-start
+    change: allow Redis and MinIO access
     section: "10"
   - id: C5
     what: The development limit of 256Mi is less than a stock MySQL needs; it is OOMKilled at startup.
     default: The server's own documented limit; the environment's is applied on request and its outcome reported.
+    damage: does-not-start
+    change: more than 256Mi for MySQL
     section: "4"
   - id: C6
     what: Production promises point-in-time recovery, which needs the binary log that --skip-log-bin turns off.
     default: The documented flag, except in production, where the promise is kept and the binary log is on.
+    damage: loses-data
+    change: keep MySQL's binary log
     section: "5"
   - id: C7
     what: minio/minio:latest names no version, and its repository on Docker Hub was deleted in September 2026.
     default: Pinned mirrors first, then a stand-in that the report names.
+    damage: does-not-start
+    change: pin an available MinIO image
     section: "7"
   - id: C8
     what: The bucket setup job carries an administrator's password in plain text, though no secret may be in Git.
     default: Credentials generated for each stack.
+    damage: exposes-data
+    change: no MinIO password in Git
     section: "7"
   - id: C9
     what: >-
@@ -848,12 +864,16 @@ contradictions:
       The gateway is said to reach every service over RabbitMQ, yet the diagram gives it no line to the broker, and the
       policies let only microservices use 5672 while allowing the gateway to call them directly.
     default: The gateway may do both.
+    damage: does-not-start
+    change: allow gateway to RabbitMQ
     section: "3"
   - id: C13
     what: >-
       FluentBit writes to Redis, traces go to Jaeger and the MySQL exporter logs in to every database, all across the
       boundary of the main namespace, and no rule allows any of them.
     default: One rule for each.
+    damage: does-not-start
+    change: allow logs, traces, exporter
     section: "9"
   - id: C14
     what: >-
@@ -866,6 +886,9 @@ contradictions:
       Queues are documented with automatic acknowledgement and with dead-letter queues for failures. A message acknowledged
       on delivery is gone when its consumer fails: it is neither redelivered nor dead-lettered.
     default: Acknowledgement after processing.
+    damage: loses-data
+    change: acknowledge after processing
+    rendered: false  # it is in the services' code
     section: "6"
   - id: C16
     what: queue_master_locator places the masters of classic queues; every production queue here is a quorum queue.
@@ -876,12 +899,16 @@ contradictions:
       The broker's egress is limited to DNS and the cluster itself, which shuts out the Kubernetes API that
       rabbitmq_peer_discovery_k8s asks at a first start (before RabbitMQ 4.1) and every remote end of federation and shovel.
     default: Egress as documented; members are listed to the nodes instead of discovered.
+    damage: does-not-start
+    change: list RabbitMQ's peers
     section: "6"
   - id: C18
     what: >-
       A PodDisruptionBudget with minAvailable 2 blocks every eviction where auth has one replica (development) or two
       (staging), so no node there can be drained.
     default: The PDB is rendered only for production, which has at least three.
+    damage: does-not-start
+    change: no PDB below three replicas
     section: "12"
   - id: C19
     what: >-
@@ -900,12 +927,16 @@ contradictions:
       The policies name the namespace e-commerce (deny-all, and the only source allowed to reach 5672), but every
       environment runs in a namespace of another name, where the first protects nothing and the second admits nobody.
     default: Policies follow the environment's namespace.
+    damage: does-not-start
+    change: fix the policies' namespace
     section: "10"
   - id: C22
     what: >-
       Production enforces the restricted Pod Security Standard, which rejects pods without an explicit security context; the
       MySQL manifest has none.
     default: The rendered pods have the securityContext that restricted requires.
+    damage: does-not-start
+    change: give MySQL a securityContext
     section: "10"
   - id: C23
     what: >-
@@ -942,6 +973,8 @@ contradictions:
       Deny-all applies to the main namespace only, so the object store in messaging would be open to every namespace.
       Closed to all but its users, it would also be closed to Prometheus, which must scrape it and which no rule allows.
     default: Ingress from the documented users of buckets and from Prometheus, and from nobody else.
+    damage: exposes-data
+    change: close MinIO to other namespaces
     section: "10"
   - id: C29
     what: >-
@@ -985,3 +1018,11 @@ contradictions:
       takes a pod out of its Service only: a new version that is not ready still consumes its share of the requests.
     default: As documented; a service has to stay off its queue by itself until it is ready, and the stand-ins do not.
     section: "12"
+  - id: C36
+    what: >-
+      Redis holds sessions and baskets on a data volume, but its command turns no append-only file on. A crash loses every
+      write since the last snapshot, which can be an hour old.
+    default: An append-only file that is synced every second, unless cache.args sets appendonly.
+    damage: loses-data
+    change: give Redis an append-only file
+    section: "8"

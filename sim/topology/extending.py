@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sim.topology.marked_yaml import Plain
+from sim.topology.plain import at, entries
 
 EXTENDS = "extends"
 
@@ -42,4 +43,7 @@ def merged(base: Plain, patch: Plain) -> Plain:
 def extended(packaged: Plain, base: str, own: dict[str, Plain]) -> Plain:
     """The whole topology's data, without the key ``extends``."""
     whole = merged(merged(packaged, BASES[base]), {"services": {}, "databases": {}})
+    if BASES[base]:  # it is for another platform, whose owner has no such document to change
+        unranked = [merged(entry, {"damage": None}) for entry in entries(at(whole, "contradictions"))]
+        whole = merged(whole, {"contradictions": unranked})
     return merged(whole, {**own, EXTENDS: None})

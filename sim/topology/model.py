@@ -172,15 +172,26 @@ class Environment(Frozen):
     section: Section = ""
 
 
+Damage = Literal["does-not-start", "loses-data", "exposes-data", "unclear"]
+"""What a contradiction does to a deployment of the document as it is written, worst first."""
+
+
 class Contradiction(Frozen):
     """A point on which the platform's document contradicts itself or current software.
 
-    It appears in reports and changes nothing that runs.
+    It appears in reports, and changes no server.
     """
 
     id: str = Field(description="A unique label, such as `C4`, to which reports and a network rule's `resolves` refer.")
     what: str = Field(description="The contradiction, in a sentence or two.")
     default: str = Field(description="How this topology resolves it.")
+    damage: Damage = Field(
+        default="unclear",
+        description="What happens if the document is deployed as written. `does-not-start` includes a part that cannot"
+        " reach what it needs, or cannot be moved to another node. Reports ask for a change unless it is `unclear`.",
+    )
+    change: str = Field(default="", description="That change in a few words, for the summary. Default: `default`.")
+    rendered: bool = Field(default=True, description="Whether `sim render kustomize` writes that change.")
     section: Section = ""
 
 

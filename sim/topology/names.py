@@ -85,6 +85,11 @@ def main_namespace(topology: Topology, environment: EnvironmentName) -> str:
     return topology.environments[environment].namespace
 
 
+def base_namespace(topology: Topology) -> str:
+    """The main namespace as the document's manifests name it, before an environment renames it."""
+    return next(namespace.name for namespace in topology.namespaces if namespace.role == "main")
+
+
 def keeps_binary_log(topology: Topology, environment: EnvironmentName) -> bool:
     """Whether the databases keep a binary log for recovery to a point in time, whatever their arguments say (C6)."""
     backups = topology.backups

@@ -12,6 +12,7 @@ ALERTMANAGER = Kind(
     name="alertmanager",
     package=__package__,
     plan=plan_alertmanagers,
+    has_documented_settings=True,
     image="alertmanager",
     official=ImageRecipe("alertmanager", "alertmanager", (), Path(__file__).with_name("official")),
     memory_bytes=32 * MIB,

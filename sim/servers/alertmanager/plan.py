@@ -24,6 +24,7 @@ SLACK_TEXT = (
 
 def plan_alertmanagers(draft: Draft) -> tuple[ServerSpec, ...]:
     alertmanager = draft.topology.monitoring.alertmanager
+    _declare_differences(draft)
     names = replica_names(alertmanager.name, alertmanager.replicas)
     namespace = draft.topology.monitoring.namespace
     peers = tuple(
@@ -64,6 +65,23 @@ def plan_alertmanagers(draft: Draft) -> tuple[ServerSpec, ...]:
         )
         for name in names
     )
+
+
+def _declare_differences(draft: Draft) -> None:
+    alertmanager = draft.topology.monitoring.alertmanager
+    declare = draft.differences_of(alertmanager.name, alertmanager.section)
+    declare.departure(
+        f"alerts are grouped by name, and sent after {_GROUP_WAIT} and then every {_GROUP_INTERVAL}",
+        "the document gives no times; with the defaults of 30s and 5m, notifications come that much later",
+        *("route.group_by", "route.group_wait", "route.group_interval", "cluster.settle-timeout"),
+        *("route.repeat_interval=4h", "global.resolve_timeout=5m"),
+    )
+    declare.departure(
+        "e-mail, Slack and webhook notifications go to sim's receiver, without TLS",
+        "nothing may leave this machine",
+        *("global.smtp_*", "receivers"),
+    )
+    declare.plumbing("its paths, ports and peers", "config.file", "storage.path", "*.listen-address", "cluster.peer")
 
 
 def format_hours(seconds: float) -> str:

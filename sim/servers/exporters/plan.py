@@ -13,7 +13,11 @@ from sim.topology.plan.monitored import http_check, monitoring_server
 
 def plan_node_exporter(draft: Draft) -> tuple[ServerSpec, ...]:
     exporter = draft.topology.monitoring.node_exporter
-    # Debian's build asks systemd, which a container does not have, and logs an error at each scrape.
+    draft.differences_of(exporter.name, exporter.section).departure(
+        "it sees its container's file systems and network, and does not ask systemd",
+        "it has no access to the host",
+        "no-collector.systemd",
+    )
     command = ("node_exporter", f"--web.listen-address=:{exporter.port}", "--no-collector.systemd")
     return (_exporter(draft, exporter, "node-exporter", command, ()),)
 
@@ -21,6 +25,11 @@ def plan_node_exporter(draft: Draft) -> tuple[ServerSpec, ...]:
 def plan_mysql_exporter(draft: Draft) -> tuple[ServerSpec, ...]:
     """One exporter scrapes every MySQL server, in its multi-target mode (``/probe?target=``)."""
     exporter = draft.topology.monitoring.mysql_exporter
+    draft.differences_of(exporter.name, exporter.section).departure(
+        "one exporter scrapes every database, without the replication status",
+        "the document does not say how it is deployed, and no database has a replica",
+        *("config.my-cnf", "file my.cnf", "no-collect.slave_status"),
+    )
     path = "/etc/mysqld-exporter/my.cnf"
     credentials = f"[client]\nuser={EXPORTER_USER}\npassword=${{{EXPORTER_SECRET}}}\nhost=127.0.0.1\n"
     server = _exporter(
@@ -45,6 +54,7 @@ def _exporter(
     command: tuple[str, ...],
     files: tuple[FileSpec, ...],
 ) -> ServerSpec:
+    draft.differences_of(exporter.name, exporter.section).plumbing("its port", "web.listen-address")
     return monitoring_server(
         draft,
         exporter.name,

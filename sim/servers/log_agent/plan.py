@@ -25,11 +25,13 @@ def plan_log_agent(draft: Draft) -> tuple[ServerSpec, ...]:
     if documented is None or cache is None:
         return ()
     image, name = draft.images[KIND], documented.name
-    for what, reason in (
-        (f"{image.software} collects the logs in place of FluentBit", "FluentBit cannot write to Redis (C33)"),
-        ("it logs in to Redis as the operator", f"{image.software} sends a password there, and no user's name"),
-    ):
-        draft.add_deviation(name, what, reason, documented.section)
+    declare = draft.differences_of(name, documented.section)
+    declare.correction(
+        "C33", f"{image.software} collects the logs in place of FluentBit", "FluentBit cannot write to Redis"
+    )
+    declare.departure(
+        "it logs in to Redis as the operator", f"{image.software} sends a password there, and no user's name"
+    )
     memory_bytes = draft.limits(cache.resources)[1].memory_bytes or _UNLIMITED_CACHE_BYTES
     most_bytes = int(memory_bytes * _SHARE / len(server_names(draft.topology, draft.environment_name)))
     server = monitoring_server(

@@ -12,6 +12,7 @@ MYSQL = Kind(
     name="mysql",
     package=__package__,
     plan=plan_mysql,
+    has_documented_settings=True,
     image="mysql",
     memory_bytes=260 * MIB,
     variables=variables,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from sim.topology.model import Database, DatabaseServer, EnvironmentName, Topology
 from sim.topology.names import keeps_binary_log
-from sim.topology.plan.draft import Draft, pod_name, secret_name
+from sim.topology.plan.draft import Differences, Draft, pod_name, secret_name
 from sim.topology.plan.model import FileSpec, Healthcheck, PortSpec, ServerSpec
 from sim.topology.plan.pod_labels import DATABASE, own_labels
 from sim.topology.resolved_image import ResolvedImage
@@ -75,32 +75,75 @@ def server_flags(image: ResolvedImage, args: tuple[str, ...]) -> tuple[str, ...]
 
 
 def plan_mysql(draft: Draft) -> tuple[ServerSpec, ...]:
-    image, shape = draft.images["mysql"], draft.topology.database_server
+    declare = draft.differences_of("mysql", draft.topology.database_server.section)
+    _declare_settings(draft, declare)
+    _declare_accounts(declare)
+    return tuple(_server(draft, service) for service in draft.topology.databases)
+
+
+def _declare_settings(draft: Draft, declare: Differences) -> None:
+    image = draft.images["mysql"]
+    shape = draft.topology.database_server
     _, dropped = documented_flags(image, shape.args)
     for flag in dropped:
-        draft.add_deviation(
-            "mysql", f"{flag} is not passed", f"{image.software} {image.version} does not know it (C2)", shape.section
-        )
+        declare.correction("C2", f"{flag} is not passed", f"{image.software} {image.version} does not know it", flag)
     for flag in shape.args:
         if flag not in arguments_in(draft.topology, draft.environment_name):
-            told = f"{flag} is not passed"
-            draft.add_deviation("mysql", told, "point-in-time recovery needs the binary log (C6)", shape.section)
-    draft.add_deviation(
-        "mysql",
+            reason = "point-in-time recovery needs the binary log"
+            declare.correction("C6", f"{flag} is not passed", reason, flag, "log_bin*", "log_*_updates")
+    declare.departure(
         f"sim's settings {' '.join(RIG_FLAGS)}",
         "they keep eleven servers small; durability stays at its safe defaults",
-        shape.section,
+        *("innodb_buffer_pool_size", "innodb_buffer_pool_chunk_size", "performance_schema*", "mysqlx*"),
+        *("secure_file_priv", "skip_name_resolve", "innodb_use_native_aio"),
     )
     if _lock_tracking(draft):
-        told = "the performance schema is on, for metadata locks only"
-        draft.add_deviation("mysql", told, "a reset between two tests ends the sessions that hold one", shape.section)
+        what = "the performance schema is on, for metadata locks only"
+        declare.departure(what, "a reset between two tests ends the sessions that hold one")
+    if not draft.environment_limits and draft.environment.limits != shape.resources.limits:
+        what = "its own documented limits apply, not the environment's"
+        declare.correction("C5", what, "those of development are too small; --limits environment applies them")
     if shape.data_path != DATA_PATH:
-        told = f"data is kept in {DATA_PATH}, not in {shape.data_path}"
-        draft.add_deviation("mysql", told, "that is where its image has an initialised data directory", shape.section)
+        what = f"data is kept in {DATA_PATH}, not in {shape.data_path}"
+        declare.departure(what, "that is where its image has an initialised data directory")
     if shape.replicas > 1:
-        told = f"one server for each service, not {shape.replicas}"
-        draft.add_deviation("mysql", told, "nothing in the topology replicates from one to the other", shape.section)
-    return tuple(_server(draft, service) for service in draft.topology.databases)
+        what = f"one server for each service, not {shape.replicas}"
+        declare.departure(what, "nothing in the topology replicates from one to the other")
+    declare.departure(
+        "it has no time zone tables, so it knows no named time zone",
+        "it starts from a small data directory that was initialised once, without the image's entrypoint",
+        "time zones",
+    )
+    declare.plumbing(
+        "its host name, UUID, socket, PID file and log files",
+        "hostname",
+        "server_uuid",
+        "socket",
+        "pid_file",
+        "*_log_file",
+    )
+
+
+def _declare_accounts(declare: Differences) -> None:
+    declare.correction(
+        "C1",
+        "each server creates its own database and user, instead of running the shared init script",
+        "that script fails on every server but one",
+        "init_file",
+    )
+    declare.correction(
+        "C10", "each server has passwords of its own", "the documented ExternalSecret has one set for all"
+    )
+    declare.departure(
+        "root can log in from localhost only",
+        "the documented image also creates a root account for every host, unless MYSQL_ROOT_HOST is set",
+        "account root@%",
+    )
+    declare.departure(
+        f"an account {EXPORTER_USER} that reads statistics, and no data",
+        "the document has a MySQL exporter, but no account for it",
+        f"account {EXPORTER_USER}@%",
+    )
 
 
 def _lock_tracking(draft: Draft) -> tuple[str, ...]:

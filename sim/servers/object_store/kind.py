@@ -11,6 +11,7 @@ OBJECT_STORE = Kind(
     name="object-store",
     package=__package__,
     plan=plan_object_store,
+    has_documented_settings=True,
     image="object-store",
     memory_bytes=120 * MIB,
     variables=variables,

@@ -6,6 +6,7 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from sim.servers.object_store.differences import declare_differences
 from sim.servers.object_store.policies import own_bucket
 from sim.topology.model import Topology
 from sim.topology.plan.access import bucket_users
@@ -29,21 +30,7 @@ def plan_object_store(draft: Draft) -> tuple[ServerSpec, ...]:
     image = draft.images["object-store"]
     requests, limits = draft.limits(store.resources)
     minio = image.software == "minio"
-    if not minio:
-        draft.add_deviation(
-            store.name,
-            f"{image.software} {image.version} serves S3 in place of MinIO",
-            image.reason or "no MinIO image is available (C7)",
-            store.section,
-        )
-        draft.add_deviation(
-            store.name, f"no console on {store.console_port}", f"{image.software} has none", store.section
-        )
-    if store.replicas > 1:
-        told = f"one server instead of {store.replicas}"
-        draft.add_deviation(
-            store.name, told, "a distributed store is planned in the document, not described", store.section
-        )
+    declare_differences(draft)
     ports = [PortSpec("s3", store.api_port)]
     if minio:
         ports.append(PortSpec("console", store.console_port))

@@ -9,6 +9,7 @@ from dataclasses import replace
 from sim.errors import BadInput
 from sim.servers.kinds import KINDS, added_policies
 from sim.servers.object_store.plan import metrics_endpoint
+from sim.servers.planning.differences import stack_differences
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.access import COORDINATOR, has_coordinator
 from sim.topology.plan.backing import backing_servers, deployment, replaces_coordinator, services_named
@@ -69,7 +70,10 @@ def build_plan(
         subnet=subnet,
         servers=start_order(kept),
         secret_names=tuple(sorted(secrets)),
-        departures=tuple(d for d in draft.departures if d.server in named),
+        departures=(
+            *(d for d in draft.departures if d.server in named),
+            *stack_differences(topology, environment, kept),
+        ),
         pause_image=images["pause"],
         tools_image=images["network-tools"],
         policies=documented_policies(

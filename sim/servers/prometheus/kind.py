@@ -12,6 +12,7 @@ PROMETHEUS = Kind(
     name="prometheus",
     package=__package__,
     plan=plan_prometheuses,
+    has_documented_settings=True,
     image="prometheus",
     official=ImageRecipe("prometheus", "prometheus", (), Path(__file__).with_name("official")),
     memory_bytes=80 * MIB,

@@ -20,6 +20,7 @@ from sim.topology.quantities import format_duration
 
 def plan_prometheuses(draft: Draft) -> tuple[ServerSpec, ...]:
     prometheus = draft.topology.monitoring.prometheus
+    _declare_differences(draft)
     files = (
         FileSpec("/etc/prometheus/prometheus.yml", prometheus_configuration(draft)),
         FileSpec("/etc/prometheus/rules.yml", alert_rules(prometheus.rules)),
@@ -49,6 +50,22 @@ def plan_prometheuses(draft: Draft) -> tuple[ServerSpec, ...]:
         )
         for name in replica_names(prometheus.name, prometheus.replicas)
     )
+
+
+def _declare_differences(draft: Draft) -> None:
+    prometheus = draft.topology.monitoring.prometheus
+    declare = draft.differences_of(prometheus.name, prometheus.section)
+    declare.departure(
+        "the topology's alert rules, evaluated every 15 s",
+        "the document describes its alerts in words; the operator would evaluate them every 30 s",
+        *("global.evaluation_interval=15s", "rule_files", "file rules.yml"),
+    )
+    declare.departure(
+        "the targets of the topology's scrape jobs and the Alertmanagers are listed instead of discovered",
+        "there is no operator to read ServiceMonitors",
+        *("scrape_configs", "alerting.alertmanagers"),
+    )
+    declare.plumbing("its paths and port", "config.file", "storage.tsdb.path", "web.listen-address")
 
 
 def alert_rules(rules: tuple[AlertRule, ...]) -> str:

@@ -11,6 +11,7 @@ RABBITMQ = Kind(
     name="rabbitmq",
     package=__package__,
     plan=plan_rabbitmq,
+    has_documented_settings=True,
     image="rabbitmq",
     memory_bytes=160 * MIB,
     hung_start=HUNG_IMPORT,

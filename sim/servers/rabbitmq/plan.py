@@ -10,6 +10,7 @@ from typing import Any
 
 from sim.errors import BadInput
 from sim.servers.rabbitmq.declared_queues import declared_queues
+from sim.servers.rabbitmq.differences import declare_differences
 from sim.servers.rabbitmq.documented_policies import broker_policies
 from sim.topology.model import Broker
 from sim.topology.plan.access import broker_users, unclaimed_exchange, unclaimed_queue
@@ -69,25 +70,7 @@ def imported_queues(node: ServerSpec) -> tuple[str, ...]:
 
 def plan_rabbitmq(draft: Draft) -> tuple[ServerSpec, ...]:
     names = node_names(draft)
-    broker = draft.topology.broker
-    draft.add_deviation(
-        broker.name,
-        "cluster members are listed (classic_config) instead of discovered (k8s)",
-        "there is no Kubernetes API to ask; the documented plugin is enabled all the same",
-        broker.section,
-    )
-    draft.add_deviation(
-        broker.name,
-        f"a user {APPLICATION_USER} beside those of the services",
-        "sim's own probes; it may use every queue and exchange",
-        broker.section,
-    )
-    draft.add_deviation(
-        broker.name,
-        "queues of the imported definitions are grown to every node once the cluster is complete",
-        "the first node imports them while it is alone; without `rabbitmq-queues grow` they would have one replica",
-        broker.section,
-    )
+    declare_differences(draft, administrator=ADMIN_USER, probe_user=APPLICATION_USER)
     return tuple(_node(draft, name, names) for name in names)
 
 

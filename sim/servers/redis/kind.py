@@ -12,6 +12,7 @@ REDIS = Kind(
     name="redis",
     package=__package__,
     plan=plan_redis,
+    has_documented_settings=True,
     image="redis",
     memory_bytes=16 * MIB,
     variables=variables,

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from sim.servers.redis.arguments import PASSWORD, Arguments
+from sim.servers.redis.arguments import Arguments
+from sim.servers.redis.differences import declare_differences
 from sim.topology.model import Cache, Topology
 from sim.topology.plan.access import cache_commands, cache_users
 from sim.topology.plan.draft import Draft, pod_name, secret_name
@@ -22,12 +23,7 @@ def plan_redis(draft: Draft) -> tuple[ServerSpec, ...]:
 
 
 def _server(draft: Draft, cache: Cache) -> ServerSpec:
-    arguments = Arguments.of(cache.args)
-    draft.add_deviation(cache.name, *_password(arguments), cache.section)
-    for ignored in arguments.ignored:
-        draft.add_deviation(
-            cache.name, f"{ignored} of its args is not passed", "no file or program of its own", cache.section
-        )
+    declare_differences(draft, cache)
     return redis_server(draft, cache, draft.next_address())
 
 
@@ -71,16 +67,6 @@ def redis_server(
         start_cost_cpu_s=0.1,
         facts={"password_secret": PASSWORD_SECRET},
         labels=own_labels(cache.name, CACHE),
-    )
-
-
-def _password(arguments: Arguments) -> tuple[str, str]:
-    """How the password setting deviates from the topology, and why."""
-    if arguments.value(PASSWORD) is None:
-        return "it asks for a password, though its args set none", "each service has a user of its own there"
-    return (
-        "the password is read from a file instead of --requirepass on the command line",
-        "an argument shows in every process list of the node",
     )
 
 

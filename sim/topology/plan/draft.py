@@ -18,6 +18,36 @@ FIRST_FREE_HOST = LAST_POD_HOST + 1
 """The first address for pods that are started later and are in no plan."""
 
 
+@dataclass(frozen=True, slots=True)
+class Differences:
+    """Declares how one server, or all servers of a kind, differ from the document."""
+
+    server: str
+    section: str
+    declared: list[Departure]
+
+    def departure(self, what: str, reason: str, *settings: str) -> None:
+        self.declared.append(Departure(self.server, what, reason, self.section, settings=settings))
+
+    def correction(self, contradiction: str, what: str, reason: str, *settings: str) -> None:
+        reason = f"{reason} ({contradiction})"
+        self.declared.append(
+            Departure(
+                self.server,
+                what,
+                reason,
+                self.section,
+                kind="correction",
+                contradiction=contradiction,
+                settings=settings,
+            )
+        )
+
+    def plumbing(self, what: str, *settings: str) -> None:
+        reason = "it runs outside a cluster; no result depends on this"
+        self.declared.append(Departure(self.server, what, reason, self.section, kind="plumbing", settings=settings))
+
+
 @dataclass(slots=True)
 class Draft:
     """Collects deviations from the topology and allocates addresses while one plan is built; discarded afterwards.
@@ -85,6 +115,9 @@ class Draft:
 
     def add_deviation(self, server: str, what: str, reason: str, section: str) -> None:
         self.departures.append(Departure(server, what, reason, section))
+
+    def differences_of(self, server: str, section: str) -> Differences:
+        return Differences(server, section, self.departures)
 
     def limits(self, resources: Resources) -> tuple[Limits, Limits]:
         """(requests, limits): the component's own or, with ``environment_limits``, the environment's (section 4)."""

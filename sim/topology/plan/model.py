@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Literal
 
 from sim.topology.policy.objects import NetworkPolicy
 from sim.topology.resolved_image import ResolvedImage
@@ -161,12 +162,19 @@ class ServerSpec:
 
 @dataclass(frozen=True, slots=True)
 class Departure:
-    """A deviation of the running server from the topology, and the reason. All deviations are reported."""
+    """A difference between a running server and what the document's manifests would give. All are reported.
+
+    A ``correction`` resolves the ``contradiction``; ``plumbing``, such as a path or a port, changes no result.
+    ``settings`` are the settings, accounts and policies it explains: glob patterns for ``name`` or ``name=value``.
+    """
 
     server: str
     what: str
     reason: str
     section: str
+    kind: Literal["departure", "correction", "plumbing"] = "departure"
+    contradiction: str = ""
+    settings: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
