@@ -1,7 +1,7 @@
 """What each scenario's claim is about, by name pattern; the first pattern that matches decides.
 
-This is what a result is about at best. With the user's own images or policies, or with other software in a server's
-place, :func:`sim.checks.subjects.subject_of` says so instead.
+This is what a result is about at best. With the user's own images or policies, with other software in a server's
+place, or with a correction of the document, :func:`sim.checks.subjects.subject_of` says so instead.
 """
 
 from __future__ import annotations
@@ -22,7 +22,14 @@ SUBJECTS: Mapping[str, Subject] = {
     "conformance/databases-no-*": _CHOSEN,
     "conformance/databases-durability": _CHOSEN,
     "conformance/object-store-lifecycle": _CHOSEN,
+    "conformance/object-store-versioning": _CHOSEN,
+    "conformance/broker-dead-letter*": _CHOSEN,
+    "conformance/broker-message-expiry": _CHOSEN,
+    "conformance/broker-disk-limit": _CHOSEN,
+    "conformance/broker-foreign-vhost": _CHOSEN,
+    "conformance/prometheus-alert-rules": _CHOSEN,
     "conformance/*": _DOCUMENT,
+    "isolation/buckets-urls": _CHOSEN,
     "isolation/policy-*": _SIM,
     "isolation/mutations*": _SIM,
     "isolation/mysql-*": _CHOSEN,
@@ -35,6 +42,7 @@ SUBJECTS: Mapping[str, Subject] = {
     "isolation/routes-internal": _SERVICES,
     "isolation/customers": _SERVICES,
     "isolation/*": _DOCUMENT,
+    "as-written/*": _DOCUMENT,
     "contract/*": _SERVICES,
     "edge/client-address": _SERVICES,
     "edge/gateway-from-traefik-only": _DOCUMENT,
@@ -50,6 +58,7 @@ SUBJECTS: Mapping[str, Subject] = {
     "failover/game-day": _SERVICES,
     "failover/drain-budget": _SIM,
     "failover/database-alert": _CHOSEN,
+    "failover/broker-dead-letters": _CHOSEN,
     "failover/*": _DOCUMENT,
     "recovery/binary-log": _CHOSEN,
     "recovery/redis-*": _CHOSEN,
@@ -62,6 +71,8 @@ SUBJECTS: Mapping[str, Subject] = {
     "secrets/audit-log": _CHOSEN,
     "secrets/*": _SERVICES,
     "limits/services": _SERVICES,
+    "limits/mysql": _CHOSEN,
+    "limits/rabbitmq": _CHOSEN,
     "limits/*": _DOCUMENT,
     "throughput/capacity-model": _SIM,
     "throughput/autoscaling-live": _SIM,
@@ -69,6 +80,9 @@ SUBJECTS: Mapping[str, Subject] = {
     "throughput/gateway": _SERVICES,
     "throughput/knee": _SERVICES,
     "throughput/broker-loss": _SERVICES,
+    "throughput/checkouts": _SERVICES,
+    "throughput/mysql": _CHOSEN,
+    "throughput/broker*": _CHOSEN,
     "throughput/*": _DOCUMENT,
     "kubernetes/gitops-*": _SIM,
     "kubernetes/network-policies": _SIM,

@@ -8,8 +8,10 @@ from sim.scenario import Scenario
 from sim.topology.model import Topology
 
 from .alerts import table as alerts
+from .as_written import table as as_written
 from .conformance import table as conformance
 from .contract import table as contract
+from .corrections import with_corrections
 from .durations import with_duration
 from .edge import table as edge
 from .effects import with_effect
@@ -28,11 +30,12 @@ from .throughput import table as throughput
 
 # Scenarios that only observe come first, then those that inject faults, and load tests last.
 SCENARIOS: Mapping[str, Scenario] = {
-    scenario.name: with_duration(with_effect(with_subject(scenario)))
+    scenario.name: with_duration(with_effect(with_corrections(with_subject(scenario))))
     for scenario in with_requirements(
         (
             *conformance.SCENARIOS,
             *isolation.SCENARIOS,
+            *as_written.SCENARIOS,
             *contract.SCENARIOS,
             *platform.SCENARIOS,
             *edge.SCENARIOS,

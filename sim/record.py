@@ -17,7 +17,7 @@ from typing import Any, NoReturn, Self
 from pydantic import TypeAdapter, ValidationError
 
 from sim.errors import BadInput
-from sim.topology.model import Contradiction
+from sim.topology.model import Contradiction, Damage
 from sim.topology.plan.model import Departure
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity, Status, Subject
@@ -120,17 +120,32 @@ class StartupSpan:
 
 @dataclass(frozen=True, slots=True)
 class ContradictionRow:
-    """A contradiction within the documentation or with today's software, the value that sim uses, and the evidence."""
+    """A contradiction within the documentation or with today's software, the value that sim uses, and the evidence.
+
+    ``change``: what must change before the document is deployed; empty if nothing must, with this topology.
+    """
 
     id: str
     what: str
     default: str
     section: str
     evidence: tuple[str, ...] = ()
+    damage: Damage = "unclear"
+    change: str = ""
+    rendered: bool = True
 
     @classmethod
-    def of(cls, contradiction: Contradiction, *evidence: str) -> Self:
-        return cls(contradiction.id, contradiction.what, contradiction.default, contradiction.section, evidence)
+    def of(cls, contradiction: Contradiction, *evidence: str, must_change: bool = False) -> Self:
+        return cls(
+            id=contradiction.id,
+            what=contradiction.what,
+            default=contradiction.default,
+            section=contradiction.section,
+            evidence=evidence,
+            damage=contradiction.damage,
+            change=(contradiction.change or contradiction.default) if must_change else "",
+            rendered=contradiction.rendered,
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,6 +184,10 @@ class ScenarioResult:
     """In a merged report: its shard's folder was not given, so nothing is known of it."""
     attempts: int = 1
     """More than one where other work on the machine had left it undecided."""
+    corrections: tuple[str, ...] = ()
+    """The contradictions on whose correction the result depends."""
+    probe_delay_s: float = 0.0
+    """The initial delay of the documented readiness probe of a server that it restarted. ``rto_ms`` is without it."""
 
     @property
     def group(self) -> str:

@@ -185,6 +185,8 @@ class Scenario:
     ``any_of_needs``: on a stack that lacks some of its ``needs``, it looks at the others. ``whole_stack``: it is left
     out on a stack that was started with ``--only``. ``absent_servers`` is set for one run on such a stack: the
     documented servers that it would look at, and that are not there.
+
+    ``corrections``: the contradictions of the document, such as ``C3``, without whose correction it would not pass.
     """
 
     name: str
@@ -231,6 +233,7 @@ class Scenario:
     runs_first: bool = False
     effect: Effect = Effect.CHANGES_USER_DATA
     keeps_to_one_service: bool = False
+    corrections: tuple[str, ...] = ()
 
     @property
     def all_capabilities(self) -> tuple[Capability, ...]:

@@ -35,7 +35,7 @@ class Subject(StrEnum):
     DOCUMENT = "document"
     """Real software with a setting that the topology gives."""
     SIM_SETTING = "sim-setting"
-    """Real software with a setting or a manifest that sim chose, because the topology gives none."""
+    """Real software with a setting or a manifest that sim chose, because the document gives none or a wrong one."""
     STAND_IN = "stand-in"
     """Other software in place of a service or a server."""
     SIM_ITSELF = "sim-itself"

@@ -15,8 +15,9 @@ from .checks.availability import AT_ONCE, IN_TURN, NO_BUDGET
 from .pods import is_ready, largest_environment, ready_pods, selector_of, small, start, wait_for_rollout
 from .scratch import DEADLINE_S, scratch
 
-_OWN_PODS = "sim.local/drained-in"
-_REFUSED_FOR_S = 6.0
+OWN_PODS = "sim.local/drained-in"
+REFUSAL = "would violate the pod's disruption budget"
+REFUSED_FOR_S = 6.0
 """kubectl asks again after five seconds."""
 
 
@@ -43,15 +44,15 @@ def drain_under_budget(context: ScenarioContext) -> None:
     with scratch(context, largest_environment(context.topology)) as place:
         budget = place.of_kind("PodDisruptionBudget")[0]
         deployment = small(context, place.named("Deployment", budget["spec"]["selector"]["matchLabels"]["app"]))
-        deployment["spec"]["template"]["metadata"]["labels"][_OWN_PODS] = place.namespace
+        deployment["spec"]["template"]["metadata"]["labels"][OWN_PODS] = place.namespace
         place.open([place.namespace])
         place.create([budget])
         start(place, [deployment])
         # Not waiting for the replacement between two nodes: that is the budget's work.
         with _observed(context, deployment, budget, IN_TURN) as results:
-            for node in _nodes_of(context, deployment):
+            for node in nodes_of(context, deployment):
                 with cordoned(context, [node]):
-                    results.append(drain(context, [node], DEADLINE_S, f"--pod-selector={_OWN_PODS}={place.namespace}"))
+                    results.append(drain(context, [node], DEADLINE_S, f"--pod-selector={OWN_PODS}={place.namespace}"))
         _drain_at_once(context, deployment, budget)
         place.delete([budget])
         _drain_at_once(context, deployment, budget, NO_BUDGET)
@@ -60,12 +61,12 @@ def drain_under_budget(context: ScenarioContext) -> None:
 def _drain_at_once(context: ScenarioContext, deployment: Object, budget: Object, control: str = "") -> None:
     """With every node cordoned, no replacement can start."""
     wait_for_rollout(context, deployment)
-    own = f"--pod-selector={_OWN_PODS}={namespace_of(deployment)}"
+    own = f"--pod-selector={OWN_PODS}={namespace_of(deployment)}"
     with cordoned(context, context.cluster.nodes), _observed(context, deployment, budget, AT_ONCE, control) as results:
-        results.append(drain(context, _nodes_of(context, deployment), DEADLINE_S if control else _REFUSED_FOR_S, own))
+        results.append(drain(context, nodes_of(context, deployment), DEADLINE_S if control else REFUSED_FOR_S, own))
 
 
-def _nodes_of(context: ScenarioContext, deployment: Object) -> list[str]:
+def nodes_of(context: ScenarioContext, deployment: Object) -> list[str]:
     return sorted({pod["spec"]["nodeName"] for pod in ready_pods(context, deployment)})
 
 
@@ -97,6 +98,6 @@ def _observed(
         ready_before=counts[0],
         fewest_ready=min(counts),
         emptied=all(emptied for emptied, _ in results),
-        refusals=complaints.count("would violate the pod's disruption budget"),
+        refusals=complaints.count(REFUSAL),
         message=complaints[-300:],
     )

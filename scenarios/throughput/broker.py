@@ -117,7 +117,7 @@ def _count_stored(context: ScenarioContext, broker: BrokerCluster, queue: str, c
 
 BROKER = Scenario(
     name="throughput/broker",
-    claim="A quorum queue confirms every message at a steady publish rate, 99 % within a second of their "
+    claim="A quorum queue confirms every message at a minimum publish rate, 99 % within a second of their "
     "scheduled time.",
     section="6",
     needs=("rabbitmq",),

@@ -141,7 +141,7 @@ def _leader(context: ScenarioContext, broker: BrokerCluster, queue: str) -> str:
 
 BROKER_DELIVERY = Scenario(
     name="throughput/broker-delivery",
-    claim="A quorum queue delivers messages from publisher to consumer at a steady rate, 99 % within a second "
+    claim="A quorum queue delivers messages from publisher to consumer at a minimum rate, 99 % within a second "
     "of their scheduled time.",
     section="6",
     needs=("rabbitmq",),

@@ -30,7 +30,7 @@ def run(context: ScenarioContext) -> None:
 
 GATEWAY = Scenario(
     name="throughput/gateway",
-    claim="At a steady request rate, 99 % of requests succeed and 99 % are answered within a second of "
+    claim="At a minimum request rate, 99 % of requests succeed and 99 % are answered within a second of "
     "their scheduled time.",
     section="9",
     needs=("gateway", "service"),

@@ -107,7 +107,7 @@ def _count(context: ScenarioContext, server: str, schema: str, table: str) -> No
 
 MYSQL = Scenario(
     name="throughput/mysql",
-    claim="A database sustains a steady rate of transactions, 99 % within a second of their scheduled time, "
+    claim="A database sustains a minimum rate of transactions, 99 % within a second of their scheduled time, "
     "none partly applied.",
     section="5",
     needs=("mysql",),

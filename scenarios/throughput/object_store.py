@@ -68,7 +68,7 @@ def _good(kind: str, answer: ObjectAnswer) -> None:
 
 OBJECT_STORE = Scenario(
     name="throughput/object-store",
-    claim="The object store sustains a steady mix of reads, writes and deletes, 99 % within a second of their "
+    claim="The object store sustains a minimum rate of reads, writes and deletes, 99 % within a second of their "
     "scheduled time.",
     section="7",
     needs=("object-store",),

@@ -54,7 +54,7 @@ def _clear(cache: CacheServer, prefix: str) -> None:
 
 REDIS = Scenario(
     name="throughput/redis",
-    claim="Redis sustains a steady rate of single and pipelined commands, 99 % within a second of their "
+    claim="Redis sustains a minimum rate of single and pipelined commands, 99 % within a second of their "
     "scheduled time.",
     section="8",
     needs=("redis",),

@@ -12,6 +12,7 @@ from .broker import BROKER
 from .broker_delivery import BROKER_DELIVERY
 from .broker_loss import broker_loss
 from .capacity_model import capacity_model
+from .checkouts import CHECKOUTS
 from .gateway import GATEWAY
 from .knee import knee
 from .mysql import MYSQL
@@ -26,7 +27,7 @@ SCENARIOS: tuple[Scenario, ...] = tuple(
     for scenario in (
         *needing((BROKER, BROKER_DELIVERY, MYSQL, OBJECT_STORE, REDIS), Capability.FAULTS),  # their controls pause them
         REQUESTS,
-        *needing((GATEWAY,), Capability.FAULTS),
+        *needing((CHECKOUTS, GATEWAY), Capability.FAULTS),
         knee(),
         capacity_model(),
         *needing((AUTOSCALING_LIVE,), Capability.POD_CHANGES, Capability.FAULTS),

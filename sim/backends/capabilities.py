@@ -9,7 +9,7 @@ from enum import StrEnum
 
 
 class Capability(StrEnum):
-    """The first seven are parts of :class:`sim.backends.control.Control`."""
+    """The first eight are parts of :class:`sim.backends.control.Control`."""
 
     FAULTS = "faults"
     """Kill, stop, pause and limit containers, and store how to undo that."""
@@ -19,6 +19,8 @@ class Capability(StrEnum):
     """Add, replace and remove pods."""
     SPARE_CONTAINERS = "spare-containers"
     """Run a server's image beside the stack."""
+    STOCK_SERVERS = "stock-servers"
+    """Start a server beside the stack as a manifest would, through its image's entrypoint."""
     POWER_LOSS = "power-loss"
     """Restart servers on disks that can lose what was not synced."""
     POLICIES = "policies"

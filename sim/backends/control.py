@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, NoReturn, Protocol, cast
 
 from sim.backends.capabilities import Capability
@@ -17,6 +17,7 @@ from sim.backends.undo import ActiveFault
 from sim.errors import RigError
 from sim.released_names import CONTROL
 from sim.servers.dump_protocol import DumpClient
+from sim.topology.plan.model import FileSpec
 from sim.topology.policy.objects import Pod
 
 
@@ -211,6 +212,35 @@ class SpareContainers(Protocol):
         ...
 
 
+@dataclass(frozen=True, slots=True)
+class ContainerManifest:
+    """What a manifest gives a container beside its image."""
+
+    args: Sequence[str]
+    environment: Mapping[str, str] = field(default_factory=dict)
+    files: Sequence[FileSpec] = ()
+
+
+class StockServer(Protocol):
+    """A server without any of sim's settings. Methods raise RigError when the engine refuses."""
+
+    def wait_until_ready(self, probe: Sequence[str]) -> OneOffResult:
+        """Wait until the command succeeds or the container exits. Raises RigError if neither happens."""
+        ...
+
+    def execute(self, argv: Sequence[str], environment: Mapping[str, str] | None = None) -> tuple[int, str]: ...
+    def logs(self) -> str: ...
+    def crash(self) -> None:
+        """Kill it with SIGKILL, and start it again on the same data directory."""
+        ...
+
+
+class StockServers(Protocol):
+    def stock_server(self, server: str, manifest: ContainerManifest) -> AbstractContextManager[StockServer]:
+        """Start the server's software with an empty data directory and no network; removed at the end of the block."""
+        ...
+
+
 class PowerLosses(Protocol):
     def volatile_disks(self, servers: Sequence[str]) -> VolatileDisks:
         """Restart the servers on copies of their volumes. The caller closes the disks, and then starts the servers."""
@@ -236,7 +266,16 @@ class BareNetwork(Protocol):
 
 
 class Control(
-    Inspection, Faults, PacketFaults, PodChanges, SpareContainers, PowerLosses, Policies, BareNetwork, Protocol
+    Inspection,
+    Faults,
+    PacketFaults,
+    PodChanges,
+    SpareContainers,
+    StockServers,
+    PowerLosses,
+    Policies,
+    BareNetwork,
+    Protocol,
 ):
     """All parts together. On a backend that lacks one, its methods raise RigError: see :func:`without`."""
 
@@ -246,6 +285,7 @@ PARTS: Mapping[Capability, type] = {
     Capability.PACKET_FAULTS: PacketFaults,
     Capability.POD_CHANGES: PodChanges,
     Capability.SPARE_CONTAINERS: SpareContainers,
+    Capability.STOCK_SERVERS: StockServers,
     Capability.POWER_LOSS: PowerLosses,
     Capability.POLICIES: Policies,
     Capability.BARE_NETWORK: BareNetwork,

@@ -17,7 +17,10 @@ from typing import SupportsFloat
 
 from sim.checks import causes
 from sim.checks.attempts import attempts_of, over_attempts, with_shortage
+from sim.checks.corrections import corrections_of
+from sim.checks.known_contradiction import AS_WRITTEN
 from sim.checks.operations import ABSENT, RIG_FAULT, SERVER_DOWN
+from sim.checks.probe_delay import probe_delay_s
 from sim.checks.subjects import subject_of
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput, OwnScenarioError
 from sim.history import Observation, only, read_history
@@ -46,7 +49,7 @@ _SERVICE_KINDS = frozenset({"gateway", "service"})
 _STAND_INS = "service"
 
 _OWN_ERROR = "error in your scenario"
-_WORDING = ("claim", "source", "reason", "evidence", "about", "cause")
+_WORDING = ("claim", "source", "reason", "evidence", "about", "cause", "corrections", "probe_delay_s")
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
 
 
@@ -77,6 +80,8 @@ def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
         ended_s=round(max(times_s, default=0.0), 6),
         cause=_clean(cause),
         attempts=len(attempts),
+        corrections=corrections_of(scenario, evidence),
+        probe_delay_s=probe_delay_s(evidence) if "rto_ms" in verdict.numbers else 0.0,
         about=subject_of(scenario, evidence, [i for kind in scenario.rests_on for i in _ran(kind, evidence.images)]),
     )
 
@@ -112,8 +117,17 @@ def _ran(kind: str, images: Mapping[str, ResolvedImage]) -> tuple[ResolvedImage,
 
 
 def overall(results: Iterable[ScenarioResult], *, strict: bool) -> Status:
-    """The worst verdict among the results that count (see :func:`counts`); UNKNOWN when none counts."""
-    return worst(r.verdict for r in results if counts(r, strict=strict))
+    """The worst verdict among the results that count (see :func:`counts`); UNKNOWN when none counts.
+
+    A scenario that shows the damage of a contradiction has also seen its correction work, which counts as a pass.
+    """
+    verdicts = []
+    for result in results:
+        if counts(result, strict=strict):
+            verdicts.append(result.verdict)
+        elif result.contradiction and result.group == AS_WRITTEN:
+            verdicts.append(Status.PASS)
+    return worst(verdicts)
 
 
 def run_verdict(record: Record) -> Status:

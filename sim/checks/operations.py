@@ -209,6 +209,8 @@ EQUIVALENT = "equivalent"
 # The platform as its customers see it.
 STEP, NAMES = "step", "names"
 """A journey's step, and the values that the run generated for itself and that may be public."""
+TRIAL = "trial"
+ORDER_COUNT = "order-count"
 ORDERS, DELIVERIES, STOCK = "orders", "deliveries", "stock"
 FLOOD, DRAINED, POD, WELL, REPLIES = "flood", "drained", "pod", "well", "replies"
 BURST, DARK = "burst", "dark"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from sim.checks import operations as ops
+from sim.checks.corrections import corrections_of, tests_own_policies
 from sim.scenario import Evidence, Scenario
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity, Subject
@@ -17,14 +17,17 @@ def subject_of(scenario: Scenario, evidence: Evidence, ran: Sequence[ResolvedIma
     """``ran``: the images of the servers on which the scenario rests.
 
     A scenario that states no subject is about the services if it needs them, and else about the document's settings.
+    One that depends on a correction is never about those.
     """
     stated = scenario.about or (Subject.STAND_IN if _SERVICE_KINDS & set(scenario.needs) else Subject.DOCUMENT)
     if stated in {Subject.SIM_ITSELF, Subject.YOURS}:
         return stated
     if stated is Subject.STAND_IN:
         return Subject.YOURS if _tries_own_image(scenario, evidence) else stated
-    if any(o.op == ops.PODS and o.detail.get("own_policies") for o in evidence.observations):
+    if tests_own_policies(evidence):
         return Subject.YOURS
+    if corrections_of(scenario, evidence):
+        stated = Subject.SIM_SETTING
     return Subject.STAND_IN if ran and all(image.fidelity is Fidelity.STAND_IN for image in ran) else stated
 
 

@@ -18,6 +18,7 @@ from sim.backends.images.server_versions import chosen_versions
 from sim.backends.kubernetes.protocol import OPERATOR_PARTS
 from sim.backends.preparing import TopologyFile
 from sim.backends.stack_under_test import StackUnderTest
+from sim.checks.corrections import must_change
 from sim.checks.judging import judge_history, overall
 from sim.checks.operations import RESET, RIG_FAULT
 from sim.clock import Clock
@@ -268,7 +269,10 @@ class Run:
             servers=tuple(server for account in told for server in account.servers),
             timeline=tuple(span for account in told for span in account.timeline),
             departures=tuple(departures),
-            contradictions=tuple(ContradictionRow.of(c) for c in self.document.topology.contradictions),
+            contradictions=tuple(
+                ContradictionRow.of(entry, must_change=must_change(entry.id, self.document.topology))
+                for entry in self.document.topology.contradictions
+            ),
             durations=durations,
             left_out=self.left_out,
             interrupted=interrupted,

@@ -13,8 +13,11 @@ from typing import Any, Literal, Protocol
 from sim.history import Outcome
 from sim.servers.answers import Answer
 
-ConsumerMode = Literal["async", "polling"]
-"""``async`` uses ``basic.consume`` (the broker pushes messages), ``polling`` uses ``basic.get`` for each message."""
+ConsumerMode = Literal["async", "polling", "auto-ack"]
+"""``async`` uses ``basic.consume`` (the broker pushes messages), ``polling`` uses ``basic.get`` for each message.
+
+``auto-ack`` is ``async`` with automatic acknowledgement: the broker forgets a message when it sends it.
+"""
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,6 +22,10 @@ def promised(evidence: Evidence) -> Promise:
 
 def judge_gateway(evidence: Evidence) -> Verdict:
     """FAIL when an objective is surely missed; UNKNOWN when generator, sample size or control leave it open."""
+    return check_gateway(evidence).verdict(pass_reason)
+
+
+def check_gateway(evidence: Evidence) -> Findings:
     findings = Findings.of(evidence)
     seen = loads(evidence.observations)
     if WARM_UP not in seen:
@@ -34,10 +38,10 @@ def judge_gateway(evidence: Evidence) -> Verdict:
     control = seen.get(CONTROL)
     slowest_s = control.latencies.max_s if control is not None else 0.0
     check_stall(evidence.observations, slowest_s, findings)
-    return findings.verdict(_pass_reason)
+    return findings
 
 
-def _pass_reason(numbers: Mapping[str, float]) -> str:
+def pass_reason(numbers: Mapping[str, float]) -> str:
     return (
         f"{numbers['achieved_per_s']:.1f} of {numbers['offered_per_s']:.1f} requests a second succeeded, "
         f"{numbers['errors']:.0f} errors; 99 % within {numbers['p99_ms']:.0f} ms of their scheduled time"

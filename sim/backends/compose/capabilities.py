@@ -15,5 +15,6 @@ LACKS: Mapping[Capability, str] = {
     ),
     **dict.fromkeys((Capability.POLICIES, Capability.BARE_NETWORK), "a Compose project enforces no network policies"),
     Capability.POWER_LOSS: "containers of a Compose project are not stopped, changed or replaced",
+    Capability.STOCK_SERVERS: "no container is added to a Compose project",
     Capability.NAMESPACED_NAMES: "Compose gives each service's short name to every namespace",
 }

@@ -48,7 +48,7 @@ def run_one_off(
             ulimits=ulimits(),
             **options,
         )
-        return _run_until_ready(container, ready, within_s)
+        return run_until_ready(container, ready, within_s)
     except (DockerException, RequestException) as error:
         raise RigError(f"{image} could not be run by itself.", evidence=str(error)[:500]) from error
     finally:
@@ -57,7 +57,7 @@ def run_one_off(
                 container.remove(force=True, v=True)
 
 
-def _run_until_ready(container: Container, ready: Sequence[str], within_s: float) -> OneOffResult:
+def run_until_ready(container: Container, ready: Sequence[str], within_s: float) -> OneOffResult:
     began_s = time.monotonic()
     while time.monotonic() < began_s + within_s:
         container.reload()

@@ -29,8 +29,9 @@ from sim.backends.containers.power_loss.stack_disks import StackDisks
 from sim.backends.containers.spare_database import spare_database
 from sim.backends.containers.stack_containers import StackContainers
 from sim.backends.containers.stack_network import StackNetworking
+from sim.backends.containers.stock_server import StockContainer, stock_server
 from sim.backends.containers.subnets import create_pod_network
-from sim.backends.control import HostLoad, Limits, OneOffResult
+from sim.backends.control import ContainerManifest, HostLoad, Limits, OneOffResult
 from sim.backends.undo import ActiveFault
 from sim.clock import SystemClock
 from sim.errors import Refused, RigError, Unreachable
@@ -150,6 +151,9 @@ class PodEngine(StackContainers):
 
     def spare_database(self, server: str) -> AbstractContextManager[MySqlDumpClient]:
         return spare_database(self._client, self._plan.server(server), self._containers.stack_labels())
+
+    def stock_server(self, server: str, manifest: ContainerManifest) -> AbstractContextManager[StockContainer]:
+        return stock_server(self._client, self._plan.server(server), manifest, self._containers.stack_labels())
 
     def volatile_disks(self, servers: Sequence[str]) -> StackDisks:
         image = self._plan.tools_image

@@ -24,6 +24,7 @@ _LACKS: Mapping[Capability, str] = {
     Capability.EMPTY_CLUSTER: "it needs a cluster of its own, whose namespaces it may remove: omit --reuse",
     Capability.PLANNED_SERVERS: "it is not made for a cluster, where the overlay configures servers and names",
     Capability.BARE_NETWORK: "it tests sim's policy engine on a network of its own, and nothing of the cluster",
+    Capability.STOCK_SERVERS: "it starts a container of its own, and tests nothing of the cluster",
     Capability.POWER_LOSS: "on a cluster it is a drill of sim verify: --drills power-loss",
     Capability.POD_CHANGES: "it replaces containers itself, which on a cluster the controllers do (see kubernetes/*)",
 }

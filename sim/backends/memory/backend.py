@@ -7,6 +7,7 @@ from contextlib import contextmanager
 
 from sim.backends.capabilities import Capability
 from sim.backends.interface import NO_CLUSTER, Backend, NewStack, ShowStartup, StackRequest
+from sim.backends.memory.control import NO_IMAGES
 from sim.backends.preparing import Say, StackOptions, TopologyFile, check_names, fake_stack
 from sim.clock import Clock, ScaledClock, SteppedClock
 from sim.topology.model import Topology
@@ -20,7 +21,7 @@ class Memory(Backend):
     runtime = "fake"
 
     def lacks(self, topology: Topology) -> Mapping[Capability, str]:
-        return NO_CLUSTER
+        return {**NO_CLUSTER, Capability.STOCK_SERVERS: NO_IMAGES}
 
     def plan(self, file: TopologyFile, options: StackOptions) -> Plan:
         return check_names(file, options, fake=True)

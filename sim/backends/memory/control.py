@@ -6,8 +6,9 @@ import ipaddress
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from typing import NoReturn
 
-from sim.backends.control import HostLoad, Limits, OneOffResult, ServerState, Usage
+from sim.backends.control import ContainerManifest, HostLoad, Limits, OneOffResult, ServerState, Usage
 from sim.backends.memory.calls import Call, unanswered
 from sim.backends.memory.network import FakePodNetwork, Flaws
 from sim.backends.memory.power_loss import FakeDisks
@@ -28,6 +29,7 @@ from sim.topology.policy.objects import NetworkPolicy, Pod
 # A second address range for documentation (RFC 5737).
 _ROOM_SUBNET = "198.51.100.0/24"
 _FIRST_HOST = 10
+NO_IMAGES = "it starts a server's real image, which a model does not have"
 
 
 def zone(plan: Plan) -> dict[str, tuple[str, ...]]:
@@ -247,6 +249,9 @@ class FakeControl:
         state.schemas = set(fake_mysql.SYSTEM_SCHEMAS)
         self._processes.clock.sleep_s(self._processes.boot_s)
         yield FakeDumpClient(f"spare {server}", state, self._processes)
+
+    def stock_server(self, server: str, manifest: ContainerManifest) -> NoReturn:  # noqa: ARG002 - the protocol's
+        raise RigError(f"A stock copy of {server} cannot be run: {NO_IMAGES}.", next_step="omit --runtime fake")
 
     def volatile_disks(self, servers: Sequence[str]) -> FakeDisks:
         for server in servers:

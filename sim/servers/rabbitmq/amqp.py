@@ -157,7 +157,7 @@ class AmqpLink(AmqpConnection):
         self._wait(lambda: bool(answers), timeout_s, f"get from queue {queue}")
         return answers[0]
 
-    def consume(self, queue: str, *, prefetch: int, timeout_s: float) -> None:
+    def consume(self, queue: str, *, prefetch: int, timeout_s: float, auto_ack: bool = False) -> None:
         """Start a consumer that fills ``received``.
 
         ``cancelled`` is set when the broker ends it, as when a queue is deleted.
@@ -169,7 +169,7 @@ class AmqpLink(AmqpConnection):
         self._call(
             f"consume queue {queue}",
             timeout_s,
-            lambda done: self._channel.basic_consume(queue, self._on_message, callback=done),
+            lambda done: self._channel.basic_consume(queue, self._on_message, auto_ack=auto_ack, callback=done),
         )
 
     def acknowledge(self, tag: int) -> None:

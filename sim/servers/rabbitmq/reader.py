@@ -105,8 +105,9 @@ class ReconnectingConsumer:
             self._next = (self._next + 1) % len(self._nodes)
             link = self._dial(node, _DIAL_TIMEOUT_S)
             try:
-                if self._mode == "async":
-                    link.consume(self._queue, prefetch=self._prefetch, timeout_s=_CALL_TIMEOUT_S)
+                if self._mode != "polling":
+                    auto_ack = self._mode == "auto-ack"
+                    link.consume(self._queue, prefetch=self._prefetch, timeout_s=_CALL_TIMEOUT_S, auto_ack=auto_ack)
             except (Refused, Unreachable):
                 link.abort()
                 raise

@@ -17,6 +17,7 @@ LACKS: Mapping[Capability, str] = {
         "it changes network policies, and these are yours: sim verify --context measures them as they are",
     ),
     **dict.fromkeys((Capability.CLUSTER, Capability.EMPTY_CLUSTER), "it needs a cluster of sim's own: omit --context"),
+    Capability.STOCK_SERVERS: "it starts a container of its own, and tests nothing of the cluster",
     Capability.POWER_LOSS: "it cuts the power of volumes, and these are yours",
     Capability.PLANNED_SERVERS: "it is not made for a cluster, where your manifests configure servers and names",
     Capability.EVERY_SERVER: "it expects every documented server, and sim sees only some namespaces",

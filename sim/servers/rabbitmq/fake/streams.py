@@ -192,7 +192,8 @@ class FakeConsumer:
 
     def _deliver(self, message: FakeMessage) -> ReceivedMessage:
         self._tags += 1
-        self._held[self._tags] = message
+        if self._mode != "auto-ack":
+            self._held[self._tags] = message
         redelivered = message.returned > 0
         return ReceivedMessage(message.body, redelivered, message.returned, self._links, self._tags, message.headers)
 

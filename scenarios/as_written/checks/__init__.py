@@ -1,0 +1,1 @@
+"""Evaluates the histories of the scenarios that run the document as written."""
