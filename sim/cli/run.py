@@ -208,7 +208,7 @@ def run(
             return
     with run_output() as output:
         record = run_scenarios(request, output)
-    print_record(Console(), record, reports / record.run_id / PAGE_FILE)
+    print_record(Console(), record, reports / record.run_id / PAGE_FILE, announced=True)
     context.exit(0 if leaves_verdict_to_others(record) else exit_code(record.verdict))
 
 

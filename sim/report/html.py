@@ -20,6 +20,7 @@ from sim.checks.statistics.load_steps import Promise
 from sim.history import ATTEMPT_MARK, Observation
 from sim.record import Record
 from sim.report import run_details
+from sim.report.answers import answers, changes, rendered_changes
 from sim.report.charts import isolation, operations, platform_diagram, thumbnails
 from sim.report.charts.chart import Chart
 from sim.report.charts.scenario_charts import charts, with_expected_errors
@@ -34,10 +35,12 @@ from sim.report.summary import (
     by_cause,
     by_group,
     by_subject,
+    corrections_text,
     count,
     exit_meaning,
     fidelity_word,
     in_memory,
+    is_corrected,
     known_contradictions,
     left_out,
     not_passed,
@@ -85,11 +88,13 @@ def render_html(
     apart, known = not_provable(record), known_contradictions(record)
     groups = by_group(r for r in record.scenarios if r.verdict is Status.PASS)
     departures = run_details.departures(record)
+    by_damage = changes(record)
     seen = _by_scenario(record, observations)
     between, failures = resets(seen.pop(ops.RESET)), failure_views(seen.pop(ops.FAILED_REQUESTS))
     bad_title = "What failed" if record.verdict is Status.FAIL else "What is UNKNOWN"
     sections = [
         ("unshown", bad_title, bool(bad)),
+        ("changes", "What must change", bool(by_damage)),
         ("logs", "Logs", bool(logs)),
         *((f"group-{anchor(name)}", name.capitalize(), True) for name in groups),
         ("known", "Known contradictions", bool(known)),
@@ -111,6 +116,11 @@ def render_html(
         sentence=sentence(record),
         exit_meaning=exit_meaning(record).capitalize(),
         tally=count(record),
+        is_corrected=is_corrected(record),
+        corrections_text=corrections_text,
+        answers=answers(record) if len(record.scenarios) > _HEADLINES else (),
+        changes=by_damage,
+        rendered_changes=rendered_changes(by_damage),
         started=_minute(record.started_at),
         sections=[(place, title) for place, title, present in sections if present],
         facts=run_details.facts(record),

@@ -29,6 +29,7 @@ class SharedDeparture:
     what: str
     reason: str
     section: str
+    kind: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,9 +62,10 @@ def _stacks(record: Record) -> tuple[str, ...]:
 
 def departures(record: Record) -> tuple[SharedDeparture, ...]:
     """Merges equal differences of several servers into one row."""
-    servers: dict[tuple[str, str, str], list[str]] = {}
+    servers: dict[tuple[str, ...], list[str]] = {}
     for departure in record.departures:
-        servers.setdefault((departure.what, departure.reason, departure.section), []).append(departure.server)
+        key = (departure.what, departure.reason, departure.section, departure.kind)
+        servers.setdefault(key, []).append(departure.server)
     return tuple(SharedDeparture(_several(names), *key) for key, names in servers.items())
 
 

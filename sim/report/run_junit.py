@@ -50,6 +50,7 @@ def _case(record: Record, result: ScenarioResult) -> Case:
         "verdict": result.verdict.value,
         "fidelity": result.fidelity.value,
         **({"about": result.about.value} if result.about else {}),
+        **({"corrections": " ".join(result.corrections)} if result.corrections else {}),
         **({"stack": result.stack} if result.stack else {}),
         **({"seed": str(run.seed)} if (run := record.shard_run_of(result.name)) else {}),
         **{f"number.{name}": repr(number) for name, number in sorted(result.numbers.items())},

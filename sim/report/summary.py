@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from sim.checks.judging import counts
+from sim.checks.known_contradiction import AS_WRITTEN
 from sim.record import Record, ScenarioResult
 from sim.verdict import Fidelity, Status, Subject
 
@@ -19,6 +20,7 @@ _USUAL_ENVIRONMENT = "development"
 _ONLY_KNOWN = (
     "Every scenario that ran hit a known contradiction in the document, so there is no verdict on the platform."
 )
+_ONLY_CORRECTED = "Only with sim's corrections: as it is written, the document failed."
 _ON_SERVERS = "on the servers that ran"
 
 _EXIT_MEANINGS = {
@@ -110,10 +112,11 @@ def effect_of_cause(results: Sequence[ScenarioResult]) -> str:
 
 
 def has_fidelity(result: ScenarioResult) -> bool:
-    """False for a test of sim's own machinery that ran no server of the platform, such as of its packet filter."""
+    """False for a scenario that ran no server of the platform, such as a test of policies on empty pods."""
     if result.shard_missing:
         return False
-    return result.about is not Subject.SIM_ITSELF or bool(result.needs) or result.fidelity is not Fidelity.DOCUMENTED
+    may_run_none = result.about is Subject.SIM_ITSELF or result.group == AS_WRITTEN
+    return not may_run_none or bool(result.needs) or result.fidelity is not Fidelity.DOCUMENTED
 
 
 def sentence(record: Record) -> str:
@@ -146,7 +149,8 @@ def _sentence(record: Record) -> str:
     if not record.scenarios:
         return "No scenario ran, so there is no verdict on the platform."
     if not tally.judged:
-        return _ONLY_KNOWN if tally.known else "These images cannot prove any of the scenarios."
+        only_known = _ONLY_CORRECTED if record.verdict is Status.PASS else _ONLY_KNOWN
+        return only_known if tally.known else "These images cannot prove any of the scenarios."
     scenarios = "scenario" if tally.judged == 1 else "scenarios"
     if record.verdict is Status.FAIL:
         names = _names(r for r in not_passed(record) if r.verdict is Status.FAIL)
@@ -155,10 +159,23 @@ def _sentence(record: Record) -> str:
         names = _names(r for r in not_passed(record) if r.verdict is Status.UNKNOWN)
         verb = "is" if tally.unknown == 1 else "are"
         return f"{tally.unknown} of {tally.judged} {scenarios} {verb} UNKNOWN: {names}."
-    where = "in memory, without servers, which proves nothing about the platform" if in_memory(record) else _ON_SERVERS
+    where = "with sim's corrections" if is_corrected(record) else _ON_SERVERS
+    if in_memory(record):
+        where = "in memory, without servers, which proves nothing about the platform"
     if tally.judged == 1:
         return f"The scenario passed {where}."
     return f"All {tally.judged} evaluated scenarios passed {where}."
+
+
+def is_corrected(record: Record) -> bool:
+    """Whether the run's verdict is about the document with sim's corrections, and not as it is written."""
+    return any(
+        result.corrections or (result.contradiction and result.group == AS_WRITTEN) for result in record.scenarios
+    )
+
+
+def corrections_text(result: ScenarioResult) -> str:
+    return f"with correction{'s' if len(result.corrections) > 1 else ''} {', '.join(result.corrections)}"
 
 
 def exit_meaning(record: Record) -> str:

@@ -1,4 +1,4 @@
-"""Prints a run's results on the terminal: one line per scenario, then failures in full, then the verdict.
+"""Prints a run's results on the terminal: one line per scenario, failures in full, the answers, and the verdict.
 
 Without a terminal or with ``NO_COLOR`` set, rich prints plain text. Verdicts are always words and symbols, not only
 colours. In a pipe or a CI log, a row is one whole line, with words in place of marks, and the many
@@ -16,7 +16,9 @@ from rich.console import Console
 from rich.text import Text
 
 from sim.record import Record, ScenarioResult
+from sim.report.answers import answers, answers_everything, changes
 from sim.report.key_number import key_number
+from sim.report.last_screen import STATUS_STYLES, answer_lines, change_lines, packed
 from sim.report.printable import one_line, shortened
 from sim.report.summary import (
     FIDELITY_MARKS,
@@ -24,6 +26,7 @@ from sim.report.summary import (
     by_cause,
     by_group,
     by_subject,
+    corrections_text,
     count,
     effect_of_cause,
     fidelity_word,
@@ -44,7 +47,6 @@ _SYMBOLS = {"pass": "✓", "fail": "✗", "unknown": "?", "beyond": "≈", "know
 _ASCII_SYMBOLS = {"pass": "+", "fail": "x", "unknown": "?", "beyond": "~", "known": "#"}
 _ASCII_FIDELITY_MARKS = {Fidelity.DOCUMENTED: "=", Fidelity.SAME_SOFTWARE: "~", Fidelity.STAND_IN: "o"}
 _STYLES = {"pass": "green", "fail": "bold red", "unknown": "yellow", "beyond": "cyan", "known": "magenta"}
-_STATUS_STYLES = {Status.PASS: "bold green", Status.FAIL: "bold red", Status.UNKNOWN: "bold yellow"}
 _SUBJECT_MARKS = {
     Subject.YOURS: "Y",
     Subject.DOCUMENT: "D",
@@ -65,9 +67,15 @@ _MEASURING = frozenset({"alerts", "failover", "recovery", "limits", "throughput"
 """Groups whose passes are read for their numbers, such as the RTO."""
 
 
-def print_record(console: Console, record: Record, report: Path | None = None) -> None:
-    """Prints the whole table. ``report`` is the path of the HTML report."""
-    _print_rows(console, record)
+def print_record(console: Console, record: Record, report: Path | None = None, *, announced: bool = False) -> None:
+    """Prints the results. ``report`` is the path of the HTML report.
+
+    ``announced``: each verdict was printed when it was reached, so a long run does not list them again.
+    """
+    if announced and (len(record.scenarios) > _LONG or answers_everything(record)):
+        _print_rows_not_passed(console, record)
+    else:
+        _print_rows(console, record)
     for title, apart in (
         ("Not provable on these images", not_provable(record)),
         ("Known contradictions in the document", known_contradictions(record)),
@@ -87,6 +95,7 @@ def print_record(console: Console, record: Record, report: Path | None = None) -
         if not result.cause or result is causes[result.cause][0]:  # the others would say the same
             _line(console, Text())
             _detail(console, result, result.evidence)
+    _print_summary(console, record)
     _verdict(console, record, report)
 
 
@@ -108,6 +117,13 @@ def _print_rows(console: Console, record: Record) -> None:
     _print_legend(console, record)
 
 
+def _print_rows_not_passed(console: Console, record: Record) -> None:
+    """Gives each one whole line in a log, to search for. On a terminal their details are enough."""
+    if _is_log(console):
+        for result in not_passed(record):
+            _print_whole_row(console, record, result)
+
+
 def _print_legend(console: Console, record: Record) -> None:
     marks = {
         _mark(console, record, r): fidelity_word(record, r.fidelity) if has_fidelity(r) or in_memory(record) else "none"
@@ -119,18 +135,31 @@ def _print_legend(console: Console, record: Record) -> None:
         _listed(console, "About:", subjects)
 
 
+def _print_summary(console: Console, record: Record) -> None:
+    """Prints the counts, the answers and the changes. The last two fit into 24 lines of 80 columns with the verdict."""
+    _line(console, Text())
+    _wrapped(console, Text(str(count(record)), style="dim"), indent=0)
+    if subjects := by_subject(record):
+        _listed(console, "Results about", [f"{SUBJECT_WORDS[one]}: {len(found)}" for one, found in subjects.items()])
+    lines: list[Text] = []
+    if len(record.scenarios) > _FEW and (answered := answers(record)):
+        lines += [Text(), *answer_lines(answered, console.width)]
+    if by_damage := changes(record):
+        lines += [Text(), *change_lines(by_damage, console.width, brief=record.verdict is not Status.PASS)]
+    for line in lines:
+        line.plain = _fit(console, line.plain)
+        _wrapped(console, line, indent=0)
+
+
 def _verdict(console: Console, record: Record, report: Path | None) -> None:
     """The verdict, and what to do next: the command for the first scenario that did not pass, and the report."""
     _line(console, Text())
     for cause, results in list(by_cause(record).items())[:_MOST_CAUSES]:
         said = f"Cause: {_fit(console, one_line(cause)).rstrip('.')}; {effect_of_cause(results)}."
-        _wrapped(console, Text(said, style=_STATUS_STYLES[results[0].verdict]), indent=0)
+        _wrapped(console, Text(said, style=STATUS_STYLES[results[0].verdict]), indent=0)
     label = "" if leaves_verdict_to_others(record) else f"{record.verdict}  "
-    verdict = Text(label, style=_STATUS_STYLES[record.verdict])
+    verdict = Text(label, style=STATUS_STYLES[record.verdict])
     _wrapped(console, verdict.append(_fit(console, sentence(record)), "default"), indent=0)
-    _wrapped(console, Text(str(count(record)), style="dim"), indent=0)
-    if subjects := by_subject(record):
-        _listed(console, "Results about", [f"{SUBJECT_WORDS[one]}: {len(found)}" for one, found in subjects.items()])
     if bad := [result for result in not_passed(record) if not result.shard_missing]:
         # Never wrap a command or a path: people copy them.
         console.print(Text(f"Run it again: {_fit(console, one_line(rerun_command(record, bad[0])))}"), soft_wrap=True)
@@ -156,6 +185,8 @@ def _print_row(console: Console, record: Record, result: ScenarioResult, name_co
     _wrapped(console, row, indent=0)
     if in_full:
         _wrapped(console, Text(reason), indent=2)
+        if result.corrections:
+            _wrapped(console, Text(corrections_text(result), style="dim"), indent=2)
 
 
 def _is_log(console: Console) -> bool:
@@ -194,6 +225,8 @@ def _print_whole_row(console: Console, record: Record, result: ScenarioResult) -
         notes.append(f"servers: {fidelity_word(record, result.fidelity)}")
     if result.about:
         notes.append(f"about: {SUBJECT_WORDS[result.about]}")
+    if result.corrections:
+        notes.append(corrections_text(result))
     said = "; ".join(filter(None, (number, one_line(result.reason))))
     if notes:
         said += f" [{'; '.join(notes)}]"
@@ -213,6 +246,8 @@ def _detail(console: Console, result: ScenarioResult, evidence: Iterable[str]) -
     symbol = "" if _is_log(console) else f"{_symbol(console, kind)} "
     head = Text(f"{symbol}{result.verdict} ", style=_STYLES[kind])
     head.append(f"{_fit(console, result.name)} [section {result.section}]", style="bold")
+    if result.contradiction:
+        head.append(f" {_fit(console, result.contradiction)}", style=_STYLES[kind])
     if result.stack:
         head.append(f" on stack {_fit(console, result.stack)}")
     _wrapped(console, head, indent=0)
@@ -227,13 +262,8 @@ def _detail(console: Console, result: ScenarioResult, evidence: Iterable[str]) -
 
 def _listed(console: Console, title: str, items: Sequence[str]) -> None:
     """Items with commas between them; a line ends between two items, never within one."""
-    line = title
-    for item in (*(f"{item}," for item in items[:-1]), items[-1]):
-        if len(line) + len(item) >= console.width:
-            _line(console, Text(line, style="dim"))
-            line = " "
-        line += f" {item}"
-    _line(console, Text(line, style="dim"))
+    for number, line in enumerate(packed([f"{title} {items[0]}", *items[1:]], ",", console.width - 2)):
+        _line(console, Text(f"  {line}" if number else line, style="dim"))
 
 
 def _symbol(console: Console, kind: str) -> str:

@@ -1,0 +1,147 @@
+"""What a run says on isolation, failover and throughput, and what must change in the document."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+
+from sim.checks.judging import counts, overall
+from sim.record import ContradictionRow, Record, ScenarioResult
+from sim.report.summary import duration_text, in_memory, number_text
+from sim.support.wording import counted
+from sim.topology.model import Damage
+from sim.verdict import Status
+
+DAMAGE_TITLES: Mapping[Damage, str] = {
+    "does-not-start": "Does not start",
+    "loses-data": "Loses data",
+    "exposes-data": "Exposes data",
+}
+"""Worst first."""
+
+_SHOP = "shop"
+_SERVER_NAMES = {"mysql": "MySQL", "rabbitmq": "RabbitMQ", "redis": "Redis", "object-store": "S3"}
+_Results = Sequence[ScenarioResult]
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """One group's verdict. ``figures`` complete the ``summary``."""
+
+    group: str
+    verdict: Status
+    summary: str
+    figures: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """``shown_by``: the scenario of this run that showed the damage, if one did."""
+
+    row: ContradictionRow
+    shown_by: ScenarioResult | None
+
+
+def answers(record: Record) -> tuple[Answer, ...]:
+    """Answers each of the three questions on which the run has a scenario. No figure is taken from an UNKNOWN."""
+    found = []
+    for group, describe in _QUESTIONS.items():
+        results = [result for result in record.scenarios if result.group == group]
+        if not results:
+            continue
+        evaluated = [result for result in results if counts(result, strict=record.strict)]
+        passed = sum(result.verdict is Status.PASS for result in results)
+        tally = f"{passed} of {len(results)}{' in memory' if in_memory(record) else ''}"
+        summary, figures = describe([result for result in evaluated if result.verdict is not Status.UNKNOWN])
+        verdict = overall(results, strict=record.strict)
+        found.append(Answer(group, verdict, f"{tally}. {summary}".rstrip(), tuple(figures)))
+    return tuple(found)
+
+
+def answers_everything(record: Record) -> bool:
+    return _QUESTIONS.keys() <= {result.group for result in record.scenarios}
+
+
+def changes(record: Record) -> dict[str, list[Change]]:
+    """Lists what must change, by its damage, worst first. A run of one topic lists only what its results involve."""
+    shown_by = {result.contradiction: result for result in record.scenarios}
+    involved = set(shown_by).union(*(result.corrections for result in record.scenarios))
+    is_whole = answers_everything(record)
+    rows = [row for row in record.contradictions if row.change and (is_whole or row.id in involved)]
+    found = {}
+    for damage, title in DAMAGE_TITLES.items():
+        if listed := [Change(row, shown_by.get(row.id)) for row in rows if row.damage == damage]:
+            found[title] = listed
+    return found
+
+
+def rendered_changes(by_damage: Mapping[str, Sequence[Change]]) -> str:
+    """Completes "sim render kustomize DIR …"."""
+    rows = [change.row for listed in by_damage.values() for change in listed]
+    by_hand = [row.id for row in rows if not row.rendered]
+    if not by_hand:
+        return "writes these changes."
+    if len(by_hand) == len(rows):
+        return "cannot write this: change it in your code."
+    return f"writes these changes, except {', '.join(by_hand)} (your code)."
+
+
+def _isolation(results: _Results) -> tuple[str, list[str]]:
+    """Describes the largest table of connections, since the others probe parts of it again."""
+    tables = [result.numbers for result in results if {"edges_probed", "breaches"} <= result.numbers.keys()]
+    if not tables:
+        return "", []
+    probed = max(table["edges_probed"] for table in tables)
+    breaches = max(table["breaches"] for table in tables)
+    return f"{number_text(probed)} connections probed, {number_text(breaches)} wrongly open.", []
+
+
+def _failover(results: _Results) -> tuple[str, list[str]]:
+    """Counts the lost writes, and gives the longest downtime of each server."""
+    ledgers = [result.numbers for result in results if "lost" in result.numbers]
+    lost = sum(ledger["lost"] for ledger in ledgers)
+    written = sum(ledger.get("acknowledged", ledger.get("accepted", 0)) for ledger in ledgers)
+    summary = f"{number_text(lost)} of {number_text(written)} acknowledged writes lost." if written else ""
+    longest: dict[str, ScenarioResult] = {}
+    for result in sorted((result for result in results if "rto_ms" in result.numbers), key=_downtime_s, reverse=True):
+        if name := _server_name(result):
+            longest.setdefault(name, result)
+    figures = []
+    for name, result in longest.items():
+        delay = f" + {result.probe_delay_s:g} s probe delay" if result.probe_delay_s else ""
+        figures.append(f"{name} {result.numbers['rto_ms'] / 1000:.1f} s{delay}")
+    if figures:
+        figures[0] = f"RTO: {figures[0]}"
+    return summary, figures
+
+
+def _downtime_s(result: ScenarioResult) -> float:
+    return result.numbers["rto_ms"] / 1000 + result.probe_delay_s
+
+
+def _throughput(results: _Results) -> tuple[str, list[str]]:
+    """Gives the first rate that held for each server, and for the shop before them."""
+    figures: dict[str, str] = {}
+    for result in sorted(results, key=lambda result: _server_name(result) != _SHOP):
+        numbers = result.numbers
+        name = _server_name(result)
+        if name and result.verdict is Status.PASS and {"achieved_per_s", "p99_ms"} <= numbers.keys():
+            rate = f"{name} {numbers['achieved_per_s']:.0f}/s"
+            if "checkouts_per_s" in numbers:
+                rate = f"{counted(round(numbers['checkouts_per_s']), 'checkout')}/s"
+            figures.setdefault(name, f"{rate} ({duration_text(numbers['p99_ms'] / 1000)})")
+    return "Minimum rates, with their p99:" if figures else "", list(figures.values())
+
+
+def _server_name(result: ScenarioResult) -> str:
+    """Names what the scenario measured; empty if that is several kinds of servers, or the monitoring."""
+    if "gateway" in result.needs:
+        return _SHOP
+    return _SERVER_NAMES.get(result.needs[0], "") if len(result.needs) == 1 else ""
+
+
+_QUESTIONS: Mapping[str, Callable[[_Results], tuple[str, list[str]]]] = {
+    "isolation": _isolation,
+    "failover": _failover,
+    "throughput": _throughput,
+}
