@@ -148,6 +148,8 @@ def _effect_on_users(result: ScenarioResult, seen: Sequence[Observation]) -> Ite
     if "rto_ms" in numbers:
         within = f", within {numbers['rto_resolution_ms']:.0f} ms" if "rto_resolution_ms" in numbers else ""
         yield f"Service was unavailable for {numbers['rto_ms'] / 1000:.2f} s (RTO observed{within})."
+    if result.probe_delay_s:
+        yield f"On Kubernetes, the documented readiness probe's initial delay adds about {result.probe_delay_s:g} s."
     if "held_on_ms" in numbers:
         yield (
             f"Over a connection that stayed open it was unavailable for {numbers['held_on_ms'] / 1000:.1f} s: clients"

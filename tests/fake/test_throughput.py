@@ -16,6 +16,7 @@ from scenarios.throughput.knee import Ladder, knee
 from sim.backends.memory.images import fake_images
 from sim.backends.memory.platform import FakePlatform
 from sim.checks.judging import judge
+from sim.checks.operations import ORDER_COUNT
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
 from sim.verdict import Status
@@ -148,3 +149,15 @@ def test_the_load_lasts_until_all_replicas_are_ready(monkeypatch, longest_s, ver
     monkeypatch.setattr(autoscaling_live, "LONGEST_LOAD_S", longest_s)
     result = FakePlatformRun(autoscaling_live.AUTOSCALING_LIVE).execute()
     assert result.verdict is verdict, (result.reason, result.evidence)
+
+
+@pytest.mark.parametrize("name", ["throughput/checkouts"])
+def test_checkouts_pass_only_with_their_orders(name: str, runs: _Runs) -> None:
+    run = runs.of(name)
+    (count,) = (seen for seen in run.observations if seen.op == ORDER_COUNT)
+    others = [seen for seen in run.observations if seen is not count]
+    assert run.judged(others).verdict is Status.UNKNOWN
+    assert run.judged([*others, count]).verdict is Status.PASS
+    one_less = run.judged([*others, replace(count, detail={"value": count.detail["value"] - 1})])
+    assert one_less.verdict is Status.FAIL
+    assert "left no order" in one_less.reason

@@ -72,6 +72,7 @@ SABOTAGES: Mapping[str, Sabotage] = {
     "throughput/object-store": _discards_objects,
     "throughput/redis": _read_only,
     "throughput/requests": _very_slow_products,
+    "throughput/checkouts": _very_slow_products,
     "throughput/gateway": _slow_products,
     "throughput/knee": _slow_products,
     "throughput/broker-loss": _one_node_stops_the_cluster,

@@ -86,11 +86,12 @@ def _declare_settings(draft: Draft, declare: Differences) -> None:
     shape = draft.topology.database_server
     _, dropped = documented_flags(image, shape.args)
     for flag in dropped:
-        declare.correction("C2", f"{flag} is not passed", f"{image.software} {image.version} does not know it", flag)
+        reason = f"{image.software} {image.version} does not know it"
+        declare.correction("C2", f"{flag} is not passed", reason, "default_authentication_plugin")
     for flag in shape.args:
         if flag not in arguments_in(draft.topology, draft.environment_name):
             reason = "point-in-time recovery needs the binary log"
-            declare.correction("C6", f"{flag} is not passed", reason, flag, "log_bin*", "log_*_updates")
+            declare.correction("C6", f"{flag} is not passed", reason, "*log_bin*", "log_*_updates")
     declare.departure(
         f"sim's settings {' '.join(RIG_FLAGS)}",
         "they keep eleven servers small; durability stays at its safe defaults",
@@ -137,12 +138,12 @@ def _declare_accounts(declare: Differences) -> None:
     declare.departure(
         "root can log in from localhost only",
         "the documented image also creates a root account for every host, unless MYSQL_ROOT_HOST is set",
-        "account root@%",
+        "account root@%=absent",
     )
     declare.departure(
         f"an account {EXPORTER_USER} that reads statistics, and no data",
         "the document has a MySQL exporter, but no account for it",
-        f"account {EXPORTER_USER}@%",
+        f"account {EXPORTER_USER}@%=*GRANT PROCESS, REPLICATION CLIENT ON [*].[*] TO ?{EXPORTER_USER}?@?%?",
     )
 
 

@@ -18,7 +18,7 @@ def declare_differences(draft: Draft, *, administrator: str, probe_user: str) ->
     declare.departure(
         f"the virtual host {broker.vhost}, an administrator, and for each service a user limited to its queues",
         "the document names no account; the operator creates one administrator, whom all services would share",
-        *(f"vhost {broker.vhost}", "vhost /", "user guest", "loopback_users*", f"user {administrator}"),
+        *(f"vhost {broker.vhost}", "vhost /=absent", "user guest=absent", "loopback_users*", f"user {administrator}"),
         *(f"user {user.name}" for user in broker_users(draft.topology)),
     )
     declare.departure(
