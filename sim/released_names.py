@@ -82,7 +82,12 @@ _RENAMED = {
         "removed": "deletion_script",
     },
     "sim.actions.faults.partition": {"Ways": "BlockedPeers", "cut": "drop_packets", "severed": "blocked_peers"},
-    "sim.actions.faults.table": {"Ask": "FaultRequest", "Kind": "FaultKind", "made": "make_fault"},
+    "sim.actions.faults.table": {
+        "Ask": "FaultRequest",
+        "Kind": "FaultKind",
+        "made": "make_fault",
+        "servers": "fault_targets",
+    },
     "sim.actions.faults.together": {
         "AllInForce": "CombinedFaultHandle",
         "Timed": "ScheduledFault",

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 import functools
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -20,9 +19,10 @@ from sim.servers.planning.pods import COMPONENTS, build_plan, server_kinds
 from sim.servers.service.plan import given_images
 from sim.topology.load import parse_topology, self_contained, topology_remarks, topology_text
 from sim.topology.model import EnvironmentName, Topology
-from sim.topology.names import chosen_environment, deployment_names
+from sim.topology.names import chosen_environment
 from sim.topology.plan.backing import one_node_departure, with_one_broker_node
 from sim.topology.plan.model import Departure, Plan, ServerKind
+from sim.topology.plan.resolver import by_deployment
 from sim.topology.policy.objects import NetworkPolicy
 from sim.topology.programs import programs
 from sim.topology.resolved_image import ResolvedImage
@@ -187,14 +187,7 @@ def check_names(document: TopologyFile, options: StackOptions, *, fake: bool = F
     Returns the plan, from which everything else is read until the stack starts: without images, or with those of a
     ``fake`` stack.
     """
-    deployments = deployment_names(document.topology)
-    for name in options.images:
-        if name not in deployments:
-            near = [d for d in deployments if name and name in d] or difflib.get_close_matches(name, deployments, n=3)
-            raise BadInput(
-                f"No service is called {name!r}.",
-                next_step=f"did you mean {', '.join(near)}?" if near else f"one of {', '.join(deployments)}",
-            )
+    by_deployment(options.images, document.topology)
     plan = planner(document, options, fake_images(document.topology) if fake else {})(_ANY_SUBNET)
     for name in sorted(options.images.keys() - {server.app for server in plan.servers}):
         raise BadInput(f"An image for {name} would change nothing: this stack does not run it.", next_step="omit it")

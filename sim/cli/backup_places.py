@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from sim.servers.dump_protocol import DumpClient
     from sim.topology.cluster import Backups
     from sim.topology.model import Topology
+    from sim.topology.plan.model import Plan, ServerSpec
 
 _KEY_FILE = "backup.key"
 
@@ -78,36 +80,45 @@ def documented_backups(stack: LiveStack) -> Backups | None:
 
 
 def databases(stack: LiveStack, names: Iterable[str] = ()) -> dict[str, DumpClient]:
-    """Server name → dump client. ``names`` are of servers, services or schemas; without any, all databases.
-
-    The MySQL cluster counts as one server. Where the services use it, the single servers hold none of their data.
-    """
+    """Server name → dump client, for the databases that ``names`` stand for; without any, for all."""
     from sim.backends.containers.log_reader import log_reader  # noqa: PLC0415
     from sim.backends.containers.pod_containers import PodContainers  # noqa: PLC0415
     from sim.backends.containers.stack import pod_settings  # noqa: PLC0415
-    from sim.servers.mysql_cluster import plan  # noqa: PLC0415
 
-    on_cluster = plan.APP in _topology(stack).environments[stack.plan.environment].clusters
-    singles = () if on_cluster else stack.plan.of_kind("mysql")
-    called = {name: s.name for s in singles for name in (s.name, s.facts["service"], s.facts["schema"])}
-    offered = [s.facts["service"] for s in singles]
-    if stack.plan.of_kind(plan.ROUTER_KIND):
-        called[plan.APP] = plan.APP
-        offered.append(plan.APP)
-    if not called:
-        raise BadInput(f"Stack {stack.id} has no database.", next_step="sim status")
-    wanted = tuple(names) or tuple(called.values())
-    if unknown := [name for name in wanted if name not in called]:
-        raise BadInput(
-            f"Stack {stack.id} has no database {unknown[0]!r}.",
-            evidence=f"its services share {plan.APP}, which is backed up and restored as a whole" if on_cluster else "",
-            next_step=f"one of {', '.join(offered)}",
-        )
-    found = {name: stack.servers.dump_client(name) for name in dict.fromkeys(called[name] for name in wanted)}
+    chosen = database_names(tuple(names), stack.id, stack.plan, _topology(stack))
+    found = {name: stack.servers.dump_client(name) for name in chosen}
     stack_labels = PodContainers(stack.engine.client, pod_settings(stack.saved)).stack_labels()
     for client in found.values():
         client.log_reader = partial(log_reader, stack.engine.client, stack_labels, say)
     return dict(found)
+
+
+def database_names(names: Sequence[str], stack_id: str, plan: Plan, topology: Topology) -> tuple[str, ...]:
+    """The database servers that ``names`` stand for, each once; without any, all.
+
+    The MySQL cluster counts as one server. Where the services use it, the single servers hold none of their data.
+    """
+    from sim.servers.mysql_cluster.plan import APP, ROUTER_KIND  # noqa: PLC0415
+    from sim.topology.plan.resolver import databases_called, nearest  # noqa: PLC0415
+
+    on_cluster = APP in topology.environments[plan.environment].clusters
+    servers = [] if on_cluster else list(plan.of_kind("mysql"))
+    # It has no other name: restoring one of its nodes or schemas would replace the data of all.
+    servers += [replace(router, name=APP, kind=APP, facts={}) for router in plan.of_kind(ROUTER_KIND)[:1]]
+    if not servers:
+        raise BadInput(f"Stack {stack_id} has no database.", next_step="sim status")
+    chosen: list[ServerSpec] = []
+    for name in names:
+        matched = databases_called(name, servers, plan, topology)
+        if not matched:
+            offered = [server.facts.get("service", server.name) for server in servers]
+            raise BadInput(
+                f"Stack {stack_id} has no database {name!r}.",
+                evidence=f"its services share {APP}, which is backed up and restored as a whole" if on_cluster else "",
+                next_step=nearest(name, offered, (server.name for server in servers)),
+            )
+        chosen += matched
+    return tuple(dict.fromkeys(server.name for server in chosen or servers))
 
 
 def _topology(stack: LiveStack) -> Topology:

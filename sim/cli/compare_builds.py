@@ -24,6 +24,7 @@ from sim.scenarios import SCENARIOS, requests_of
 from sim.servers.service.environment import AUTH
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
+from sim.topology.plan.resolver import by_deployment
 
 FOLDER = "compare"
 """The folder for comparisons within ``--report``, separate from runs."""
@@ -76,9 +77,9 @@ def try_builds(before: str, after: str, trial: BuildComparison) -> tuple[Build, 
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
 
-    given = (parse_build(before), parse_build(after))
-    deployments = frozenset({*given[0], *given[1]})
     document = read_topology_file(trial.wanted.topology_path)
+    given = [by_deployment(parse_build(build), document.topology) for build in (before, after)]
+    deployments = frozenset({*given[0], *given[1]})
     chosen = _scenarios(trial.scenarios, deployments)
     wanted = [
         replace(_stack(trial.wanted, document.topology, chosen, deployments, small=not trial.scenarios), images=images)

@@ -48,11 +48,12 @@ def dev(
     from sim.backends.containers.local_program import LocalProgram  # noqa: PLC0415
     from sim.backends.containers.local_service import in_place_of  # noqa: PLC0415
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
-    from sim.servers.planning.connections import pods_called, service_variables  # noqa: PLC0415 - drivers only when needed
+    from sim.servers.planning.connections import service_variables  # noqa: PLC0415 - drivers only when needed
+    from sim.topology.plan.resolver import pods_called, server_called  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     pods = pods_called([service], found.plan)
-    if pods[0].kind != "service":
+    if server_called(service, found.plan).kind != "service":
         raise BadInput(f"{pods[0].name} is not a service.", next_step="sim dev orders --command …")
     if "http" not in {one.name for one in pods[0].ports}:
         raise BadInput(

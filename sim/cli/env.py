@@ -57,11 +57,11 @@ def env(*, name: str | None, stack: str | None, output_format: str) -> None:
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.inventory import published_ports, resolve_stack_id  # noqa: PLC0415
     from sim.servers.planning.connections import (  # noqa: PLC0415 - drivers are imported only when needed
-        server_called,
         server_variables,
         service_variables,
         stack_variables,
     )
+    from sim.topology.plan.resolver import server_called  # noqa: PLC0415
 
     client = connect()
     found = state.load(resolve_stack_id(stack))

@@ -5,12 +5,13 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from sim.actions.faults.by_hand import context_on
-from sim.actions.faults.table import FAULTS, FaultRequest, kind_of, make_fault
+from sim.actions.faults.table import FAULTS, FaultRequest, kind_of, make_fault, servers_hit
 from sim.checks.operations import FAULT
 from sim.cli import options
 from sim.cli.spinner import say
@@ -140,7 +141,7 @@ def inject(
     one_way: bool,
     **measures: float | None,
 ) -> None:
-    """Inject a fault, and print its observed effect. A TARGET is a server, an application or a zone."""
+    """Inject a fault, and print its observed effect. A TARGET is a pod, application, service, kind or zone."""
     from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
@@ -201,7 +202,7 @@ def _ready(stack: LiveStack) -> Callable[[str], bool]:
 @click.option("--all", "everything", is_flag=True, help="Every active fault of the stack.")
 @options.stack_option
 def heal(*, targets: tuple[str, ...], everything: bool, stack: str | None) -> None:
-    """Heal active faults, and wait until the servers are ready."""
+    """Heal the active faults of the TARGETs, named as for inject, and wait until the servers are ready."""
     from sim.backends.containers import active_faults, state  # noqa: PLC0415
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
@@ -210,14 +211,20 @@ def heal(*, targets: tuple[str, ...], everything: bool, stack: str | None) -> No
     if bool(targets) == everything:
         raise BadInput("Which faults?", next_step="sim fault heal TARGET, or --all; sim fault list shows them")
     found = open_stack(connect(), resolve_stack_id(stack))
+    topology = parse_topology(found.saved.topology, f"the topology of stack {found.id}")
+    # A scenario's fault may have a target that the plan lacks, such as an added replica.
+    listed = set(chain.from_iterable(active.targets for active in active_faults.load(found.id)))
+    servers = servers_hit([name for name in targets if name not in listed], found.plan, topology) | set(targets)
     with state.ownership(found.id):
         healed = active_faults.heal(
             found.id,
             found.engine,
-            lambda one: everything or bool(set(one.targets) & set(targets)),
+            lambda active: everything or not servers.isdisjoint(active.targets),
             found.wait_ready,
         )
-    for one in healed:
-        click.echo(f"healed: {one.fault} of {', '.join(one.targets)}")
+    for active in healed:
+        click.echo(f"healed: {active.fault} of {', '.join(active.targets)}")
     if not healed:
         click.echo("nothing to heal")
+    for active in active_faults.load(found.id):
+        say(f"still active: {_described(active)}")

@@ -95,7 +95,7 @@ def _age_s(text: str) -> float:
 
 def _chosen(names: Sequence[str], plan: Plan, *, shop_only: bool) -> tuple[str, ...]:
     """All pods that the names match. Without a name every server; for a trace, those that requests pass."""
-    from sim.servers.planning.connections import pods_called  # noqa: PLC0415
+    from sim.topology.plan.resolver import pods_called  # noqa: PLC0415
 
     if names:
         return tuple(server.name for server in pods_called(names, plan))

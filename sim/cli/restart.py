@@ -27,7 +27,7 @@ def restart(*, names: tuple[str, ...], stack: str | None) -> None:
     from sim.backends.containers.restarting import restart as restart_server  # noqa: PLC0415
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.servers.kinds import KINDS  # noqa: PLC0415
-    from sim.servers.planning.connections import pods_called  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.topology.plan.resolver import pods_called  # noqa: PLC0415 - drivers are imported only when needed
 
     found = open_stack(connect(), resolve_stack_id(stack))
     servers = pods_called(names, found.plan)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -11,7 +11,7 @@ from rich.console import Console
 
 from sim.backends.kubernetes.shared.backend import NamedContext
 from sim.backends.kubernetes.shared.limits import Limits
-from sim.backends.preparing import StackOptions
+from sim.backends.preparing import StackOptions, read_topology_file
 from sim.backends.table import runtimes
 from sim.checks.judging import exit_code
 from sim.cli import context_options, options
@@ -31,6 +31,7 @@ from sim.run.sharding import ShardChoice
 from sim.scenario import Scenario
 from sim.scenarios import coverage
 from sim.topology.model import EnvironmentName, Topology
+from sim.topology.plan.resolver import by_deployment
 
 _OPTION_NAMES = {
     "topology_path": "--topology",
@@ -178,7 +179,7 @@ def run(
             options.split_names(*only),
             environment_limits=limits == "environment",
             enforce_limits=limits != "none",
-            images=options.named_images(images),
+            images=_images(images, topology_path),
             enforce_policies=not no_policies,
             policies=given_policies(policies, say, none=no_policies),
         ),
@@ -257,3 +258,8 @@ def _reject_unused_options(context: click.Context, *, reuse: bool, fake: bool, c
             why = "the project that is up decides it" if compose else "the stack that is up decides it"
             why = _IN_MEMORY[name] if fake else why
             raise BadInput(f"{option} would change nothing here: {why}.", next_step=f"omit {option}")
+
+
+def _images(given: Sequence[str], topology_path: Path | None) -> Mapping[str, str]:
+    """Deployment → image, from ``--image``."""
+    return by_deployment(options.named_images(given), read_topology_file(topology_path).topology) if given else {}

@@ -52,7 +52,7 @@ def shell(
     from sim.backends.containers.labels import container_name  # noqa: PLC0415
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.backends.containers.terminal import attach_terminal  # noqa: PLC0415
-    from sim.servers.planning.connections import server_called  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.topology.plan.resolver import server_called  # noqa: PLC0415 - drivers are imported only when needed
 
     client = connect()
     found = open_stack(client, resolve_stack_id(stack))

@@ -19,13 +19,13 @@ from sim.cli.welcome import welcome
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.run.policy_options import check_policies, given_policies
 from sim.servers.kinds import KINDS
-from sim.servers.planning.connections import server_called
 from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
 from sim.support.project import Project, find_project
 from sim.support.waiting import poll
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import Plan
+from sim.topology.plan.resolver import by_deployment, server_called
 
 if TYPE_CHECKING:
     import docker
@@ -103,7 +103,7 @@ def up(
         environment_limits=limits == "environment",
         enforce_limits=limits != "none",
         name=name,
-        images=options.named_images(images),
+        images=by_deployment(options.named_images(images), document.topology),
         enforce_policies=not no_policies,
         policies=given_policies(policies, say, none=no_policies),
         audit_policies=audit,

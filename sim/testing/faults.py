@@ -45,7 +45,7 @@ class ActiveFault:
 
 
 class Faults:
-    """Injects faults into one stack. Targets are servers, all pods of an application, or a kind (``rabbitmq``)."""
+    """Injects faults into one stack. Targets are pods, applications, services or kinds (``rabbitmq``)."""
 
     def __init__(self, stack: LiveStack, topology: Topology) -> None:
         self._stack = stack
@@ -74,14 +74,17 @@ class Faults:
         from sim.actions.faults.table import FaultRequest, kind_of, make_fault
         from sim.checks.operations import FAULT
         from sim.clock import SystemClock
+        from sim.topology.plan.resolver import fault_targets
 
         if not kind_of(name).stays:
             raise BadInput(f"{name} heals by itself.", next_step="one that stays active, such as kill or pause")
         if not targets:
             known = ", ".join(server.name for server in self._stack.plan.servers)
             raise BadInput(f"{name} of which server?", next_step=f"one of {known}")
-        request = FaultRequest(name, self._servers(targets), self._servers(against), options)
-        fault = make_fault(request, self._stack.plan, self._topology, self._ready)
+        plan = self._stack.plan
+        servers = targets if kind_of(name).of_zone else fault_targets(targets, plan, kind_first=True)
+        request = FaultRequest(name, servers, fault_targets(against, plan, kind_first=True), options)
+        fault = make_fault(request, plan, self._topology, self._ready)
         context = context_on(self._stack, self._topology, SystemClock())
         handle = fault.inject(context)
         if not handle.__enter__():
@@ -98,15 +101,6 @@ class Faults:
         """End every fault that is still active, the latest first."""
         while self._active:
             self._active.pop().heal()
-
-    def _servers(self, names: tuple[str, ...]) -> tuple[str, ...]:
-        """Kinds replaced by their servers; other names are checked where the fault is made."""
-        kinds = {server.kind for server in self._stack.plan.servers}
-        return tuple(
-            found
-            for name in names
-            for found in ([s.name for s in self._stack.plan.servers if s.kind == name] if name in kinds else [name])
-        )
 
     def _ready(self, server: str) -> bool:
         return self._stack.probe(self._stack.plan.server(server))() is None

@@ -98,7 +98,8 @@ class Platform:
 
     def service(self, name: str) -> Service:
         """By its key (``orders``) or its deployment's name. Raises BadInput when this stack lacks what it uses."""
-        from sim.servers.planning.connections import server_called, service_variables
+        from sim.servers.planning.connections import service_variables
+        from sim.topology.plan.resolver import server_called
         from sim.topology.programs import programs
 
         spec = server_called(name, self._whole_plan)

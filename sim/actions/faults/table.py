@@ -28,6 +28,7 @@ from sim.errors import BadInput
 from sim.topology.cluster import DisruptionBudget
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan
+from sim.topology.plan.resolver import fault_targets
 from sim.topology.plan.zones import zones
 
 Ready = Callable[[str], bool]
@@ -155,8 +156,8 @@ def make_fault(ask: FaultRequest, plan: Plan, topology: Topology, ready: Ready) 
         raise BadInput(f"--against would change nothing about {ask.fault}.", next_step="omit --against")
     chosen = FaultRequest(
         ask.fault,
-        _zone(ask, plan, topology) if kind.of_zone else servers(ask.targets, plan),
-        servers(ask.against, plan),
+        _zone(ask, plan, topology) if kind.of_zone else fault_targets(ask.targets, plan),
+        fault_targets(ask.against, plan),
         {**kind.options, **ask.options},
     )
     if both := set(chosen.targets) & set(chosen.against):
@@ -172,26 +173,24 @@ def kind_of(name: str) -> FaultKind:
     return FAULTS[name]
 
 
-def servers(names: Sequence[str], plan: Plan) -> tuple[str, ...]:
-    """Server names, with applications expanded to all their pods. Raises BadInput that suggests similar names."""
-    found: dict[str, None] = {}
+def servers_hit(names: Sequence[str], plan: Plan, topology: Topology) -> frozenset[str]:
+    """The servers that any fault with these targets may hit, in a zone or by name. Raises BadInput for other names."""
+    by_zone = zones(plan, topology.spread)
+    found: set[str] = set()
     for name in names:
-        pods = [s.name for s in plan.servers if name in {s.name, s.app}]
-        if not pods:
-            known = sorted({n for s in plan.servers for n in (s.name, s.app)})
-            near = difflib.get_close_matches(name, known, n=3) or known
-            raise BadInput(f"No server is called {name!r} in this stack.", next_step=f"one of {', '.join(near)}")
-        found |= dict.fromkeys(pods)
-    return tuple(found)
+        zone = name.strip().lower()
+        found.update(by_zone[zone] if zone in by_zone else fault_targets([name], plan))
+    return frozenset(found)
 
 
 def _zone(ask: FaultRequest, plan: Plan, topology: Topology) -> tuple[str, ...]:
     found = zones(plan, topology.spread)
-    if len(ask.targets) != 1 or ask.targets[0] not in found:
+    named = tuple(name.strip().lower() for name in ask.targets)
+    if len(named) != 1 or named[0] not in found:
         raise BadInput(f"{ask.fault} takes one zone.", next_step=f"one of {', '.join(found)}")
-    if not found[ask.targets[0]]:
-        raise BadInput(f"No pod of this stack is in {ask.targets[0]}.", next_step="another zone")
-    return ask.targets
+    if not found[named[0]]:
+        raise BadInput(f"No pod of this stack is in {named[0]}.", next_step="another zone")
+    return named
 
 
 def _spelt(option: str) -> str:

@@ -5,6 +5,7 @@ Imports no driver and nothing that starts pods, so that ``sim ls`` and ``sim env
 
 from __future__ import annotations
 
+import difflib
 import shlex
 from typing import TYPE_CHECKING
 
@@ -37,6 +38,8 @@ def resolve_stack_id(stack: str | None) -> str:
     if stack:
         if stack not in known:
             start = f"sim up --stack {shlex.quote(stack)}" if named else "sim up"
+            if named and (near := difflib.get_close_matches(stack, known, n=1)):
+                start = f"did you mean {near[0]}? For a new one: {start}"
             raise BadInput(f"No stack {stack!r}.", evidence=f"known: {', '.join(known) or 'none'}", next_step=start)
         return stack
     if not known:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from sim.actions.faults.table import kind_of
 from sim.errors import BadInput
 from sim.topology.plan.model import Plan
+from sim.topology.plan.resolver import pods_called
 from sim.topology.plan.zones import ZONES
 
 _PATTERN = re.compile(r"[a-z*][a-z0-9/*-]*")
@@ -18,8 +19,8 @@ _LASTS = "30s"
 def _target(plan: Plan, sent: Mapping[str, str], others: Sequence[str] = ()) -> str:
     """Raises BadInput for a name that this stack does not have: it must not be taken for an option."""
     name = sent.get("target", "")
-    if name not in {server.name for server in plan.servers} | set(others):
-        raise BadInput(f"This stack has no {name!r}.", next_step="reload the page")
+    if name not in others:
+        pods_called([name], plan)
     return name
 
 

@@ -9,12 +9,12 @@ from typing import Any
 
 from sim.backends.containers.log_streams import LogLine, merge_logs, now_s
 from sim.backends.containers.stack import LiveStack
-from sim.errors import BadInput
 from sim.report.failed_requests import readable, traced_view
 from sim.report.printable import printable
 from sim.servers.kinds import TRACED_KINDS, trace_stores
 from sim.servers.log_protocol import LEVELS, at_least, level_of, trace_of
 from sim.servers.trace_protocol import TraceServer
+from sim.topology.plan.resolver import pods_called
 
 _SHOWN_LINES = 200
 _SEARCHED_LINES = 20_000
@@ -41,13 +41,8 @@ def trace_store(stack: LiveStack) -> TraceServer | None:
 def log_view(stack: LiveStack, chosen: Mapping[str, str]) -> Mapping[str, Any]:
     """``chosen`` may have ``server``, ``trace``, ``level`` and ``text``. A trace is shown above its lines."""
     server, trace_id, level, text = (chosen.get(name, "") for name in ("server", "trace", "level", "text"))
-    servers = [
-        one.name
-        for one in stack.plan.servers
-        if server in {"", one.name} and (not trace_id or one.kind in TRACED_KINDS)
-    ]
-    if server and not servers:
-        raise BadInput(f"This stack has no {server!r}.", next_step="reload the page")
+    pods = pods_called([server], stack.plan) if server else stack.plan.servers
+    servers = [pod.name for pod in pods if not trace_id or pod.kind in TRACED_KINDS]
     store = trace_store(stack) if trace_id else None
     trace = store.trace(trace_id) if store else None
     filtered = bool(trace_id or level or text)

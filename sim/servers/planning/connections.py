@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import difflib
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from urllib.parse import quote, urlsplit
 
-from sim.errors import BadInput
 from sim.servers.kinds import KINDS, trace_stores
 from sim.servers.service.environment import expanded
 from sim.topology.plan.model import LOOPBACK, PLACEHOLDER, Plan, ServerSpec
@@ -111,37 +109,6 @@ def stack_variables(plan: Plan, published: PublishedPort, secrets: Mapping[str, 
             found["ADMIN_EMAIL"] = server.facts["admin_email"]
             found["ADMIN_PASSWORD"] = secrets[server.facts["admin_password_secret"]]
     return found
-
-
-def server_called(name: str, plan: Plan) -> ServerSpec:
-    """Find a server by its own name, its Kubernetes Service's name or the service's short name; the first of replicas.
-
-    The kind is accepted where the plan has one application of that kind: ``gateway``, ``rabbitmq``. Raises BadInput
-    when none matches.
-    """
-    wanted = name.strip().lower()
-    for server in plan.servers:
-        if wanted in {server.name, server.app, server.facts.get("service") if server.kind == "service" else ""}:
-            return server
-    of_kind = [server for server in plan.servers if server.kind == wanted]
-    if len({server.app for server in of_kind}) == 1:
-        return of_kind[0]
-    known = sorted({server.app for server in plan.servers})
-    near = [app for app in known if wanted and wanted in app] or difflib.get_close_matches(wanted, known, n=3)
-    raise BadInput(
-        f"No server is called {name!r} in this stack.",
-        next_step=f"did you mean {', '.join(near)}?" if near else f"one of {', '.join(known)}",
-    )
-
-
-def pods_called(names: Iterable[str], plan: Plan) -> tuple[ServerSpec, ...]:
-    """All pods that the names match, each once. An application's name matches all its replicas."""
-    found: dict[str, ServerSpec] = {}
-    for name in names:
-        called = server_called(name, plan)
-        pods = [called] if name == called.name else [server for server in plan.servers if server.app == called.app]
-        found |= {server.name: server for server in pods}
-    return tuple(found.values())
 
 
 def with_secrets(text: str, secrets: Mapping[str, str]) -> str:

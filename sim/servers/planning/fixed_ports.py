@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from sim.errors import BadInput
-from sim.servers.planning.connections import server_called
 from sim.topology.plan.model import Plan, PortSpec, ServerSpec
+from sim.topology.plan.resolver import server_called
 
 _EXAMPLE = "--port gateway=8080, or --port rabbitmq:management=15672"
 _LAST_PORT = 65_535

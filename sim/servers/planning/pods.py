@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
@@ -12,11 +11,12 @@ from sim.servers.object_store.plan import metrics_endpoint
 from sim.servers.planning.differences import stack_differences
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.access import COORDINATOR, has_coordinator
-from sim.topology.plan.backing import backing_servers, deployment, replaces_coordinator, services_named
+from sim.topology.plan.backing import backing_servers, replaces_coordinator, services_named
 from sim.topology.plan.draft import Draft
 from sim.topology.plan.model import PLACEHOLDER, Plan, ServerKind, ServerSpec
 from sim.topology.plan.order import start_order, with_dependencies
 from sim.topology.plan.policies import documented_policies
+from sim.topology.plan.resolver import deployment_or_none, servers_to_start
 from sim.topology.programs import host_names
 from sim.topology.resolved_image import ResolvedImage
 
@@ -130,28 +130,18 @@ def _default_servers(servers: Sequence[ServerSpec]) -> frozenset[str]:
 def _without(topology: Topology, services: Sequence[ServerSpec], names: Sequence[str]) -> tuple[str, ...]:
     """``names`` without the services' own pods."""
     apps = {service.app for service in services}
-    return tuple(name for name in names if deployment(topology, name) not in apps)
+    return tuple(name for name in names if deployment_or_none(name, topology) not in apps)
 
 
 def _needed_by(topology: Topology, servers: Sequence[ServerSpec], given: str) -> tuple[str, ...]:
-    """Resolve a server's, app's or kind's name, or a service's key, to server names.
+    """The names of the servers that ``given`` stands for, and of those that they cannot run without.
 
     A service also needs the service that declares its queues, and a cluster's node needs the other nodes.
     """
-    wanted = topology.services[given].name if given in topology.services else given
-    found = [server for server in servers if wanted in {server.name, server.app, server.kind}]
-    if not found:
-        raise _unknown(topology, servers, given)
+    found = list(servers_to_start(given, servers))
     if any(server.kind == "service" and server.keeps_contract for server in found) and has_coordinator(topology):
         found += [server for server in servers if server.app == topology.services[COORDINATOR].name]
     # A single node would wait for the others until it times out.
     clustered = {server.kind for server in found if KINDS[server.kind].cluster_name}
     found += [server for server in servers if server.kind in clustered]
     return tuple(server.name for server in found)
-
-
-def _unknown(topology: Topology, servers: Sequence[ServerSpec], given: str) -> BadInput:
-    known = sorted({*topology.services, *(n for s in servers for n in (s.name, s.app, s.kind))})
-    near = difflib.get_close_matches(given, known, n=3)
-    hint = f"did you mean {', '.join(near)}?" if near else f"known: {', '.join(known)}"
-    return BadInput(f"No service or server is called {given!r}.", next_step=hint)

@@ -8,20 +8,15 @@ from sim.topology.model import Topology
 from sim.topology.plan.access import COORDINATOR, has_coordinator
 from sim.topology.plan.model import Departure, ServerSpec
 from sim.topology.plan.order import with_dependencies
+from sim.topology.plan.resolver import deployment_or_none
 
 _PROGRAMS = frozenset({"service", "gateway"})
 
 
 def services_named(topology: Topology, servers: Sequence[ServerSpec], names: Sequence[str]) -> tuple[ServerSpec, ...]:
     """Pods of the services among ``names`` (the gateway is one), each given by its key or its deployment's name."""
-    deployments = {deployment(topology, name) for name in names}
+    deployments = {deployment_or_none(name, topology) for name in names}
     return tuple(server for server in servers if server.kind in _PROGRAMS and server.app in deployments)
-
-
-def deployment(topology: Topology, name: str) -> str:
-    """The Deployment's name for a service's key; any other name is returned unchanged."""
-    keys = {"gateway": topology.gateway.name, **{key: service.name for key, service in topology.services.items()}}
-    return keys.get(name, name)
 
 
 def backing_servers(servers: Sequence[ServerSpec], services: Sequence[ServerSpec]) -> frozenset[str]:
@@ -33,7 +28,8 @@ def backing_servers(servers: Sequence[ServerSpec], services: Sequence[ServerSpec
 
 def replaces_coordinator(topology: Topology, names: Sequence[str]) -> bool:
     """True when the user's own program is the one that declares every service's queues."""
-    return has_coordinator(topology) and bool({COORDINATOR, topology.services[COORDINATOR].name} & set(names))
+    deployments = {deployment_or_none(name, topology) for name in names}
+    return has_coordinator(topology) and topology.services[COORDINATOR].name in deployments
 
 
 def with_one_broker_node(topology: Topology) -> Topology:

@@ -119,7 +119,7 @@ def test_the_command_to_run_it_again_fails_again(sim: Program, tmp_path: Path) -
     assert first.returncode == sim(*shlex.split(command)).returncode == 1
 
 
-@pytest.mark.parametrize("typed", ["auth-servce", "auth"])
+@pytest.mark.parametrize("typed", ["auth-servce", "aut"])
 def test_image_for_an_unknown_service_suggests_the_correct_name(sim: Program, typed: str) -> None:
     done = sim("up", "--image", f"{typed}=registry.local/auth:1")
     assert done.returncode == 2

@@ -124,7 +124,7 @@ def test_restart_button_runs_sim_restart_and_refuses_unknown_servers(site: _Site
     assert site.post("restart", target="redis").status_code == 204
     assert site.commands.started[-1] == ("restart", "redis")
     refused = site.post("restart", target="--help")
-    assert (refused.status_code, "This stack has no '--help'" in refused.text) == (400, True)
+    assert (refused.status_code, "No server is called '--help'" in refused.text) == (400, True)
 
 
 @pytest.mark.parametrize(

@@ -17,6 +17,7 @@ from sim.manifests.render.documented import documented_images
 from sim.servers.kinds import KINDS
 from sim.servers.planning.pods import COMPONENTS
 from sim.topology.plan.model import Departure, Plan, ServerKind
+from sim.topology.plan.resolver import servers_to_start
 
 if TYPE_CHECKING:
     import docker
@@ -49,9 +50,10 @@ def checked_plan(document: TopologyFile, options: StackOptions) -> Plan:
             f"The environment {planned.environment} uses {', '.join(clusters)}, for which no manifests are rendered.",
             next_step="another --env, or omit --on kubernetes",
         )
-    for server in planned.servers:
-        if server.kind not in KINDS_ON_A_CLUSTER and {server.name, server.app, server.kind} & set(options.only):
-            raise BadInput(f"The rendered overlay has no {server.app}.", next_step="omit --on kubernetes")
+    for name in options.only:
+        for server in servers_to_start(name, planned.servers):
+            if server.kind not in KINDS_ON_A_CLUSTER:
+                raise BadInput(f"The rendered overlay has no {server.app}.", next_step="omit --on kubernetes")
     return _on_a_cluster(planned)
 
 

@@ -5,12 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from urllib.parse import unquote, urlsplit
 
-import pytest
-
 from sim.backends.containers.secrets import generate
-from sim.errors import BadInput
-from sim.servers.planning.connections import server_called, server_variables, service_variables, stack_variables
+from sim.servers.planning.connections import server_variables, service_variables, stack_variables
 from sim.topology.plan.model import Plan
+from sim.topology.plan.resolver import server_called
 from tests.unit.samples.plan_sample import plan
 
 
@@ -79,12 +77,3 @@ def test_stack_variables_have_the_gateway_its_admin_password_and_each_database()
     assert found["ADMIN_PASSWORD"] == secrets["AUTH_SERVICE_ADMIN_PASSWORD"]
     databases = {name for name in found if name.endswith("_DB_URL")}
     assert len(databases) == len(full_plan.of_kind("mysql"))
-
-
-def test_server_is_found_by_key_or_pod_name_in_any_case() -> None:
-    one, three = plan(), plan(environment="production")
-    assert server_called("orders", one).name == "orders-service"
-    assert server_called("Orders-Service", one).name == "orders-service"
-    assert server_called("orders-service-2", three).name == "orders-service-2"
-    with pytest.raises(BadInput, match="orders-service"):
-        server_called("order-service", one)

@@ -47,7 +47,7 @@ def test_malformed_or_conflicting_port_request_is_refused(given: tuple[str, ...]
 @pytest.mark.parametrize(
     ("requested", "advice"),
     [
-        ({"gatewai": 8080}, "did you mean api-gateway"),
+        ({"gatewai": 8080}, "did you mean gateway, api-gateway"),
         ({"rabbitmq:managment": 8080}, "management"),
         ({"rabbitmq:epmd": 8080}, "amqp"),
         ({"gateway": 8080, "api-gateway:http": 8081}, "omit one"),
