@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import threading
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
 from datetime import UTC, datetime
 from itertools import chain
 from typing import TYPE_CHECKING, Any
@@ -107,13 +109,21 @@ def _quantity(parameter: click.Parameter, value: str | None, parse: Callable[[ob
 @click.argument("targets", nargs=-1, required=True, metavar="TARGET…")
 @click.option("--against", multiple=True, metavar="SERVER", help="The other side; repeatable. Default: everyone else.")
 @click.option("--one-way", is_flag=True, help="For a partition: drop only what the TARGETs send.")
-@click.option("--delay", callback=_duration, metavar="DURATION", help="For latency, such as 200ms.")
+@click.option("--delay", callback=_duration, metavar="DURATION", help="For latency, such as 200ms; at most 58s.")
 @click.option("--jitter", callback=_duration, metavar="DURATION", help="For latency: the delay varies by this much.")
 @click.option("--percent", type=click.FloatRange(0.1, 100.0), metavar="P", help="For loss: packets dropped each way.")
 @click.option(
-    "--rate", callback=_rate, metavar="BYTES", help="For bandwidth: bytes per second each way, such as 100Ki."
+    "--rate",
+    callback=_rate,
+    metavar="BYTES",
+    help="For bandwidth: bytes per second each way, such as 100Ki; at most 1Gi.",
 )
-@click.option("--cores", type=click.FloatRange(0.01, 64.0), metavar="N", help="For cpu: the new limit, in cores.")
+@click.option(
+    "--cores",
+    type=click.FloatRange(0.01, 64.0),
+    metavar="N",
+    help="For cpu: the new limit, at most the engine's cores.",
+)
 @click.option(
     "--share",
     type=click.FloatRange(0.1, 10.0),
@@ -153,13 +163,16 @@ def inject(
         given["one_way"] = 1.0
     if not kind_of(name).stays and lasting_s is None and name == "crash-loop":
         raise BadInput(f"{name} lasts only while this command runs.", next_step="add --for 30s")
+    if lasting_s is not None and lasting_s > threading.TIMEOUT_MAX / 2:
+        raise BadInput("--for is longer than this machine can wait.", next_step="omit it, and use sim fault heal")
     found = open_and_heal_stack(connect(), resolve_stack_id(stack))
     topology = parse_topology(found.saved.topology, f"the topology of stack {found.id}")
     chosen = make_fault(FaultRequest(name, targets, against, given), found.plan, topology, _ready(found))
     scenario_context = context_on(found, topology, SystemClock())
-    # The watchdog heals the fault if this process dies, unless the user left it active.
-    with state.ownership(found.id), start_watchdog(found.id) as watchdog:
+    with state.ownership(found.id), ExitStack() as watched:
         handle = chosen.inject(scenario_context)
+        # The watchdog heals the fault if this process dies, unless the user left it active.
+        watchdog = watched.enter_context(start_watchdog(found.id))
         effective = handle.__enter__()
         injected = [o for o in scenario_context.history if o.op == FAULT][-1]
         evidence = str(injected.detail.get("evidence", ""))

@@ -12,6 +12,8 @@ from sim.scenario import ScenarioContext
 
 _BURST_SHARE = 0.25
 _LEAST_BURST_BYTES = 4096
+_LARGEST_DATAGRAM_BYTES = 60_000
+_MOST_DATAGRAMS = 100_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +41,9 @@ class Bandwidth:
             found = netfilter.addresses(context, tuple(peer for peer in self.peers if peer != server))
             return Rule("input", found, what), Rule("output", found, what)
 
-        enough = 2 + 2 * (burst_bytes + self.bytes_per_s) // 1000
+        # Small datagrams cannot be sent fast enough to exceed a high rate.
+        size_bytes = min(max(1000, self.bytes_per_s // 1000), _LARGEST_DATAGRAM_BYTES)
+        enough = 2 + 4 * (burst_bytes + self.bytes_per_s) // size_bytes
         return dropping(
             context,
             self.name,
@@ -47,6 +51,6 @@ class Bandwidth:
             rules,
             peers=self.peers,
             detail={"bytes_per_s": self.bytes_per_s},
-            datagrams=min(enough, 20_000),
-            size_bytes=1000,
+            datagrams=min(enough, _MOST_DATAGRAMS),
+            size_bytes=size_bytes,
         )

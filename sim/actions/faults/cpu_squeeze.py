@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 
 from sim.actions.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
 from sim.backends.control import Control
 from sim.backends.undo import UndoStep
+from sim.errors import BadInput
 from sim.scenario import ScenarioContext
 
 
@@ -22,6 +24,12 @@ class CpuSqueeze:
     name: str = "CPU squeeze"
 
     def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
+        host = context.control.host()
+        if host is not None and self.cores > host.cpus:
+            raise BadInput(
+                f"A limit of {self.cores:g} cores is more than the {host.cpus} that the engine has.",
+                next_step=f"--cores {host.cpus} at most",
+            )
         before = context.control.state(self.target).cpu_limit_cores
         throttled: list[int] = []
         undo_steps = (UndoStep("limit", self.target, cpu_cores=before),)
@@ -32,13 +40,18 @@ class CpuSqueeze:
 
         def squeezed(control: Control) -> EffectCheck:
             now = control.state(self.target).cpu_limit_cores
-            return EffectCheck(now == self.cores, f"limited to {now:g} cores, before that {_described(before)}")
+            return EffectCheck(
+                math.isclose(now, self.cores, abs_tol=1e-9),
+                f"limited to {now:g} cores, before that {_described(before)}",
+            )
 
         def released(control: Control) -> EffectCheck:
             now = control.state(self.target).cpu_limit_cores
             held = control.usage(self.target).throttled_periods - (throttled[0] if throttled else 0)
+            # The engine cannot remove a limit, and sets it to all cores instead.
+            unlimited = now != self.cores or (host is not None and now == host.cpus)
             return EffectCheck(
-                now == before if before else now != self.cores,
+                now == before if before else unlimited,
                 f"limited to {now:g} cores again; throttled in {held} periods meanwhile",
                 {"throttled_periods": held},
             )

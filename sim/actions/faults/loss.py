@@ -11,6 +11,8 @@ from sim.actions.faults.packet_drop import dropping
 from sim.scenario import ScenarioContext
 
 _PARTS = 10_000
+_FEWEST_DATAGRAMS = 200
+_EXPECTED_DROPS = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,7 +32,10 @@ class Loss:
         return ",".join(self.servers)
 
     def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
-        what = f"numgen random mod {_PARTS} < {round(self.percent / 100 * _PARTS)} counter drop"
+        parts = round(self.percent / 100 * _PARTS)
+        # nft rejects a comparison with a number that the generator never gives.
+        what = "counter drop" if parts >= _PARTS else f"numgen random mod {_PARTS} < {parts} counter drop"
+        datagrams = max(_FEWEST_DATAGRAMS, _EXPECTED_DROPS * _PARTS // max(parts, 1))
 
         def rules(server: str) -> tuple[Rule, ...]:
             others = tuple(peer for peer in self.peers if peer != server)
@@ -38,5 +43,11 @@ class Loss:
             return Rule("input", found, what), Rule("output", found, what)
 
         return dropping(
-            context, self.name, self.servers, rules, peers=self.peers, detail={"percent": self.percent}, datagrams=200
+            context,
+            self.name,
+            self.servers,
+            rules,
+            peers=self.peers,
+            detail={"percent": self.percent},
+            datagrams=datagrams,
         )

@@ -10,6 +10,7 @@ from sim.actions.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault
 from sim.actions.faults.netfilter import Rule
 from sim.backends.control import Control
 from sim.scenario import ScenarioContext
+from sim.topology.plan.cluster import node_address
 
 _EFFECT_DEADLINE_S = 15.0
 
@@ -28,19 +29,22 @@ def dropping(
     """Apply the rules to each of ``servers``. An idle pod sends ``datagrams`` so that its counters show an effect."""
     table = netfilter.table_name(context)
     undo_steps = [netfilter.undo_step(server, table) for server in servers]
-    others = {
-        server: next((p for p in (*peers, *(s.name for s in context.plan.pods)) if p != server), server)
-        for server in servers
-    }
+    host = node_address(context.plan.subnet)
+
+    def destination(server: str) -> str:
+        """An address that the server's rules match: a peer's, or the host's, which every stack has."""
+        own = context.plan.server(server).address
+        return next((address for address in netfilter.addresses(context, peers) if address != own), host)
 
     def break_it(control: Control) -> None:
         for server in servers:
-            netfilter.apply_script(control, server, netfilter.creation_script(table, rules(server)))
+            # The datagrams that the fault lets pass have served their purpose, and must not load their destination.
+            discard = Rule("output", (destination(server),), "udp dport 9 drop")
+            netfilter.apply_script(control, server, netfilter.creation_script(table, (*rules(server), discard)))
 
     def look(control: Control) -> EffectCheck:
         for server in servers:
-            address = context.plan.server(others[server]).address
-            netfilter.send_datagrams(control, server, address, datagrams=datagrams, size_bytes=size_bytes)
+            netfilter.send_datagrams(control, server, destination(server), datagrams=datagrams, size_bytes=size_bytes)
         counts = {server: netfilter.dropped_packets(control, server, table) for server in servers}
         told = ", ".join(f"{server} {'no rules' if count is None else count}" for server, count in counts.items())
         return EffectCheck(all(counts.values()), f"packets dropped: {told}", detail)

@@ -14,7 +14,7 @@ from sim.actions.faults.disk_full import DiskFull
 from sim.actions.faults.drain import Drain
 from sim.actions.faults.fault import Fault
 from sim.actions.faults.kill import Kill
-from sim.actions.faults.latency import Latency
+from sim.actions.faults.latency import LONGEST_DELAY_S, Latency
 from sim.actions.faults.loss import Loss
 from sim.actions.faults.memory_squeeze import MemorySqueeze
 from sim.actions.faults.partition import Partition
@@ -32,6 +32,16 @@ from sim.topology.plan.resolver import fault_targets
 from sim.topology.plan.zones import zones
 
 Ready = Callable[[str], bool]
+
+_RANGES: Mapping[str, tuple[float, float, str]] = {
+    "delay_s": (0, LONGEST_DELAY_S, f"0s to {LONGEST_DELAY_S:g}s"),
+    "jitter_s": (0, LONGEST_DELAY_S, f"0s to {LONGEST_DELAY_S:g}s"),
+    "percent": (0.01, 100, "above 0, up to 100"),
+    "rate_bytes_per_s": (1, 2**30, "1 to 1Gi"),
+    "cores": (0.01, 1024, "at least 0.01"),
+    "share": (0, 1024, "above 0"),
+}
+"""Option → the lowest and highest value that can be injected and proved, and their wording."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,12 +84,18 @@ def _partition(ask: FaultRequest, plan: Plan, _topology: Topology, _ready: Ready
     others = ask.against or tuple(s.name for s in plan.pods if s.name not in ask.targets)
     if not others:
         raise BadInput(
-            "No pod is left on the other side of the partition.", next_step="name fewer targets, or --against some"
+            "No pod is left on the other side of the partition.",
+            next_step="name fewer targets; loss --percent 100 also cuts off the host",
         )
     return Partition(ask.targets, others, one_way=bool(ask.options["one_way"]))
 
 
 def _latency(ask: FaultRequest, _plan: Plan, _topology: Topology, _ready: Ready) -> Fault:
+    if ask.options["delay_s"] + ask.options["jitter_s"] > LONGEST_DELAY_S:
+        raise BadInput(
+            f"--delay and --jitter add up to more than {LONGEST_DELAY_S:g} s.",
+            next_step="loss --percent 100, for no answer",
+        )
     return Latency(ask.targets, ask.options["delay_s"], ask.options["jitter_s"], ask.against)
 
 
@@ -149,9 +165,10 @@ def _together(ask: FaultRequest, faults: Sequence[Fault]) -> Fault:
 def make_fault(ask: FaultRequest, plan: Plan, topology: Topology, ready: Ready) -> Fault:
     """Create the requested fault. Raises BadInput for an unknown name, or an option that the fault does not use."""
     kind = kind_of(ask.fault)
-    for name in ask.options:
+    for name, value in ask.options.items():
         if name not in kind.options:
             raise BadInput(f"{_spelt(name)} would change nothing about {ask.fault}.", next_step=f"omit {_spelt(name)}")
+        _check_range(name, value)
     if ask.against and not kind.takes_peers:
         raise BadInput(f"--against would change nothing about {ask.fault}.", next_step="omit --against")
     chosen = FaultRequest(
@@ -163,6 +180,13 @@ def make_fault(ask: FaultRequest, plan: Plan, topology: Topology, ready: Ready) 
     if both := set(chosen.targets) & set(chosen.against):
         raise BadInput(f"{', '.join(sorted(both))} cannot be on both sides.", next_step="name it once")
     return kind.make(chosen, plan, topology, ready)
+
+
+def _check_range(option: str, value: float) -> None:
+    if option in _RANGES:
+        lowest, highest, wording = _RANGES[option]
+        if not lowest <= value <= highest:  # NaN fails this comparison, too
+            raise BadInput(f"{_spelt(option)} {value:g} is out of range.", next_step=wording)
 
 
 def kind_of(name: str) -> FaultKind:

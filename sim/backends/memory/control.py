@@ -143,7 +143,8 @@ class FakeControl:
             case ("python3", "-c", _, address, datagrams, _) if "SOCK_DGRAM" in argv[2]:
                 self.filters.send(server, address, int(datagrams))
             case ("python3", "-c", _, address, _, _):
-                return 0, f"{sum(self.filters.delay_s(s.name) for s in self._plan.servers if s.address == address)}\n"
+                ends = [spec.name for spec in self._plan.servers if spec.address == address or spec.name == server]
+                return 0, f"{sum(map(self.filters.delay_s, ends))}\n"
         return 0, ""
 
     @contextmanager

@@ -108,3 +108,10 @@ def test_packet_ids_are_parsed_from_netlink_messages_and_noise_has_none() -> Non
     assert packet_ids(message(2, 5, other)) == []
     noise = random.Random(1).randbytes(200)  # noqa: S311 - repeatable
     assert packet_ids(b"\x03\x00\x00\x00" + noise) == []
+
+
+def test_latency_against_a_server_that_only_answers_is_measured_from_its_client() -> None:
+    context, platform = platform_context()
+    with Latency(("orders-service",), 0.2, peers=("orders-service-mysql",)).inject(context) as effective:
+        assert effective, list(context.history)
+    assert {command.server for command in platform.control.in_networks} == {"orders-service"}
