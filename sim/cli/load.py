@@ -6,6 +6,7 @@ import json
 import random
 import secrets
 from collections.abc import Container, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -14,17 +15,20 @@ import click
 from sim.actions.load.arrivals import customers_needed
 from sim.actions.load.enrolment import enrol
 from sim.actions.load.journeys import MIX, READ_ONLY, lacking, parse_mix, services_of
+from sim.actions.load.limits import DEFAULT_ERROR_PERCENT, LoadLimits, judge_load
 from sim.actions.load.open_loop import Segment
 from sim.actions.load.people import People
 from sim.actions.load.samples import LoadReport
 from sim.actions.load.shop_engine import LoadSpec, locust_shop, spare_cores
 from sim.actions.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
+from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.load_summary import document, lines, saturated
 from sim.cli.spinner import Spinner, say, spinner
 from sim.clock import SystemClock
 from sim.errors import EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.servers.gateway.client import UrlGateway
+from sim.topology.quantities import parse_duration_s
 
 _MOST_REQUESTS = 2_000_000
 _DEFAULT_RATE_PER_S, _WARM_UP_S = 20.0, 3.0
@@ -75,6 +79,13 @@ class _Gateway:
     metavar="FILE",
     help="Save the latencies as HdrHistogram percentiles (.hgrm).",
 )
+@click.option(
+    "--max-errors",
+    metavar="PERCENT",
+    help=f"Limit for failed requests, such as 0.5%. Default with a latency limit: {DEFAULT_ERROR_PERCENT:g}%.",
+)
+@click.option("--max-p95", metavar="DURATION", help="Limit for the 95th percentile of latency, such as 200ms.")
+@click.option("--max-p99", metavar="DURATION", help="Limit for the 99th percentile of latency, such as 1s.")
 @options.json_option
 @click.pass_context
 def load(
@@ -92,12 +103,19 @@ def load(
     remote: int | None,
     seed: int | None,
     hdr: Path | None,
+    max_errors: str | None,
+    max_p95: str | None,
+    max_p99: str | None,
     as_json: bool,
 ) -> None:
     """Load-test a gateway in an open loop: latency counts from when a request was scheduled, not when it was sent.
 
     The target is a running stack, or --url. With --url the test is read-only unless you add --writing.
+
+    Limits (--max-…) apply to each kind of request. The exit code is 1 beyond one, and 3 without enough evidence.
+    Without limits, failed requests do not change it.
     """
+    limits = _limits(max_errors, {95: max_p95, 99: max_p99})
     if url and stack:
         raise BadInput("--stack and --url are mutually exclusive.", next_step="one of --stack and --url")
     if bool(bind) != bool(remote):
@@ -143,11 +161,46 @@ def load(
         report, interrupted = _run_load(spec, gateway.url, Segment("load", rate_per_s, duration_s), progress)
     if hdr is not None:
         _write_histogram(hdr, report)
+    verdict = None
+    if limits:
+        verdict = judge_load(report, limits, chosen, saturated=bool(saturated(report)), needs_whole_mix=mix is not None)
     if as_json:
-        click.echo(json.dumps(document(gateway.url, run_seed, report), indent=2, ensure_ascii=False))
+        click.echo(json.dumps(document(gateway.url, run_seed, report, verdict), indent=2, ensure_ascii=False))
     else:
-        click.echo("\n".join(lines(gateway.url, run_seed, report)))
-    context.exit(EXIT_INTERRUPTED if interrupted else EXIT_UNKNOWN if saturated(report) else EXIT_PASS)
+        click.echo("\n".join(lines(gateway.url, run_seed, report, verdict)))
+    if interrupted:
+        context.exit(EXIT_INTERRUPTED)
+    if verdict:
+        context.exit(exit_code(verdict.status))
+    context.exit(EXIT_UNKNOWN if saturated(report) else EXIT_PASS)
+
+
+def _limits(errors: str | None, latencies: Mapping[int, str | None]) -> LoadLimits | None:
+    """The limits of the options; None when there are none. ``latencies`` are by percentile."""
+    latency_ms = {rank: _latency_ms(rank, text) for rank, text in latencies.items() if text is not None}
+    if errors is not None:
+        return LoadLimits(_percent(errors), latency_ms)
+    return LoadLimits(DEFAULT_ERROR_PERCENT, latency_ms) if latency_ms else None
+
+
+def _percent(text: str) -> float:
+    """Parses ``0.5%``. Only 0 needs no percent sign: any other number could be a count or a fraction."""
+    with suppress(ValueError):
+        percent = float(text.removesuffix("%"))
+        if percent == 0 or (text.endswith("%") and 0 < percent < 100):
+            return percent
+    raise BadInput(f"--max-errors {text}: expected a percentage below 100%.", next_step="--max-errors 1%, or 0")
+
+
+def _latency_ms(percentile: int, text: str) -> float:
+    option = f"--max-p{percentile}"
+    try:
+        limit_s = parse_duration_s(text)
+    except ValueError as error:
+        raise BadInput(f"{option} {text}: {error}.", next_step=f"{option} 500ms") from error
+    if not 0 < limit_s <= _LONGEST_S:
+        raise BadInput(f"{option} {text}: expected more than 0s, and at most 4h.", next_step=f"{option} 500ms")
+    return round(1000 * limit_s, 6)
 
 
 def _run_load(spec: LoadSpec, url: str, segment: Segment, progress: Spinner) -> tuple[LoadReport, bool]:

@@ -2,14 +2,23 @@
 
 from __future__ import annotations
 
+import textwrap
 from collections.abc import Iterator
+from dataclasses import asdict
 
+from sim.actions.load.limits import LoadVerdict
 from sim.actions.load.samples import Kind, LoadReport
 from sim.checks.statistics.load_history import CPU_SHARE, LATE_BOUND_S, UNSENT_SHARE
+from sim.verdict import Status
 
 _SHARES = (0.5, 0.9, 0.95, 0.99, 0.999)
 _REASONS = 6
 _NAME = 22
+_CONCLUSIONS = {
+    Status.PASS: "within the limits",
+    Status.FAIL: "beyond the limits",
+    Status.UNKNOWN: "not enough evidence",
+}
 
 
 def saturated(report: LoadReport) -> str:
@@ -23,7 +32,7 @@ def saturated(report: LoadReport) -> str:
     return ""
 
 
-def lines(url: str, seed: int, report: LoadReport) -> Iterator[str]:
+def lines(url: str, seed: int, report: LoadReport, verdict: LoadVerdict | None = None) -> Iterator[str]:
     """The summary as text."""
     good_per_s = sum(i.answered for i in report.intervals) / report.duration_s if report.duration_s else 0.0
     yield f"{url}  seed {seed}"
@@ -43,6 +52,25 @@ def lines(url: str, seed: int, report: LoadReport) -> Iterator[str]:
         yield _row(kind)
     yield ""
     yield from _error_lines(report)
+    if why := saturated(report):
+        yield "generator saturated:" if verdict else "UNKNOWN: generator saturated, these numbers show its limit:"
+        yield f"  {why}; more workers, or a lower rate"
+    if verdict:
+        yield ""
+        yield from _verdict_lines(verdict)
+    elif report.error_count:
+        yield "no limit is set; --max-errors 1% would let failed requests fail this test"
+
+
+def _verdict_lines(verdict: LoadVerdict) -> Iterator[str]:
+    latencies = [f"p{percentile} {limit_ms:g} ms" for percentile, limit_ms in verdict.limits.latency_ms.items()]
+    yield ", ".join([f"limits for each kind of request: errors {verdict.limits.error_percent:g} %", *latencies])
+    yield f"{verdict.status}: {_CONCLUSIONS[verdict.status]}"
+    yield from (f"  {breach.request}: {breach.message}" for breach in verdict.breaches)
+    if verdict.status is Status.UNKNOWN:
+        yield from (f"  {gap}" for gap in verdict.gaps)
+    if verdict.not_sent:
+        yield from textwrap.wrap(f"not sent, so not judged: {', '.join(verdict.not_sent)}", 80, subsequent_indent="  ")
 
 
 def _row(kind: Kind) -> str:
@@ -67,13 +95,9 @@ def _error_lines(report: LoadReport) -> Iterator[str]:
         f"generator: {report.workers} {processes}, {100 * report.cpu_share:.0f} % of a core at most, "
         f"{report.unsent} unsent, {report.in_flight_max} in flight at most"
     )
-    why = saturated(report)
-    if why:
-        yield "UNKNOWN: generator saturated, these numbers show its limit:"
-        yield f"  {why}; more workers, or a lower rate"
 
 
-def document(url: str, seed: int, report: LoadReport) -> dict[str, object]:
+def document(url: str, seed: int, report: LoadReport, verdict: LoadVerdict | None = None) -> dict[str, object]:
     """The summary as JSON values."""
     return {
         "url": url,
@@ -105,6 +129,18 @@ def document(url: str, seed: int, report: LoadReport) -> dict[str, object]:
             "saturated": saturated(report),
         },
         "hdr": report.latencies.encoded(),
+        **(_verdict_document(verdict) if verdict else {}),
+    }
+
+
+def _verdict_document(verdict: LoadVerdict) -> dict[str, object]:
+    latencies = {f"p{percentile}_ms": limit_ms for percentile, limit_ms in verdict.limits.latency_ms.items()}
+    return {
+        "verdict": verdict.status,
+        "limits": {"error_percent": verdict.limits.error_percent, **latencies},
+        "breaches": [asdict(breach) for breach in verdict.breaches],
+        "not_sent": list(verdict.not_sent),
+        "missing_evidence": list(verdict.gaps),
     }
 
 

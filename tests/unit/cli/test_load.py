@@ -108,3 +108,22 @@ def test_url_without_a_gateway_is_bad_input() -> None:
         outcome = CliRunner().invoke(cli, ["load", "--url", f"http://127.0.0.1:{port}"])
     assert isinstance(outcome.exception, BadInput)
     assert "No gateway answers" in str(outcome.exception)
+
+
+@pytest.mark.parametrize("broken", [True, False])
+def test_limit_fails_for_one_kind_of_request_that_always_fails(broken: bool) -> None:
+    with tiny_gateway() as tiny:
+        tiny.status = lambda _method, path: 503 if broken and path == "/api/questions" else None
+        done = _run_load(tiny, "--rate", "40", "--duration", "2", "--max-errors", "50%", "--json")
+    document = json.loads(done.stdout)
+    assert sum(document["errors"].values()) < document["good"]
+    healthy = (3, "UNKNOWN") if document["generator"]["saturated"] else (0, "PASS")
+    assert (done.returncode, document["verdict"]) == ((1, "FAIL") if broken else healthy)
+    assert [breach["measured"] for breach in document["breaches"]] == ([100] if broken else [])
+
+
+@pytest.mark.parametrize("limit", ["errors=1", "errors=100%", "errors=nan%", "errors=-1%", "p99=200", "p95=0s"])
+def test_ambiguous_or_impossible_limit_is_bad_input(limit: str) -> None:
+    done = CliRunner().invoke(cli, ["load", f"--max-{limit}"])
+    assert isinstance(done.exception, BadInput)
+    assert done.exception.what.startswith("--max-")
