@@ -1,6 +1,7 @@
 """Evaluates the part of PromQL that the boards use, on modelled servers.
 
-They keep no history, so a range covers all the time since they started: ``rate`` is an average over that time.
+They keep no history, so a range covers all the time since they started: ``rate`` is an average over that time,
+and ``offset`` changes nothing.
 """
 
 from __future__ import annotations
@@ -94,6 +95,7 @@ class Evaluator:
             "max_over_time": float,
             "min_over_time": float,
             "rate": lambda value: value / self._age_s,
+            "timestamp": lambda _: self._age_s,
             "changes": lambda _: 0.0,
             "resets": lambda _: 0.0,
         }
@@ -149,14 +151,30 @@ def _combined(part: Any, left: _Value, right: _Value) -> _Value:
         if name in _COMPARISONS:
             return [(labels, value) for labels, value in left if _COMPARISONS[name](value, right)]
         return [(_without_name(labels), _ARITHMETIC[name](value, right)) for labels, value in left]
+    if name in {"and", "or", "unless"}:
+        return _set_operation(name, part.modifier and part.modifier.matching, left, right)
     known = {_Frozen(_without_name(labels)): value for labels, value in right}
-    if name == "or":
-        present = {_Frozen(_without_name(labels)) for labels, _ in left}
-        return [*left, *((dict(labels), value) for labels, value in known.items() if labels not in present)]
     if name not in _ARITHMETIC or (part.modifier and part.modifier.matching):
         raise _not_modelled(f"{name} between these vectors")
     pairs = [(_Frozen(_without_name(labels)), value) for labels, value in left]
     return [(dict(key), _ARITHMETIC[name](value, known[key])) for key, value in pairs if key in known]
+
+
+def _set_operation(name: str, matching: Any, left: Vector, right: Vector) -> Vector:
+    """``and``, ``or`` or ``unless``. ``matching`` is its ``on`` or ``ignoring``, if it has one."""
+    listed = set(matching.labels) if matching else set()
+    only_listed = bool(matching) and str(matching.type).endswith("Include")
+
+    def key(labels: Labels) -> Labels:
+        return _Frozen(
+            {label: text for label, text in _without_name(labels).items() if (label in listed) == only_listed}
+        )
+
+    if name == "or":
+        on_left = {key(labels) for labels, _ in left}
+        return [*left, *((_without_name(labels), value) for labels, value in right if key(labels) not in on_left)]
+    on_right = {key(labels) for labels, _ in right}
+    return [(labels, value) for labels, value in left if (key(labels) in on_right) == (name == "and")]
 
 
 def _quantile(share: float, buckets: Vector) -> Vector:

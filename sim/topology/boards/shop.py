@@ -5,9 +5,9 @@ from __future__ import annotations
 from sim.services.contract.signals import GATEWAY_SIGNALS, LATENCY, SATURATION, SERVICE_SIGNALS, TRAFFIC
 from sim.topology.boards.alerts import alert_panels
 from sim.topology.boards.model import Board, Limit, Panel, Query, Variable
+from sim.topology.boards.rates import rate_from_zero
 from sim.topology.model import Topology
 
-_RATE = "[$__rate_interval]"
 _FAILED = 'status=~"5.."'
 # A scrape target has a label `service` of its own, so Prometheus renames the gateway's.
 _CALLED = "exported_service"
@@ -20,7 +20,9 @@ def overview(topology: Topology) -> Board:
     asked, waiting = GATEWAY_SIGNALS[TRAFFIC], GATEWAY_SIGNALS[SATURATION]
     slow, promised = f"{GATEWAY_SIGNALS[LATENCY].removesuffix('_count')}_bucket", topology.gateway.objectives
     by_service = f"sum by ({_CALLED})"
-    all_requests = f"sum(rate({asked}{_RATE}))"
+    requests = rate_from_zero(asked)
+    failures = rate_from_zero(f"{asked}{{{_FAILED}}}")
+    all_requests = f"sum({requests})"
     return Board(
         key="overview",
         title="E-commerce overview",
@@ -45,7 +47,7 @@ def overview(topology: Topology) -> Board:
                 "Failed requests",
                 "Share of requests answered with a 5xx status. The limit is the gateway's objective.",
                 "percentunit",
-                (Query(f"(sum(rate({asked}{{{_FAILED}}}{_RATE})) or vector(0)) / {all_requests}", "failed"),),
+                (Query(f"(sum({failures}) or vector(0)) / {all_requests}", "failed"),),
                 Limit(promised.error_share),
                 latest=True,
             ),
@@ -61,7 +63,7 @@ def overview(topology: Topology) -> Board:
                 "Requests by service",
                 "Requests that the gateway answered, by the service that they were for.",
                 "reqps",
-                (Query(f"{by_service} (rate({asked}{_RATE}))", f"{{{{{_CALLED}}}}}"),),
+                (Query(f"{by_service} ({requests})", f"{{{{{_CALLED}}}}}"),),
             ),
             Panel(
                 FAILED_REQUESTS,
@@ -69,8 +71,7 @@ def overview(topology: Topology) -> Board:
                 "percentunit",
                 (
                     Query(
-                        f"({by_service} (rate({asked}{{{_FAILED}}}{_RATE})) or 0 * {by_service} (rate({asked}{_RATE})))"
-                        f" / {by_service} (rate({asked}{_RATE}))",
+                        f"({by_service} ({failures}) or 0 * {by_service} ({requests})) / {by_service} ({requests})",
                         f"{{{{{_CALLED}}}}}",
                     ),
                 ),
@@ -82,7 +83,8 @@ def overview(topology: Topology) -> Board:
                 "s",
                 (
                     Query(
-                        f"histogram_quantile(0.99, sum by (le, {_CALLED}) (rate({slow}{_RATE})))", f"{{{{{_CALLED}}}}}"
+                        f"histogram_quantile(0.99, sum by (le, {_CALLED}) ({rate_from_zero(slow)}))",
+                        f"{{{{{_CALLED}}}}}",
                     ),
                 ),
                 Limit(promised.p99_s),
@@ -104,6 +106,8 @@ def services(topology: Topology) -> Board:
     failed = f'{{service=~"$service", {_FAILED}}}'
     asked, working = SERVICE_SIGNALS[TRAFFIC], SERVICE_SIGNALS[SATURATION]
     duration = f"{SERVICE_SIGNALS[LATENCY].removesuffix('_count')}_bucket"
+    requests = rate_from_zero(asked + of_it)
+    failures = rate_from_zero(asked + failed)
     promised = topology.gateway.objectives
     return Board(
         key="services",
@@ -115,7 +119,7 @@ def services(topology: Topology) -> Board:
                 "Requests by route",
                 "Requests that the service answered.",
                 "reqps",
-                (Query(f"sum by (service, route) (rate({asked}{of_it}{_RATE}))", "{{service}} {{route}}"),),
+                (Query(f"sum by (service, route) ({requests})", "{{service}} {{route}}"),),
             ),
             Panel(
                 "Failed requests",
@@ -123,9 +127,9 @@ def services(topology: Topology) -> Board:
                 "percentunit",
                 (
                     Query(
-                        f"(sum by (service) (rate({asked}{failed}{_RATE}))"
-                        f" or 0 * sum by (service) (rate({asked}{of_it}{_RATE})))"
-                        f" / sum by (service) (rate({asked}{of_it}{_RATE}))",
+                        f"(sum by (service) ({failures})"
+                        f" or 0 * sum by (service) ({requests}))"
+                        f" / sum by (service) ({requests})",
                         "{{service}}",
                     ),
                 ),
@@ -137,7 +141,7 @@ def services(topology: Topology) -> Board:
                 "s",
                 tuple(
                     Query(
-                        f"histogram_quantile({share}, sum by (le, service) (rate({duration}{of_it}{_RATE})))",
+                        f"histogram_quantile({share}, sum by (le, service) ({rate_from_zero(duration + of_it)}))",
                         f"{{{{service}}}} {name}",
                     )
                     for share, name in ((0.5, "median"), (0.99, "99 %"))

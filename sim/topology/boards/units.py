@@ -102,4 +102,6 @@ def _of_both(operator: str, left: _Dimension | None, right: _Dimension | None) -
         if other.share:
             return replace(other, literal=number.literal)
         return _Dimension(left.seconds + right.seconds, left.bytes + right.bytes)
-    return right if left.literal is not None else left
+    # A count that is divided by a number of seconds shows its unit only in the rate that it replaces.
+    replaces_rate = operator == "or" and left == _Dimension() and right == _Dimension(seconds=-1)
+    return right if left.literal is not None or replaces_rate else left

@@ -30,6 +30,9 @@ _SAMPLES = {
         ("1 - free_bytes / size_bytes", [0.75, 0.0]),
         ("100 * avg(free_bytes)", [200.0]),
         ("size_bytes > 2", [8.0]),
+        ("size_bytes and requests_total", []),
+        ("size_bytes and on (pod) requests_total", [8.0]),
+        ("size_bytes unless ignoring (status) requests_total", [2.0]),
         ("bottomk(1, size_bytes)", [2.0]),
         ("max_over_time((count(size_bytes))[1m:15s])", [2.0]),
         ("histogram_quantile(0.75, took_seconds_bucket)", [1.5]),
@@ -52,7 +55,7 @@ def test_sum_by_keeps_the_grouping_labels() -> None:
 
 @pytest.mark.parametrize(
     ("expression", "error"),
-    [("sum(", Refused), ("absent(a)", RigError), ("a and b", RigError), ("a * on (x) b", RigError)],
+    [("sum(", Refused), ("absent(a)", RigError), ("a % b", RigError), ("a * on (x) b", RigError)],
 )
 def test_invalid_or_unsupported_expression_is_an_error(expression: str, error: type[Exception]) -> None:
     with pytest.raises(error):

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import re
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +16,7 @@ from sim.cli.render import render
 from sim.topology.boards.alerts import alert_panels
 from sim.topology.boards.asking import choice, filled, is_bad, questions, series_name, values_of
 from sim.topology.boards.grafana import board_documents, board_files
+from sim.topology.boards.rates import rate_from_zero
 from sim.topology.boards.table import boards
 from sim.topology.boards.units import units_of
 from sim.topology.load import load_topology
@@ -163,3 +166,13 @@ def test_rendered_kustomization_has_boards_as_configmaps_for_grafanas_sidecar(tm
 
 def test_topology_without_optional_parts_has_all_boards() -> None:
     assert len(board_files(variant(without_optional_parts))) == 5
+
+
+def test_request_counters_are_counted_from_zero_on_every_panel_that_is_no_alert() -> None:
+    panels = chain.from_iterable(board.panels for board in boards(load_topology()))
+    queries = chain.from_iterable(panel.queries for panel in panels if not panel.title.startswith("Alert "))
+    expressions = " ".join(query.expression for query in queries)
+    selectors = re.findall(r"rate\(((?:gateway|service)_[^\[]+)\[", expressions)
+    assert selectors
+    for selector in selectors:
+        assert expressions.count(rate_from_zero(selector)) == selectors.count(selector)
