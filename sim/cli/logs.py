@@ -25,7 +25,7 @@ _COLOURS = ("cyan", "yellow", "green", "magenta", "blue", "bright_cyan", "bright
 @click.argument("names", nargs=-1, metavar="[NAME]…")
 @options.stack_option
 @click.option("--tail", type=click.IntRange(min=1), metavar="N", help="Only the last N lines of each server.")
-@click.option("-f", "--follow", is_flag=True, help="Keep printing new lines until Ctrl-C.")
+@click.option("-f", "--follow", is_flag=True, help="Keep printing new lines, also after restarts, until Ctrl-C.")
 @click.option("--since", metavar="TIME", help="Only what was written in the last 90s, 5m or 2h.")
 @click.option("--grep", metavar="TEXT", help="Only lines that contain TEXT, ignoring case.")
 @click.option("--trace", metavar="ID", help="Only lines of one request, through ingress, gateway and services.")
@@ -72,11 +72,14 @@ def logs(
     if collected:
         earlier, later = _collected(found, servers, named=bool(names), since_s=from_s, tail=tail)
     else:
-        earlier = merge_logs(found.engine, servers, since_s=from_s, until_s=now, tail=tail)
+        # One that is being replaced has no earlier lines, but will have later ones.
+        present = [name for name in servers if not follow or found.engine.state(name).state != "missing"]
+        earlier = merge_logs(found.engine, present, since_s=from_s, until_s=now, tail=tail)
         later = follow_logs(found.engine, servers, since_s=now)
     _print(filter(wanted, earlier), servers)
     if follow:
         _print(filter(wanted, later), servers)
+        click.echo(f"Stack {found.id} was removed.", err=True)
     elif trace and trace_stores(found.plan):
         click.echo(options.hint(f"How long each part took: sim trace {trace}"), err=True)
 
@@ -106,7 +109,7 @@ def _collected(
     found: LiveStack, servers: Sequence[str], *, named: bool, since_s: float | None, tail: int | None
 ) -> tuple[Iterable[LogLine], Iterable[LogLine]]:
     """The lines that the log agent collected, and those that it will. Without a name also of pods that are gone."""
-    from sim.backends.containers.log_streams import LogLine  # noqa: PLC0415
+    from sim.backends.containers.log_streams import LogLine, stack_remains  # noqa: PLC0415
 
     agents = found.plan.of_kind("log-agent")
     if not agents:
@@ -122,7 +125,7 @@ def _collected(
     def chosen(entry: LogEntry) -> bool:
         return not named or entry.server in servers
 
-    later = store.follow(apps)
+    later = store.follow(apps, retry=lambda: stack_remains(found.id))
     earlier = [entry for entry in store.entries(apps, since_s=since_s) if chosen(entry)]
     known = set(earlier)  # the follower may deliver some of them again
     if tail is not None:

@@ -6,7 +6,7 @@ The patterns are read by Python and by PCRE, which the log agent uses.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, Protocol
 
@@ -84,8 +84,11 @@ class LogStore(Protocol):
         """The entries of these apps, or of all, sorted by time. ``since_s`` is a Unix time."""
         ...
 
-    def follow(self, apps: Sequence[str] = ()) -> Iterator[LogEntry]:
-        """New entries as they arrive from this call on, without an end."""
+    def follow(self, apps: Sequence[str] = (), *, retry: Callable[[], bool] | None = None) -> Iterator[LogEntry]:
+        """New entries as they arrive from this call on.
+
+        ``retry`` is asked whether to go on each time that the store does not answer. Without it the error is raised.
+        """
         ...
 
     def sizes(self) -> Mapping[str, StreamSize]:

@@ -4,17 +4,26 @@ from __future__ import annotations
 
 import heapq
 import queue
+import re
 import threading
 import time
+from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
 
+from sim.backends.containers import state
 from sim.backends.containers.local_output import follow_output, is_written, kept_output, output_file
 from sim.backends.containers.pods import PodEngine
+from sim.backends.control import ServerState
+from sim.errors import RigError, Unreachable
 
-_END = object()
+_POLL_S = 0.25
+_OVERLAP_S = 1.0
+"""A log is read again from so long before its last line: the engine stamps stdout and stderr slightly out of order."""
+_STAMP = re.compile(rb"\d{4}-\d\d-\d\dT[\d:.]+Z ")
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -44,38 +53,82 @@ def merge_logs(
 
 
 def follow_logs(engine: PodEngine, servers: Sequence[str], *, since_s: float) -> Iterator[LogLine]:
-    """New lines as they are written, until every server's log has ended. Uses one thread per server.
+    """New lines as they are written, through restarts and replacements, until the stack is removed.
 
-    While ``sim dev`` runs a program in a server's place, that program's output is its log.
+    Uses one thread per server. While ``sim dev`` runs a program in a server's place, that program's output is its log.
     """
-    arrived: queue.SimpleQueue[LogLine | object] = queue.SimpleQueue()
+    arrived: queue.SimpleQueue[LogLine | Exception | None] = queue.SimpleQueue()
 
     def follow(server: str) -> None:
         try:
             for line in _followed(engine, server, since_s):
                 arrived.put(line)
-        finally:
-            arrived.put(_END)
+        except Exception as error:  # noqa: BLE001 - raised in the caller's thread
+            arrived.put(error)
+        arrived.put(None)
 
     for server in servers:
         threading.Thread(target=partial(follow, server), name=f"log of {server}", daemon=True).start()
-    ended = 0
-    while ended < len(servers):
-        item = arrived.get()
-        if isinstance(item, LogLine):
+    for _ in servers:
+        while (item := arrived.get()) is not None:
+            if isinstance(item, Exception):
+                raise item
             yield item
-        else:
-            ended += 1
+
+
+def stack_remains(stack_id: str) -> bool:
+    """Waits for a follower's next attempt; False when the stack has been removed."""
+    time.sleep(_POLL_S)
+    return stack_id in state.remembered()
+
+
+class _Position:
+    """How far a log has been read, so that it can be read again without a repeated or lost line."""
+
+    def __init__(self, since_s: float) -> None:
+        self.since_s = since_s
+        self._recent: deque[tuple[float, LogLine]] = deque()
+
+    def unread(self, lines: Iterable[LogLine]) -> Iterator[LogLine]:
+        """The new ones of ``lines``, which begin at ``since_s`` or earlier."""
+        from_s = self.since_s
+        read = Counter(line for _, line in self._recent)
+        for line in lines:
+            try:
+                at_s = datetime.fromisoformat(line.stamp).timestamp()
+            except ValueError:
+                continue  # the engine's own message about a stream that broke
+            if read[line]:
+                read[line] -= 1
+            elif at_s >= from_s:
+                self._advance(at_s, line)
+                yield line
+
+    def _advance(self, at_s: float, line: LogLine) -> None:
+        self.since_s = max(self.since_s, at_s - _OVERLAP_S)
+        self._recent.append((at_s, line))
+        while self._recent and self._recent[0][0] < self.since_s:
+            self._recent.popleft()
 
 
 def _followed(engine: PodEngine, server: str, since_s: float) -> Iterator[LogLine]:
     file = output_file(engine.stack_id, server)
+    of_container = _Position(since_s)
+    of_program = _Position(since_s)
+    last_read: ServerState | None = None
     while True:
-        yield from _lines(server, engine.log_stream(server, since_s=since_s, follow=True))
-        if not is_written(file):
+        # The container is missing while it is replaced, and the engine may restart, too.
+        with suppress(Unreachable, RigError):
+            container = engine.state(server)
+            # A stopped container is read once more: the engine may end a stream before its last lines.
+            if container.state == "running" or container != last_read:
+                chunks = engine.log_stream(server, since_s=of_container.since_s, follow=True)
+                yield from of_container.unread(_lines(server, chunks))
+                last_read = container
+        if is_written(file):
+            yield from of_program.unread(_lines(server, follow_output(file)))
+        if not stack_remains(engine.stack_id):
             return
-        since, since_s = _stamp(since_s), now_s()
-        yield from (line for line in _lines(server, follow_output(file)) if line.stamp >= since)
 
 
 def _stamp(at_s: float) -> str:
@@ -91,7 +144,13 @@ def _lines(server: str, chunks: Iterable[bytes]) -> Iterator[LogLine]:
     """Split the engine's chunks, which have any length, into lines; each line begins with its timestamp."""
     rest = b""
     for chunk in chunks:
-        *whole, rest = (rest + chunk).split(b"\n")
+        stamp = _STAMP.match(chunk) if rest else None
+        if stamp and not rest.startswith(stamp[0]):
+            yield _line(server, rest)  # its process ended in the middle of a line
+            rest = b""
+        # Each part of a long line repeats the line's timestamp.
+        added = chunk[stamp.end() :] if stamp and rest else chunk
+        *whole, rest = (rest + added).split(b"\n")
         yield from (_line(server, line) for line in whole)
     if rest:
         yield _line(server, rest)

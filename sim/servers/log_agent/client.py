@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 
 from sim.servers.endpoint import ExecStream
@@ -29,8 +29,8 @@ class CollectedLogs:
         entries = (_entry(app, fields) for app, entries in found.items() for fields in entries)
         return in_order(entry for entry in entries if entry.time >= first)
 
-    def follow(self, apps: Sequence[str] = ()) -> Iterator[LogEntry]:
-        return (_entry(app, fields) for app, fields in self._streams.follow(apps or self._apps))
+    def follow(self, apps: Sequence[str] = (), *, retry: Callable[[], bool] | None = None) -> Iterator[LogEntry]:
+        return (_entry(app, fields) for app, fields in self._streams.follow(apps or self._apps, retry))
 
     def sizes(self) -> Mapping[str, StreamSize]:
         return {app: StreamSize(*found, self._most_bytes) for app, found in self._streams.sizes(self._apps).items()}

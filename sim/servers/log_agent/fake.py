@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Final
 
@@ -31,7 +31,7 @@ class FakeLogAgent:
         chosen = (entry for app in apps or self.kept for entry in self.kept.get(app, ()))
         return in_order(entry for entry in chosen if entry.time >= first)
 
-    def follow(self, apps: Sequence[str] = ()) -> Iterator[LogEntry]:
+    def follow(self, apps: Sequence[str] = (), *, retry: Callable[[], bool] | None = None) -> Iterator[LogEntry]:  # noqa: ARG002 - it never fails
         """Empty: the model writes nothing in the background."""
         return iter(self.entries(apps)[:0])
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
+from sim.errors import SimError
+
 _FOLLOW_MS = 500
 _AT_ONCE = 1000
 
@@ -27,17 +29,27 @@ class RedisStreams:
 
         return {name: [fields for _, fields in found] for name, found in zip(names, self._ask(work), strict=True)}
 
-    def follow(self, names: Sequence[str]) -> Iterator[tuple[str, Mapping[str, str]]]:
-        """(name, fields) of each entry that is added after this call, without an end."""
+    def follow(
+        self, names: Sequence[str], retry: Callable[[], bool] | None = None
+    ) -> Iterator[tuple[str, Mapping[str, str]]]:
+        """(name, fields) of each entry that is added after this call, until ``retry`` declines after an error."""
         seconds, microseconds = self._ask(lambda client: client.time())
         now = f"{seconds * 1000 + microseconds // 1000}-0"
-        return self._added({f"{self._prefix}{name}": now for name in names})
+        return self._added({f"{self._prefix}{name}": now for name in names}, retry)
 
-    def _added(self, last: dict[str, str]) -> Iterator[tuple[str, Mapping[str, str]]]:
+    def _added(self, last: dict[str, str], retry: Callable[[], bool] | None) -> Iterator[tuple[str, Mapping[str, str]]]:
         """``last``: key → the id of the newest entry that is known."""
         while True:
+            try:
+                streams = self._ask(lambda client: client.xread(last, count=_AT_ONCE, block=_FOLLOW_MS))
+            except SimError:
+                if retry is None:
+                    raise
+                if retry():
+                    continue
+                return
             # RESP 2: [[key, [(entry id, fields)]]]
-            for key, added in self._ask(lambda client: client.xread(last, count=_AT_ONCE, block=_FOLLOW_MS)) or ():
+            for key, added in streams or ():
                 last[key] = added[-1][0]
                 yield from ((key.removeprefix(self._prefix), fields) for _, fields in added)
 

@@ -9,8 +9,11 @@ from typing import Any
 
 import pytest
 
+from sim.backends.containers import state
 from sim.backends.containers.local_output import copied_to, output_file
-from sim.backends.containers.log_streams import LogLine, follow_logs, merge_logs
+from sim.backends.containers.log_streams import follow_logs, merge_logs
+from sim.backends.control import ServerState
+from sim.errors import Unreachable
 
 _LOGS = {
     "gateway": b"2026-01-01T00:00:01.5Z asked\n2026-01-01T00:00:04Z answered 200\r\n",
@@ -38,22 +41,54 @@ def test_merged_lines_of_several_logs_are_sorted_by_timestamp() -> None:
     ]
 
 
-def test_following_logs_ends_when_every_log_has_ended() -> None:
-    found = set(follow_logs(_FakeEngine(), ("gateway", "orders"), since_s=0.0))  # type: ignore[arg-type]
-    assert LogLine("2026-01-01T00:00:01.5Z", "gateway", "asked") in found
-    assert len(found) == 4
+class _RestartingEngine:
+    """Each read ends as if the server had stopped, and gives the next of ``logs``; None is a missing container."""
+
+    stack_id = "shop"
+
+    def __init__(self, *logs: list[bytes] | None) -> None:
+        self._logs = iter(logs)
+
+    def state(self, _server: str) -> ServerState:
+        return ServerState("running")
+
+    def log_stream(self, _server: str, **_: Any) -> Iterator[bytes]:
+        log = next(self._logs, [])
+        if log is None:
+            raise Unreachable("no container")
+        yield from log
 
 
-def test_following_goes_on_with_the_program_that_runs_in_a_servers_place(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def _following(engine: Any) -> Iterator[str]:
+    return (line.text for line in follow_logs(engine, ("gateway",), since_s=0.0))
+
+
+@pytest.fixture
+def stack_id(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-    file = output_file(_FakeEngine.stack_id, "gateway")
-    file.parent.mkdir(parents=True)
-    texts = (line.text for line in follow_logs(_FakeEngine(), ("gateway",), since_s=0.0))  # type: ignore[arg-type]
+    state.folder("shop").mkdir(parents=True)
+    (state.folder("shop") / "stack.json").touch()
+    return "shop"
+
+
+def test_following_gives_each_line_once_until_the_stack_is_removed(stack_id: str) -> None:
+    first = [b"2026-01-01T00:00:01Z old\n", b"2026-01-01T00:00:05Z twice\n"]
+    crashed = [*first, first[1], b"2026-01-01T00:00:04.9Z stamped earlier\n", b"2026-01-01T00:00:05.1Z cut of"]
+    restarted = [*crashed, b"2026-01-01T00:00:06Z lo", b"2026-01-01T00:00:06Z ng\n"]
+    texts = _following(_RestartingEngine(first, crashed, restarted, None, [b"2026-01-01T00:00:09Z replaced\n"]))
+    expected = ["old", "twice", "twice", "stamped earlier", "cut of", "long", "replaced"]
+    assert [next(texts) for _ in expected] == expected
+    state.forget(stack_id)
+    assert list(texts) == []
+
+
+def test_following_goes_on_with_the_program_that_runs_in_a_servers_place(stack_id: str) -> None:
+    before = [b"2026-01-01T00:00:01Z asked\n"]
+    texts = _following(_RestartingEngine(before, [*before, b"2026-01-01T00:00:02Z the stand-in is back\n"]))
+    file = output_file(stack_id, "gateway")
     with open(os.devnull, "wb") as terminal, copied_to(file, terminal.fileno()) as stdout:  # noqa: PTH123
-        assert [next(texts), next(texts)] == ["asked", "answered 200"]
+        assert next(texts) == "asked"
         for line in ("listening", "first request"):
             os.write(stdout, f"{line}\n".encode())
             assert next(texts) == line
-    assert list(texts) == ["asked", "answered 200"], "the stand-in is back"
+    assert next(texts) == "the stand-in is back"
