@@ -16,8 +16,6 @@ class Concern(Enum):
     """It loses writes when its process ends."""
     MEMORY = auto()
     """The amount is the size in bytes that it may use."""
-    CACHE_MEMORY = auto()
-    """The same, for one that may forget what it has."""
     LOG = auto()
     """The amount is the size of its volume in bytes."""
     PARTITION = auto()

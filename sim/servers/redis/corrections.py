@@ -17,27 +17,16 @@ def _set(name: str, value: str, cost: str = "") -> Correction:
     return Correction(name, value, (f"--{name}", value), cost)
 
 
-def _maxmemory(size_bytes: int, cost: str) -> Correction:
-    return _set("maxmemory", f"{max(1, size_bytes >> 20)}mb", cost)
-
-
 def _memory(container: Container, size_bytes: int) -> list[Correction]:
-    """Whether it may evict is for its owner to say."""
-    evicts = text_of(container.configured("maxmemory-policy")) not in {"", "noeviction"}
-    refuses = "A full Redis rejects writes. If it is only a cache, add --maxmemory-policy allkeys-lru."
-    return [_maxmemory(size_bytes, "A full Redis evicts keys." if evicts else refuses)]
-
-
-def _cache_memory(container: Container, size_bytes: int) -> list[Correction]:
-    if container.configured("maxmemory-policy"):
-        return _memory(container, size_bytes)
-    return [_maxmemory(size_bytes, "A full Redis evicts keys."), _set("maxmemory-policy", "allkeys-lru")]
+    """Sets ``maxmemory`` alone. No manifest proves that a Redis holds no jobs, which eviction would drop."""
+    evicts = text_of(container.configured("maxmemory-policy")).lower() not in {"", "noeviction"}
+    cost = "A full Redis evicts keys." if evicts else "A full Redis rejects writes."
+    return [_set("maxmemory", f"{max(1, size_bytes >> 20)}mb", cost)]
 
 
 CORRECTIONS: Corrections = {
     Concern.FLUSH: lambda _container, _amount: [_set("appendfsync", "always", "Each write waits for the disk.")],
     Concern.CRASH: lambda _container, _amount: [replace(_set("appendonly", "yes", _STARTS_EMPTY), loses_data=True)],
     Concern.MEMORY: _memory,
-    Concern.CACHE_MEMORY: _cache_memory,
     Concern.QUORUM: lambda _container, quorum: [Correction(r"monitor(?:[ \t]+\S+){3}", str(quorum))],
 }

@@ -53,8 +53,9 @@ def _memory_bound(settings: SettingValues) -> MemoryBound | None:
         return None
     unit_bytes = (1024 if size[3] else 1000) ** ("kmg".index(size[2].lower()) + 1) if size[2] else 1
     evicts = settings.get("maxmemory-policy", "noeviction").lower() != "noeviction"
-    policy = "" if evicts else ", with --maxmemory-policy allkeys-lru if it is a cache"
-    fix = f"Start it with --maxmemory {{}}mb or less{policy}: buffers, fragmentation and snapshots need the rest."
+    fix = "Start it with --maxmemory {}mb or less: buffers, fragmentation and snapshots need the rest."
+    if evicts:
+        fix += " If it holds more than a cache, also set maxmemory-policy noeviction."
     return MemoryBound("maxmemory", int(size[1]) * unit_bytes, evicts, fix)
 
 

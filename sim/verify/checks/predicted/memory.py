@@ -22,7 +22,8 @@ OUTGROWS_LIMIT = Rule(
     "it; being OOMKilled is an error if it has an eviction policy.",
     reason="Redis does not know its container's limit. It grows until the kernel kills it, and all of the cache's "
     "traffic hits the database at once.",
-    mend="Set maxmemory well below resources.limits.memory and, for a cache, maxmemory-policy allkeys-lru.",
+    mend="Set maxmemory well below resources.limits.memory. Unless any key may be lost, keep maxmemory-policy "
+    "noeviction: eviction drops jobs and sessions too.",
 )
 _LIMIT = ("resources", "limits", "memory")
 _ADVISED_SHARE = 0.6

@@ -34,13 +34,19 @@ def sync_writes(finding: Finding) -> Change:
 
 
 def bound_memory(finding: Finding) -> Change:
+    """Bounds the server's memory, unless that puts an eviction policy into effect on more than a declared cache."""
     server = finding.server
-    concern = Concern.CACHE_MEMORY if server.durability.is_cache else Concern.MEMORY
     size_bytes = int(_MEMORY_SHARE * memory_limit_bytes(server))
-    if not size_bytes:
+    if not size_bytes or (_may_evict(server) and not is_declared_cache(server)):
         raise NoPatchError(finding.result.mend)
-    change = corrected(finding, server, concern, "stay below its memory limit", size_bytes)
+    change = corrected(finding, server, Concern.MEMORY, "stay below its memory limit", size_bytes)
     return replace(change, risk=NO_RISK if is_declared_cache(server) else "it may hold more than that today")
+
+
+def _may_evict(server: Server) -> bool:
+    tuning = server.store.tuning
+    bound = tuning.memory_bound(tuning.configured(server.container)) if tuning else None
+    return bound is None or bound.evicts
 
 
 def bound_log(finding: Finding) -> Change:

@@ -112,11 +112,7 @@ PREDICTION_CASES = (
         "cache-outgrows-limit",
         "no maxmemory",
         workload("cache", "image: 'redis:7', resources: {limits: {memory: 256Mi}}"),
-        {
-            "--maxmemory 153mb … allkeys-lru": in_container(
-                "args: [--maxmemory, 153mb, --maxmemory-policy, allkeys-lru]"
-            )
-        },
+        {"--maxmemory 153mb": in_container("args: [--maxmemory, 153mb]")},
     ),
     Case(
         "liveness-cascades",

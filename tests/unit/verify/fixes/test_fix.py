@@ -411,3 +411,23 @@ def test_a_template_is_edited_only_if_it_renders_no_other_object(names, is_patch
     write(chart("web", deployment("web")) | {"web/templates/services.yaml": looped})
     fixes = [fix for fix in run_fix("web").fixes if any(key[0] == "service-port-unknown" for key in fix.keys)]
     assert {fix.is_in_patch for fix in fixes} == {is_patched}
+
+
+@pytest.mark.parametrize(
+    ("args", "is_patched"),
+    [
+        ([], True),
+        (["--save", ""], True),
+        (["--maxmemory-policy", "volatile-lru"], False),
+        (["--appendonly", "yes", "--maxmemory-policy", "allkeys-lru"], False),
+    ],
+)
+def test_no_fix_turns_eviction_on(monkeypatch, args, is_patched):
+    drill_with(monkeypatch)
+    limits = {"limits": {"memory": "100Mi"}}
+    write({"k8s/jobs.yaml": deployment("jobs", None, "redis:7", 1, args=args, resources=limits)})
+    (fix,) = (fix for fix in run_fix(only="1,5").fixes if any(key[0] == "cache-outgrows-limit" for key in fix.keys))
+    assert fix.is_in_patch == is_patched
+    assert "-lru" not in repr(fix)
+    if is_patched:
+        assert "maxmemory-policy" not in (LATEST / "fixes.patch").read_text()
