@@ -46,7 +46,8 @@ def context_options(command: Command) -> Command:
             "--disposable",
             multiple=True,
             metavar="NAMESPACE",
-            help="With --context: allow changing or destroying data, accounts and settings there; repeatable.",
+            help="With --context: allow changing or destroying data, accounts and settings there; repeatable. "
+            "For a journey, also a host that its writes may reach.",
         ),
         click.option("--print-role", is_flag=True, help="Only print the minimal RBAC Role that --context needs."),
         click.option("--dry-run", is_flag=True, help="With --context: only print every pod, write and undo."),

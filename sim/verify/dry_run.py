@@ -19,6 +19,7 @@ from sim.manifests.discover.model import Server, Workload
 from sim.result import Step
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.existing_workloads import find_workloads, secrets_of
+from sim.verify.cluster.pod_sources import config_maps_of
 from sim.verify.cluster.view import View
 from sim.verify.drills.drill import Target
 from sim.verify.drills.exemptions import effect_on, needs_evidence
@@ -30,6 +31,8 @@ from sim.verify.observers import safeguards
 from sim.verify.observers.buckets import object_stores, own_name
 from sim.verify.observers.http_requests import MAX_REQUESTS_PER_S
 from sim.verify.observers.journeys.path import JourneyPath, paths_of
+from sim.verify.observers.journeys.reach import Reach, refusal_of
+from sim.verify.observers.journeys.surroundings import read_surroundings
 from sim.verify.observers.own_names import own_suffix
 from sim.verify.observers.request_paths import routes_of
 from sim.verify.options import LiveOptions
@@ -124,18 +127,46 @@ def _probe_lines(cluster: _Cluster, remit: Remit) -> Iterator[str]:
 def _drill_lines(api: KubernetesApi, cluster: _Cluster, remit: Remit, options: LiveOptions) -> Iterator[str]:
     drills = allowed_drills(chosen_drills(options.drills), remit.consent)
     pdbs = read_pdbs(api, remit.consent.namespaces if drills else ())
-    paths = [path for path in paths_of(options.journeys, cluster.inventory) if _is_disposable(path, remit)]
+    paths, journey_lines = _journeys(api, cluster.inventory, remit, options)
     holders = {holder for path in paths for holder in path.holders_of_work}
-    survey = Survey(cluster.view, cluster.inventory, cluster.servers, pdbs, remit.consent, holders_of_work=holders)
-    yield from _section("Sends these journeys; THEIR WRITES STAY", [_journey_line(path) for path in paths])
+    survey = Survey(
+        cluster.view,
+        cluster.inventory,
+        cluster.servers,
+        pdbs,
+        remit.consent,
+        holders_of_work=holders,
+        config_maps=config_maps_of(api, cluster.present),
+    )
+    yield from journey_lines
     planned = plan(drills, survey, cluster.present, options.workloads)
     yield from plan_lines(planned, survey, remit)
     if any(entry.targets for entry in planned):
         yield from request_lines(cluster.inventory, cluster.present, options)
 
 
-def _is_disposable(path: JourneyPath, remit: Remit) -> bool:
-    return all(remit.consent.allows(Effect.CHANGES_USER_DATA, namespace) for namespace in path.namespaces)
+def _journeys(
+    api: KubernetesApi, inventory: Inventory, remit: Remit, options: LiveOptions
+) -> tuple[list[JourneyPath], list[str]]:
+    """The journeys that may be sent, and the lines about all journeys."""
+    if not options.journeys:
+        return [], []
+    reach = Reach(read_surroundings(api, inventory, remit.consent))
+    allowed = []
+    sent = []
+    skipped = []
+    for path in paths_of(options.journeys, inventory):
+        destinations = reach.destinations(path)
+        if refusal := refusal_of(destinations, remit.consent):
+            skipped.append(f"{path.journey.name}: {refusal.why}")
+            skipped += [f"  {line}" for line in (*refusal.evidence, refusal.fix)]
+        else:
+            allowed.append(path)
+            titles = dict.fromkeys(destination.title for destination in destinations)
+            sent += [_journey_line(path), f"  may write to {', '.join(titles)}"]
+    return allowed, _section("Sends these journeys; THEIR WRITES STAY", sent) + _section(
+        "Skips these journeys", skipped
+    )
 
 
 def _journey_line(path: JourneyPath) -> str:

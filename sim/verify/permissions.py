@@ -13,7 +13,7 @@ from sim.verify.drills.table import permissions_of
 _ACTIVITIES: Mapping[Step, Sequence[Work]] = {
     Step.STARTS: (),
     Step.ISOLATED: (Activity.PROBE, Activity.LEDGERS),
-    Step.SURVIVES: (Activity.LEDGERS,),
+    Step.SURVIVES: (Activity.LEDGERS, Activity.SETTINGS),
     Step.FAST: (Activity.LOAD,),
 }
 

@@ -37,12 +37,20 @@ def test_orders_are_placed_only_in_a_disposable_namespace(shop: _Staging) -> Non
 
     assert "THEIR WRITES STAY" not in shop.verify("--dry-run", *options)[1]
     assert "THEIR WRITES STAY" in shop.verify("--dry-run", *disposable)[1]
-    _, printed = shop.verify("--json", *options)
+
+    # Only the cluster has these. No program reads the variable, so nothing connects to that name.
+    shop.kubectl("create", "service", "externalname", "ledger", "--external-name=ledger.books.svc.cluster.local")
+    shop.kubectl("create", "configmap", "ledger", "--from-literal=LEDGER_HOST=ledger")
+    shop.kubectl("set", "env", "deployment/worker", "--from=configmap/ledger")
+    shop.kubectl("rollout", "status", "deployment/worker")
+    assert "LEDGER_HOST of worker, through the Service ledger" in shop.verify("--dry-run", *disposable)[1]
+    assert shop.verify("--dry-run", *disposable, "--disposable", "boks")[0] == 2
+    _, printed = shop.verify("--json", *disposable)
     left_out = _outcomes(printed)["UNKNOWN", "journey-not-tested", "web", "journey orders"]
-    assert "is not disposable" in left_out["message"]
+    assert left_out["mend"].endswith(": --disposable books")
     assert shop.kubectl("exec", "cache-0", "--", "redis-cli", "exists", "jobs", "orders").strip() == "0"
 
-    code, printed = shop.verify("--json", *disposable)
+    code, printed = shop.verify("--json", *disposable, "--disposable", "books")
 
     assert code == 1, printed
     assert ("FAIL", "journey-loses-writes", "worker", "journey orders") in _outcomes(printed)

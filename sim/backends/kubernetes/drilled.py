@@ -55,6 +55,7 @@ class Activity(StrEnum):
     OBSERVE = "watch workloads and run sim's own pods"
     PROBE = "probe from inside pods"
     LEDGERS = "log in to the servers"
+    SETTINGS = "read the pods' ConfigMaps"
     LOAD = "send load from pods"
     COMMANDS = "run commands in pods"
 

@@ -9,7 +9,7 @@ import click
 
 from sim.backends.kubernetes.api import Context, KubernetesApi
 from sim.backends.kubernetes.shared.cluster import Remit
-from sim.backends.kubernetes.shared.consent import ask_consent
+from sim.backends.kubernetes.shared.consent import Consent, ask_consent
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli import context_options
 from sim.cli.verify.options import VerifyOptions
@@ -17,6 +17,9 @@ from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Step
 from sim.verify.dry_run import preview
+from sim.verify.observers.journeys.path import paths_of
+from sim.verify.observers.journeys.reach import Reach
+from sim.verify.observers.journeys.surroundings import read_surroundings
 from sim.verify.options import LiveOptions
 from sim.verify.permissions import activities_of, namespaces_of
 
@@ -30,10 +33,27 @@ def remit_for(options: VerifyOptions, inventory: Inventory, steps: Sequence[Step
         context_options.print_role(namespaces_of(inventory), activities)
         return None
     api = KubernetesApi(Context(options.context_name))
-    consent = ask_consent(api, namespaces_of(inventory), activities, options.disposable)
+    namespaces = list(namespaces_of(inventory))
+    elsewhere = frozenset(options.disposable).difference(namespaces) if live.journeys else frozenset()
+    consent = ask_consent(api, namespaces, activities, [name for name in options.disposable if name not in elsewhere])
+    consent = replace(consent, disposable_elsewhere=elsewhere)
+    if elsewhere and Step.SURVIVES in steps:
+        _require_reached(api, inventory, consent, live)
     limits = Limits(options.time_limit, options.error_limit, options.probe_image, options.probe_user)
     remit = Remit(consent, activities, limits)
     if options.dry_run:
         click.echo("\n".join(preview(inventory, remit, steps, replace(live, shared=remit))))
         return None
     return remit
+
+
+def _require_reached(api: KubernetesApi, inventory: Inventory, consent: Consent, live: LiveOptions) -> None:
+    """Raises BadInput for a name of ``--disposable`` that no journey's writes may reach."""
+    reach = Reach(read_surroundings(api, inventory, consent))
+    reached = [destination for path in paths_of(live.journeys, inventory) for destination in reach.destinations(path)]
+    names = {*consent.namespaces, *(destination.name for destination in reached)}
+    if unknown := consent.disposable_elsewhere.difference(names, *(destination.other_names for destination in reached)):
+        raise BadInput(
+            f"--disposable {min(unknown)}: sim does not work in such a namespace, and no journey writes there.",
+            next_step=f"one of {', '.join(sorted(names))}",
+        )

@@ -54,13 +54,13 @@ def secrets_inside(text: str, *, is_secret: bool, depth: int = 0) -> set[str]:
     ``is_secret``: the text is a Secret's, so a value that looks random counts too, whatever its name.
     """
     found = {*passwords_in(text), *(each for form in _FORMS for each in form.findall(text))}
-    inner = set(_decoded(text)) if is_secret else set()
-    for name, value in (*_assignments(text), *_leaves(text)):
+    inner = set(decoded(text)) if is_secret else set()
+    for name, value in (*_assignments(text), *leaves(text)):
         words = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", name)
         if names_a_secret(words) or (is_secret and (name == "auth" or _RANDOM.fullmatch(value))):
             found.add(value)
         if name == "auth":  # a registry's: user and password in base64
-            found.update(each.partition(":")[2] for each in _decoded(value))
+            found.update(each.partition(":")[2] for each in decoded(value))
         inner.add(value)
     for each in inner - {text} if depth < _DEEPEST else ():
         found |= secrets_inside(each, is_secret=is_secret, depth=depth + 1)
@@ -76,7 +76,7 @@ def _assignments(text: str) -> Iterator[tuple[str, str]]:
             yield name, json.loads(f'"{in_double}"')
 
 
-def _leaves(text: str) -> Iterator[tuple[str, str]]:
+def leaves(text: str) -> Iterator[tuple[str, str]]:
     """Of JSON and YAML, each with the nearest key above it. In a list of ``name`` and ``value``, with that name."""
     pending: list[tuple[str, object]] = []
     if ":" in text and len(text) <= _LARGEST_FILE_BYTES:
@@ -98,7 +98,8 @@ def _leaves(text: str) -> Iterator[tuple[str, str]]:
                 pending += [(str(node.get("name", key) if key == "value" else key), its) for key, its in node.items()]
 
 
-def _decoded(text: str) -> Iterator[str]:
+def decoded(text: str) -> Iterator[str]:
+    """The text that it encodes in base64, if it does."""
     if _BASE64.fullmatch(whole := "".join(text.split())):
         with suppress(ValueError):
             yield base64.b64decode(whole).decode()

@@ -12,7 +12,7 @@ from sim.servers.kinds import STORES
 from sim.servers.store import Store
 
 # Programs that are named after a server, and often listen on its port, without being one.
-_COMPANIONS = frozenset(
+COMPANIONS = frozenset(
     {"exporter", "operator", "proxy", "proxysql", "haproxy", "router", "sentinel", "commander", "insight"}
     | {"admin", "client", "cli", "mc", "backup", "console", "ui", "pgbouncer", "pgpool", "pgcat", "maxscale"}
 )
@@ -45,7 +45,7 @@ def _by_image(container: Container) -> Recognition | None:
 def _by_signs(container: Container, labels: Mapping[str, str], name: str) -> Recognition | None:
     """An image of another name needs two signs, or a port on which nothing else listens."""
     in_image = _words(parse_image(container.image).name)
-    if _COMPANIONS & in_image:
+    if COMPANIONS & in_image:
         return None
     naming = {f"image {container.image}": in_image}
     naming |= {f"label {key}={labels[key]}": _words(labels[key]) for key in _NAMING_LABELS if key in labels}

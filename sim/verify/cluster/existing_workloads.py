@@ -10,6 +10,7 @@ from sim.backends.kubernetes.resources import SECRETS, Object, namespace_of
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
+from sim.verify.cluster.pod_sources import source_references
 from sim.verify.cluster.view import View
 
 _HPA = "HorizontalPodAutoscaler"
@@ -65,28 +66,23 @@ def _images(workload: Workload) -> list[str]:
 
 def secrets_of(api: KubernetesApi, pods: Collection[Object]) -> list[Object]:
     """Reads the Secrets that these pods use, and no other."""
-    names = sorted({(namespace_of(pod), name) for pod in pods for name in _secret_names(pod["spec"])})
+    names = sorted({(namespace_of(pod), name) for pod in pods for name in _secret_names(pod)})
     return [secret for key in names if (secret := api.get(SECRETS, *key))]
 
 
 def has_unread_secrets(pod: Object, read: Collection[tuple[str, str]]) -> bool:
-    """Whether the pod uses a secret that is not among ``read``.
+    """Whether the pod uses a secret that is not among ``read``, or an injected one."""
+    return has_injected_secrets(pod) or any((namespace_of(pod), name) not in read for name in _secret_names(pod))
 
-    That includes those that reach it past the API server: from the Secrets Store CSI driver, or by an injector.
-    """
+
+def has_injected_secrets(pod: Object) -> bool:
+    """Whether secrets reach the pod past the API server: from the Secrets Store CSI driver, or by an injector."""
     annotations = pod["metadata"].get("annotations") or {}
-    volumes = pod["spec"].get("volumes", ())
-    from_outside = any("secrets-store" in (volume.get("csi") or {}).get("driver", "") for volume in volumes)
-    from_outside |= any(key.startswith(_INJECTORS) for key in annotations)
-    return from_outside or any((namespace_of(pod), name) not in read for name in _secret_names(pod["spec"]))
+    volumes = pod["spec"].get("volumes") or ()
+    from_driver = any("secrets-store" in (volume.get("csi") or {}).get("driver", "") for volume in volumes)
+    return from_driver or any(key.startswith(_INJECTORS) for key in annotations)
 
 
-def _secret_names(value: object) -> Iterator[str]:
-    if isinstance(value, list):
-        for entry in value:
-            yield from _secret_names(entry)
-    elif isinstance(value, dict):
-        for key, inner in value.items():
-            if key in {"secret", "secretRef", "secretKeyRef"} and isinstance(inner, dict):
-                yield str(inner.get("name") or inner.get("secretName"))
-            yield from _secret_names(inner)
+def _secret_names(pod: Object) -> Iterator[str]:
+    sources = (reference.source for reference in source_references("", pod["spec"]))
+    return (source.name for source in sources if source.kind == "Secret")

@@ -6,6 +6,9 @@ from collections.abc import Iterator
 
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.resources import Object
+from sim.manifests.discover.containers import read_containers
+from sim.manifests.discover.data_signs import sign_of_unkept_data
+from sim.manifests.discover.dependencies import main_container
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries, mapping
 from sim.verify.cluster.mesh import PROXIES
@@ -68,6 +71,7 @@ def _risks(drill: Drill, survey: Survey, workload: Workload) -> Iterator[Reason]
         if replaced:
             servers = {server_pod.container.name for server_pod in server_pods}
             yield from _risks_of_other_containers(pod, servers | PROXIES.keys())
+            yield from _signs_of_data(survey, workload, pod, servers)
     if replaced and _has_pending_update(survey.view.controller(workload)):
         yield Reason("a new pod would get the update that its strategy OnDelete holds back", unless_disposable=True)
     if (reason := drill.spares(survey, workload)) and reason.unless_disposable:
@@ -110,6 +114,19 @@ def _risks_of_other_containers(pod: Object, exempt: set[str]) -> Iterator[Reason
             if mount["name"] in kinds and not mount.get("readOnly"):
                 volume = f"the {kinds[mount['name']]} volume {mount['name']}"
                 yield Reason(f"it may keep data in {mount['mountPath']}, on {volume}", unless_disposable=True)
+
+
+def _signs_of_data(survey: Survey, workload: Workload, pod: Object, servers: set[str]) -> Iterator[Reason]:
+    """The signs that a container other than the recognised ``servers`` has data which would go with the pod."""
+    containers = read_containers(workload.namespace, pod["spec"], workload.path, None, survey.live_sources)
+    for container in containers:
+        if container.init or container.name in servers or container.name in PROXIES:
+            continue
+        # A recognised server explains what the pod looks like from outside.
+        is_main = not servers and container.name == main_container(workload).name
+        if sign := sign_of_unkept_data(container, survey.store_signs.get(workload.id, ()) if is_main else ()):
+            why = f"its container {container.name} may hold data without a persistent volume: {sign}"
+            yield Reason(why, unless_disposable=True)
 
 
 def _temporary_volumes_on_disk(pod_spec: Object) -> dict[str, str]:

@@ -14,6 +14,7 @@ from sim.backends.kubernetes.resources import Object, Resource, name_of, namespa
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.manifests.discover.clusters import Cluster, clusters_of
 from sim.manifests.discover.containers import Sources
+from sim.manifests.discover.data_signs import signs_by_workload
 from sim.manifests.discover.dependencies import dependencies
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
@@ -73,6 +74,8 @@ class Survey:
     """The workloads that a journey's writes may pass."""
     holders_of_work: Collection[ObjectId] = ()
     """The programs that may hold a journey's acknowledged writes."""
+    config_maps: Sequence[Object] = ()
+    """The workloads' ConfigMaps as the user's cluster has them."""
 
     @property
     def left_out(self) -> Mapping[Work, str]:
@@ -81,6 +84,19 @@ class Survey:
     @cached_property
     def sources(self) -> Sources:
         return Sources(self.inventory.objects)
+
+    @cached_property
+    def _with_config_maps(self) -> Inventory:
+        return self.inventory.with_objects(self.config_maps) if self.config_maps else self.inventory
+
+    @cached_property
+    def live_sources(self) -> Sources:
+        return Sources(self._with_config_maps.objects)
+
+    @cached_property
+    def store_signs(self) -> Mapping[ObjectId, Sequence[str]]:
+        """What makes each workload look like a store from outside."""
+        return signs_by_workload(self._with_config_maps.workloads, self._with_config_maps.services)
 
     @cached_property
     def named(self) -> Mapping[ObjectId, Collection[ObjectId]]:

@@ -17,6 +17,7 @@ from sim.support.wording import listed
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.repeats import shortest_name
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.pod_sources import config_maps_of
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
@@ -62,7 +63,7 @@ def survives(context: Verification) -> None:
     running = still_running(platform)
     recorder = platform.recorder.of(ops.SURVIVES)
     grouping = Grouping.as_one(platform) if options.complete else Grouping.predict(platform)
-    with tried_journeys(platform, recorder, options.journeys, context.state.secrets) as journeys:
+    with tried_journeys(platform, recorder, options.journeys, context.state.secrets, options.consent) as journeys:
         _run_drills(context, platform, running, journeys, grouping)
 
 
@@ -77,6 +78,7 @@ def _run_drills(
     survey = replace(
         survey,
         needs=needs_of(platform),
+        config_maps=config_maps_of(platform.cluster.api, platform.workloads) if options.consent else (),
         own_nodes=capabilities.controls_nodes,
         operators={
             operator.id for server in survey.servers for operator in platform.operators.get(server.workload.id, ())

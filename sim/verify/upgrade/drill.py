@@ -109,7 +109,11 @@ class _UpgradeDrill:
         transition.after.say("upgrade: writing to the old version")
         servers = self.servers.prepare(touched)
         with tried_journeys(
-            transition.before, transition.recorder, self.new.options.journeys, transition.secrets
+            transition.before,
+            transition.recorder,
+            self.new.options.journeys,
+            transition.secrets,
+            self.new.options.consent,
         ) as journeys:
             routes = find_routes(transition.before, transition.recorder, self.old.options)
             old_files = files.note_files(transition.before, transition.after)

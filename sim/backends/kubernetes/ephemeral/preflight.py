@@ -12,7 +12,7 @@ from sim.errors import BadInput
 
 _CORE = "pods services configmaps secrets serviceaccounts persistentvolumeclaims limitranges resourcequotas"
 _RIGHTS: tuple[Right, ...] = (
-    *(right for each in Activity if each is not Activity.COMMANDS for right in NEEDS[each]),
+    *(right for each in Activity if each not in {Activity.COMMANDS, Activity.SETTINGS} for right in NEEDS[each]),
     *permissions("", "namespaces", "get list create delete", cluster_wide=True),
     *permissions("", "nodes", "list", cluster_wide=True),
     *permissions("storage.k8s.io", "storageclasses", "list", cluster_wide=True),

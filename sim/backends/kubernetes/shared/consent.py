@@ -24,6 +24,7 @@ class Consent:
     """``namespaces``: name → uid, which tells this cluster from any other. ``refused``: the others, with the reason.
 
     ``disposable``: those of ``namespaces`` in which the user's data, accounts and settings may be changed or lost.
+    ``disposable_elsewhere``: hosts and other namespaces that a journey's writes may reach. sim does nothing there.
     """
 
     context: str
@@ -33,6 +34,7 @@ class Consent:
     left_out: Mapping[Work, str]
     nodes: tuple[str, ...]
     disposable: frozenset[str] = frozenset()
+    disposable_elsewhere: frozenset[str] = frozenset()
 
     def allows(self, effect: Effect, namespace: str) -> bool:
         return namespace in self.namespaces and (effect < Effect.CHANGES_USER_DATA or namespace in self.disposable)

@@ -39,6 +39,7 @@ NEEDS: Mapping[Activity, Sequence[Right]] = {
         *permissions("networking.k8s.io", "networkpolicies", "patch"),
     ],
     Activity.LEDGERS: permissions("", "secrets", "get"),
+    Activity.SETTINGS: permissions("", "configmaps", "get"),
     Activity.LOAD: permissions("", "pods", "create"),
     Activity.COMMANDS: [
         *permissions("", "pods/exec", "get create"),

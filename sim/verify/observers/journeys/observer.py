@@ -12,8 +12,8 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from sim.backends.effects import Effect
 from sim.backends.kubernetes.probing.http_sender import HttpSender
+from sim.backends.kubernetes.shared.consent import Consent
 from sim.errors import BadInput, SimError
 from sim.history import Outcome
 from sim.support.journeys import Journey
@@ -29,10 +29,12 @@ from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import secrets_of, values_from_secrets
 from sim.verify.observers.journeys.counters import StoreCounter
 from sim.verify.observers.journeys.path import JourneyPath, path_of, paths_of
+from sim.verify.observers.journeys.reach import Reach, Refusal, refusal_of
 from sim.verify.observers.journeys.resuming import Resumption
 from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.journeys.settling import Settler
 from sim.verify.observers.journeys.site import ClusterSite
+from sim.verify.observers.journeys.surroundings import read_surroundings
 from sim.verify.observers.journeys.trial import try_journey
 from sim.verify.observers.journeys.writer import Writer
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
@@ -71,11 +73,15 @@ class _Running:
 
 @dataclass(slots=True)
 class Journeys(TurnObserver):
-    """All journeys that work. ``secrets`` are the run's, to which it adds their passwords and tokens."""
+    """All journeys that work. ``secrets`` are the run's, to which it adds their passwords and tokens.
+
+    ``consent`` is None where sim has deployed the workloads, and nothing that they send gets out.
+    """
 
     platform: Deployed
     secrets: set[str]
     resources: ExitStack
+    consent: Consent | None
     _running: list[_Running] = field(default_factory=list)
     _interrupted: threading.Event = field(default_factory=threading.Event)
 
@@ -108,7 +114,7 @@ class Journeys(TurnObserver):
             return None
         record = partial(record, **_described(path))
         if left_out := self._why_left_out(path):
-            record(Outcome.INDETERMINATE, message=left_out[0], fix=left_out[1])
+            record(Outcome.INDETERMINATE, message=left_out.why, fix=left_out.fix, evidence="\n".join(left_out.evidence))
             return None
         sender = self.resources.enter_context(closing(HttpSender(platform.relay)))
         site = ClusterSite(platform, path, sender, self._interrupted)
@@ -131,17 +137,17 @@ class Journeys(TurnObserver):
         settler.accept_first_writes()
         return _Running(site, settler, Resumption(site, writer))
 
-    def _why_left_out(self, path: JourneyPath) -> tuple[str, str] | None:
+    def _why_left_out(self, path: JourneyPath) -> Refusal | None:
         """Why it is not even tried, and what would change that."""
         platform = self.platform
-        for namespace in sorted(path.namespaces):
-            if not platform.cluster.allows(Effect.CHANGES_USER_DATA, namespace):
-                why = f"sim cannot take its writes back, and namespace {namespace} is not disposable"
-                return why, f"If its data may change: --disposable {namespace}"
+        if self.consent:
+            reach = Reach(read_surroundings(platform.cluster.api, platform.inventory, self.consent))
+            if refusal := refusal_of(reach.destinations(path), self.consent):
+                return refusal
         if stand_ins := self._stand_ins_among(path.entries):
-            return f"a stand-in runs for {stand_ins}", _FOR_A_STAND_IN
+            return Refusal(f"a stand-in runs for {stand_ins}", _FOR_A_STAND_IN)
         if absent := path.entries - {workload.id for workload in platform.running()}:
-            return f"{listed(workload.name for workload in absent)} is not running", ""
+            return Refusal(f"{listed(workload.name for workload in absent)} is not running")
         return None
 
     def _stand_ins_among(self, workload_ids: Collection[ObjectId]) -> str:
@@ -238,11 +244,11 @@ class Journeys(TurnObserver):
 
 @contextmanager
 def tried_journeys(
-    platform: Deployed, recorder: Recorder, journeys: Sequence[Journey], secrets: set[str]
+    platform: Deployed, recorder: Recorder, journeys: Sequence[Journey], secrets: set[str], consent: Consent | None
 ) -> Iterator[Journeys]:
     """Yields the observer of those journeys that work before any fault."""
     with ExitStack() as resources:
-        observer = Journeys(platform, secrets, resources)
+        observer = Journeys(platform, secrets, resources, consent)
         observer.try_all(journeys, recorder)
         yield observer
 

@@ -25,6 +25,8 @@ class JourneyPath:
     entries: frozenset[ObjectId]
     workers: frozenset[ObjectId]
     workloads: frozenset[ObjectId]
+    services: frozenset[ObjectId] = frozenset()
+    """Those that its requests go to."""
 
     @property
     def holders_of_work(self) -> frozenset[ObjectId]:
@@ -65,7 +67,8 @@ def path_of(journey: Journey, inventory: Inventory) -> JourneyPath:
     while new_workers := _workers_of(workloads, needs, inventory) - workers - entries:
         workers |= new_workers
         workloads = _with_dependencies(workloads | workers, needs)
-    return JourneyPath(journey, frozenset(entries), frozenset(workers), frozenset(workloads))
+    services = frozenset(destination_of(request, inventory).service.id for request in journey.requests)
+    return JourneyPath(journey, frozenset(entries), frozenset(workers), frozenset(workloads), services)
 
 
 def _with_dependencies(workloads: set[ObjectId], needs: _Needs) -> set[ObjectId]:

@@ -48,8 +48,9 @@ NOT_TESTED = Rule(
     Severity.ERROR,
     "A journey was not tested",
     finds="A journey fails before any fault, sim cannot show that it would notice a loss, or its writes cannot be "
-    "counted after a drill. The result is UNKNOWN. It is not checked behind a stand-in, or with `--context` in a "
-    "namespace that is not disposable. Nor is a worker in a drill that may have hit it between two jobs.",
+    "counted after a drill. The result is UNKNOWN. It is not checked behind a stand-in, or with `--context` if its "
+    "writes may reach a namespace or host that is not disposable. "
+    "Nor is a worker in a drill that may have hit it between two jobs.",
     reason="Without it, nothing shows that the application keeps the writes that it accepts.",
     mend="Correct the request that the result names.",
     can_fail=False,
