@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from itertools import pairwise
 
 from sim.manifests.discover.embedded import decoded, leaves
-from sim.servers.container import Container, text_of
+from sim.servers.container import Container, Value, text_of
 
 _CAMEL_CASE = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
 _COMMENT = re.compile(r"^[ \t]*(?:#|;|// ).*|[ \t]# .*", re.MULTILINE)
@@ -45,7 +45,7 @@ def settings_of(container: Container) -> Iterator[Setting]:
     for name, value in container.variables.items():
         yield from _with_parts(Setting(name, _capitals(name), text_of(value), value.from_secret), container)
     preceding = ""
-    for flag, word in pairwise((None, *container.words)):
+    for flag, word in pairwise((Value(""), *container.words)):
         name = _capitals(text_of(flag)) if re.fullmatch(r"--?[\w.-]+", text_of(flag)) else ""
         is_source = bool(_INLINE_SOURCE.search(preceding))
         yield from _with_parts(Setting("args", name, text_of(word), word.from_secret, is_source), container)

@@ -26,7 +26,9 @@ class Entry:
 
 def comment_lines(text: str, indent: str = "") -> list[str]:
     printable = "".join(letter if letter.isprintable() else " " for letter in text)
-    return textwrap.wrap(printable, _WIDTH, initial_indent=f"{indent}# ", subsequent_indent=f"{indent}#   ")
+    return textwrap.wrap(
+        printable, _WIDTH, initial_indent=f"{indent}# ", subsequent_indent=f"{indent}#   ", break_on_hyphens=False
+    )
 
 
 def yaml_lines(entries: Sequence[Entry], indent: str = "", *, item: bool = False) -> Iterator[str]:

@@ -40,6 +40,10 @@ _NOT_TAKEN = (
     "working_dir",
     "cap_add",
     "privileged",
+    "ulimits",
+    "sysctls",
+    "shm_size",
+    "tmpfs",
 )
 _MOST_VALUES = 200_000
 
@@ -178,7 +182,7 @@ class _Reader:
             guesses=(f"its health check was skipped, because it needs {mounted} from a volume",) if mounted else (),
             profiles=() if self._is_active(service) else tuple(map(str, entries(service["profiles"]))),
             memory_bytes=_bytes(self._text(limits.get("memory") or service.get("mem_limit"))),
-            not_taken=tuple(key for key in _NOT_TAKEN if service.get(key)),
+            not_taken=tuple(self._not_taken(service)),
         )
         if server is None:
             return part
@@ -186,6 +190,18 @@ class _Reader:
         return replace(
             part, kind=server.store.section, credentials=server.store.credentials(replace(container, variables=values))
         )
+
+    def _not_taken(self, service: Mapping[str, Plain]) -> Iterator[str]:
+        """What it has that a topology cannot say, with the names of its files."""
+        for key in filter(service.get, _NOT_TAKEN):
+            listed = entries(service[key]) if key in {"volumes", "configs", "secrets"} else ()
+            names = [str(mapping(entry).get("target") or mapping(entry).get("source") or entry) for entry in listed]
+            yield f"{key} ({', '.join(names)})" if names else key
+        yield from (f"env_file {path}" for path in self._env_files(service) if not (self._folder / path).is_file())
+
+    def _env_files(self, service: Mapping[str, Plain]) -> list[str]:
+        given = service.get("env_file")
+        return [path for entry in entries(given) or [given] if (path := self._text(mapping(entry).get("path", entry)))]
 
     def _is_active(self, service: Mapping[str, Plain]) -> bool:
         own, active = entries(service.get("profiles")), (self._dotenv.get("COMPOSE_PROFILES") or "").split(",")
@@ -214,11 +230,9 @@ class _Reader:
         return "" if given is None or isinstance(given, dict | list) else self._value(given).text or ""
 
     def _variables(self, service: Mapping[str, Plain]) -> dict[str, Variable]:
-        given = service.get("env_file")
         found: dict[str, Variable] = {}
-        for entry in entries(given) or [given]:
-            if path := self._text(mapping(entry).get("path", entry)):
-                found |= {name: Variable(text, private=True) for name, text in _env_file(self._folder / path).items()}
+        for path in self._env_files(service):
+            found |= {name: Variable(text, private=True) for name, text in _env_file(self._folder / path).items()}
         return found | {name: self._value(value) for name, value in mapping(service.get("environment")).items()}
 
     def _words(self, given: Plain) -> tuple[str, ...]:

@@ -13,6 +13,7 @@ from pathlib import Path
 from sim.manifests.first_topology.commented_yaml import Entry, comment_lines, yaml_lines
 from sim.manifests.first_topology.links import Platform, Program, linked, url_name
 from sim.manifests.first_topology.part import Part
+from sim.manifests.first_topology.server_settings import skipped_settings, split_redis_arguments, without_secrets
 from sim.manifests.first_topology.variables import Rewriter, holds_secret, is_secret
 from sim.servers.container import Value, parse_image
 from sim.servers.kinds import STORES
@@ -88,6 +89,7 @@ class _Drafter:
         self._keys = {name: keys.take(self._deployments[name].removesuffix("-service")) for name in programs}
         urls = {name: url_name(Part(self._deployments[name], "")) for name, one in programs.items() if one.speaks_http}
         self._rewriter = Rewriter(platform.by_host, urls)
+        self._cache_args = base.cache.args if base.cache else ()
         self._databases: list[Entry] = []
         self._buckets: list[Entry] = []
         self._bucket_names = _Names({"backups"})
@@ -225,6 +227,12 @@ class _Drafter:
             comments.append(f"{GUESS}one will do for {', '.join(server.name for server in servers)}")
         hosts = [host for server in servers for host in (server.name, *server.hosts) if kind is not Section.DATABASE]
         below = [Entry("image", known[0] if known else None), Entry("hostNames", self._names.free(hosts))]
+        for server in servers:
+            skipped = [*server.command, *server.args]
+            if kind is Section.CACHE and len(servers) == 1:  # one's eviction must not apply to another's keys
+                kept, skipped = split_redis_arguments(server)
+                below.append(Entry("args", [*self._cache_args, *kept] if kept else None))
+            comments += [f"Skipped: {line}" for line in skipped_settings(server, skipped)]
         if kind is Section.OBJECT_STORE and self._buckets:
             below.append(
                 Entry("buckets", below=self._buckets, comments=[f"{GUESS}all are private, without versioning"])
@@ -258,7 +266,8 @@ def _ports(program: Program, *, laravel: bool) -> Iterator[Entry]:
 def _commands(part: Part, *, laravel: bool) -> Iterator[Entry]:
     for key, words in (("command", part.command), ("args", part.args), ("migration", part.migration)):
         if _has_secret(words):
-            yield Entry(key, [], comments=[f"{GUESS}its own was not copied, because it seems to hold a password"])
+            why = f"{GUESS}its own was not copied, because it seems to hold a password: {without_secrets(words)}"
+            yield Entry(key, [], comments=[why])
         elif words and not (key == "migration" and laravel and words == _LARAVEL.migration):
             unexpanded = any(re.search(r"\$[({]", word) for word in words)
             yield Entry(key, list(words), comments=[f"{GUESS}a shell expands its variables"] if unexpanded else [])
@@ -266,7 +275,9 @@ def _commands(part: Part, *, laravel: bool) -> Iterator[Entry]:
 
 def _has_secret(words: object) -> bool:
     line = " ".join(map(str, words)) if isinstance(words, list | tuple) else ""
-    return holds_secret(line) or bool(re.search(r"(--[\w-]*(pass|secret|token)[\w-]*[ =]|\s-p)[^$\s]", line))
+    return holds_secret(line) or bool(
+        re.search(r"(--[\w-]*(pass|secret|token)[\w-]*[ =]|\s-p|--\w*auth[ =](?!-))[^$\s]", line)
+    )
 
 
 def _queues() -> Iterator[Entry]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -11,6 +12,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.first_topology.part import Part, Variable
 from sim.manifests.read.values import entries, mapping
 from sim.servers.container import Container
+from sim.servers.kinds import OPERANDS
 from sim.servers.login import Credentials
 from sim.topology.marked_yaml import Plain
 from sim.topology.quantities import parse_memory_bytes
@@ -35,7 +37,7 @@ def _part(inventory: Inventory, workload: Workload) -> Part | None:
     readiness, probed = _readiness(container)
     declared = [number for number, name in container.ports.items() if name != "metrics"]
     migrating = [one for one in workload.containers if one.init and MIGRATES in " ".join((one.name, *_line(one)))]
-    has = {"further containers": len(main) > 1, "volumes": any(one.kind != "emptyDir" for one in container.mounts)}
+    migration = migrating[0] if migrating and migrating[0].image == container.image else None
     return Part(
         workload.name,
         f"{Path(place.file).name}:{place.line}",
@@ -46,13 +48,37 @@ def _part(inventory: Inventory, workload: Workload) -> Part | None:
         ports=tuple(dict.fromkeys(port for port in (probed, *targets, *declared) if port and 0 < port < 2**16)),
         hosts=tuple(one.id.name for one in services),
         readiness=readiness,
-        migration=_line(migrating[0]) if migrating and migrating[0].image == container.image else (),
+        migration=_line(migration) if migration else (),
         memory_bytes=_memory_bytes(container),
         runs_once=workload.runs_to_completion,
-        not_taken=tuple(what for what, there in has.items() if there),
+        not_taken=tuple(_not_taken(inventory, workload, container, None if server else migration)),
         kind=server.store.section if server else None,
         credentials=server.credentials if server else Credentials(),
     )
+
+
+def _not_taken(
+    inventory: Inventory, workload: Workload, container: Container, migration: Container | None
+) -> Iterator[str]:
+    """What it has that a topology cannot say."""
+    if others := [other.name for other in workload.containers if other not in (container, migration)]:
+        yield f"further containers ({', '.join(others)})"
+    if paths := [mount.path for mount in container.mounts if mount.kind != "emptyDir"]:
+        yield f"volumes ({', '.join(paths)})"
+    if container.files:
+        yield f"files ({', '.join(container.files)})"
+    if container.spec.get("lifecycle"):
+        yield "lifecycle hooks"
+    for source in entries(container.spec.get("envFrom")):
+        kind, key = ("Secret", "secretRef") if at(source, "secretRef") else ("ConfigMap", "configMapRef")
+        name = at(source, key, "name")
+        if not any((found.created_in, found.name) == (workload.namespace, name) for found, _ in inventory.of(kind)):
+            yield f"variables from the {kind} {name}"
+    if workload.id.kind in OPERANDS:
+        yield f"{workload.id.kind} fields ({', '.join(mapping(inventory.objects[workload.id].get('spec')))})"
+    for other in inventory.workloads:
+        if other.name == workload.name and other.id != workload.id:
+            yield f"namesake {other.id}, with all its settings"
 
 
 def _words(given: Plain) -> tuple[str, ...]:
