@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import os
+import shlex
 import shutil
 import sysconfig
+import tempfile
 import xml.etree.ElementTree as ET
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from pathlib import Path
 
 import nox
@@ -28,6 +31,14 @@ _ON_SERVERS = Path("tests/docker")
 _SMOKE = _ON_SERVERS / "smoke"
 # The smoke tests mostly wait for servers, and leave a core to these. Their time is simulated, so no load disturbs them.
 _BESIDE_SMOKE = ("test_failover*.py", "test_isolation*.py")
+_STAGES = {
+    "style": "style",
+    "types": "types",
+    "layers": "layers",
+    "pure": "pure and in-memory tests",
+    "simulated": "failover and isolation in memory",
+    "smoke": "smoke tests on real servers",
+}
 _GATE = "gate"
 _KEPT_RUNS = Path("reports/tests/runs")
 # Only the long tests need any of these, and pytest would rewrite hundreds of their modules in each fresh clone.
@@ -69,6 +80,20 @@ def _provision(session: nox.Session) -> None:
     session.run("sim", "images", "ensure")
 
 
+def _why_no_stack(session: nox.Session) -> str:
+    """Installs the engine where it can. Returns the doctor's findings if no stack can run even so; else nothing."""
+    with tempfile.TemporaryFile("w+", encoding="utf-8") as output:
+        is_fit = True
+        try:
+            session.run("sim", "doctor", "--provision", stdout=output, stderr=None)
+        except CommandFailed:
+            is_fit = False
+        output.seek(0)
+        findings = f"sim doctor found:\n{output.read().rstrip()}"
+    session.log(findings)
+    return "" if is_fit else findings
+
+
 def _install_browser(session: nox.Session) -> None:
     """For the tests of the live page. Where it cannot be installed, they are skipped with the reason."""
     if shutil.which("chromedriver") or not shutil.which("apt-get") or os.geteuid() != 0:
@@ -87,14 +112,20 @@ def verify(session: nox.Session) -> None:
     ``-- PATH… [OPTIONS]`` verifies your own manifests instead.
     """
     _install(session, ".")
-    session.run("sim", "doctor", "--provision")  # the run gets the images that it needs, and no others
     arguments = list(session.posargs)
     if arguments and Path(session.invoked_from, arguments[0]).exists():
+        session.run("sim", "doctor", "--provision")
         with session.chdir(session.invoked_from):
             session.run("sim", "verify", *arguments)
         return
     essential = [] if "--full" in arguments else ["--essential"]
-    session.run("sim", "run", *essential, *(a for a in arguments if a != "--full"))
+    run = ["run", *essential, *(argument for argument in arguments if argument != "--full")]
+    is_in_memory = "--runtime=fake" in "=".join(arguments)
+    if not is_in_memory and _why_no_stack(session):  # the run gets the images that it needs, and no others
+        in_memory = shlex.join([str(Path(session.bin, "sim").absolute()), "run", *essential, "--runtime", "fake"])
+        session.warn(f"This needs no engine. It runs on models, so it proves nothing about real servers:\n{in_memory}")
+        session.error("nothing was verified, because no stack can run here")
+    session.run("sim", *run)
 
 
 @nox.session(python=_optimised_python())
@@ -107,17 +138,61 @@ def tests(session: nox.Session) -> None:
     if session.posargs:
         session.run("pytest", *session.posargs)
         return
-    _check_style(session)
-    _check_types(session)
-    session.run("lint-imports")
+    outcomes = dict.fromkeys(_STAGES, "not run")
+    if why_no_stack := _why_no_stack(session):
+        session.warn("The smoke tests on real servers cannot run here. All other tests follow.")
+        outcomes["smoke"] = "COULD NOT RUN"
+    try:
+        _run_stages(session, outcomes, on_servers=not why_no_stack)
+    finally:
+        if why_no_stack:
+            session.warn(why_no_stack)
+        session.log("\n".join(("Results:", *(f"  {title:<34}{outcomes[name]}" for name, title in _STAGES.items()))))
+    if why_no_stack:
+        session.error("incomplete: no test failed, but none ran on real servers")
+
+
+def _run_stages(session: nox.Session, outcomes: dict[str, str], *, on_servers: bool) -> None:
+    """Runs the stages of ``tests`` until one fails, and notes their ``outcomes``."""
+    with _stage("style", outcomes):
+        _check_style(session)
+    with _stage("types", outcomes):
+        _check_types(session)
+    with _stage("layers", outcomes):
+        session.run("lint-imports")
+
+    def run_tests(name: str, *arguments: str, silent: bool = False) -> object:
+        with _stage(name, outcomes):
+            output = session.run("pytest", *_FEWER_PLUGINS, _junit(name), *arguments, silent=silent)
+        total, skipped = _count_tests(name)
+        outcomes[name] = f"{total - skipped} passed, {skipped} skipped"
+        return output
+
     later = [str(path) for pattern in _BESIDE_SMOKE for path in sorted(Path("tests/fake").glob(pattern))]
-    pure = ("tests/unit", "tests/fake", *(f"--ignore={path}" for path in later))
-    session.run("pytest", *_FEWER_PLUGINS, *_PURE_SIDE_BY_SIDE, _junit("pure"), *pure)
+    run_tests("pure", *_PURE_SIDE_BY_SIDE, "tests/unit", "tests/fake", *(f"--ignore={path}" for path in later))
     with ThreadPoolExecutor() as background:
-        simulated = background.submit(session.run, "pytest", *_FEWER_PLUGINS, _junit("simulated"), *later, silent=True)
-        _provision(session)
-        session.run("pytest", *_FEWER_PLUGINS, _junit("smoke"), str(_SMOKE))
+        simulated = background.submit(run_tests, "simulated", *later, silent=True)
+        if on_servers:
+            session.run("sim", "images", "ensure")
+            run_tests("smoke", str(_SMOKE))
     session.log(simulated.result())
+
+
+@contextmanager
+def _stage(name: str, outcomes: dict[str, str]) -> Iterator[None]:
+    outcomes[name] = "interrupted"
+    try:
+        yield
+    except CommandFailed:
+        outcomes[name] = "FAILED"
+        raise
+    outcomes[name] = "passed"
+
+
+def _count_tests(*names: str) -> tuple[int, int]:
+    """The number of tests in these JUnit files, and of the skipped ones among them."""
+    cases = [case for name in names for case in ET.parse(_junit_file(name)).iter("testcase")]  # noqa: S314 - pytest's
+    return len(cases), sum(case.find("skipped") is not None for case in cases)
 
 
 @nox.session
@@ -166,11 +241,10 @@ def _run_long_tests(session: nox.Session, selection: Sequence[str], passes: Mapp
             failed.append(name)
     if failed:
         session.error(f"pytest failed in {' and '.join(failed)}: see its output above")
-    cases = [case for name in passes for case in ET.parse(_junit_file(name)).iter("testcase")]  # noqa: S314 - pytest's
-    skipped = [case for case in cases if case.find("skipped") is not None]
-    if len(skipped) == len(cases):
+    total, skipped = _count_tests(*passes)
+    if skipped == total:
         session.error("No test has run: the selection is empty, or all of it was skipped.")
-    return len(skipped)
+    return skipped
 
 
 def _paths_of(session: nox.Session, group: str) -> list[str]:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import os
 import platform
+import shlex
 import shutil
 import socket
 import subprocess
+import sys
 import time
 from collections import deque
 from collections.abc import Callable, Mapping
@@ -94,11 +96,19 @@ def advice(system: str, release: Mapping[str, str], *, root: bool) -> str:
         return "run sim inside Linux (on Windows: WSL 2 with Docker), then run this again"
     family = (release.get("ID", ""), *release.get("ID_LIKE", "").split())
     if "debian" in family or "ubuntu" in family:
-        return "" if root else "run it as root: sudo sim doctor --provision"
+        return "" if root else f"run this, then log in again: {_with_sudo()}"
     for name in family:
         if name.partition("-")[0] in _ELSEWHERE:
             return _ELSEWHERE[name.partition("-")[0]]
     return "install Docker 20.10 or later with your distribution's packages and start it"
+
+
+def _with_sudo() -> str:
+    """The command that provisions as root, and lets this user reach the engine.
+
+    sudo's PATH has no virtual environment. Without ``-B``, root would leave bytecode there that the user cannot delete.
+    """
+    return f'sudo {shlex.quote(sys.executable)} -B -m sim doctor --provision && sudo usermod -aG docker "$(id -un)"'
 
 
 def _os_release(path: Path) -> Mapping[str, str]:

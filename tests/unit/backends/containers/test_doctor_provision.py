@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import shlex
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -35,6 +37,12 @@ def test_advice_on_other_systems_names_the_installation_command(
     system: str, release: dict[str, str], words: str
 ) -> None:
     assert words in advice(system, release, root=True)
+
+
+def test_command_for_sudo_needs_neither_the_path_nor_the_folder(tmp_path: Path) -> None:
+    command = advice("Linux", {"ID": "debian"}, root=False).partition("sudo ")[2].partition(" && ")[0]
+    done = subprocess.run([*shlex.split(command), "--help"], env={}, cwd=tmp_path, capture_output=True, check=True)
+    assert b"--provision" in done.stdout
 
 
 def test_pid_file_of_another_program_is_stale(tmp_path: Path) -> None:
