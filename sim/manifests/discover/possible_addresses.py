@@ -47,7 +47,16 @@ _DOMAIN = re.compile(
     r"\.(?:com|net|org|edu|gov|io|co|cloud|tech|internal|intra|local|svc|corp|lan|consul|example|test|invalid"
     r"|ai|eu|us|uk|de|fr|nl|ch|se|ca|au|jp|cn|br)$"
 )
-_FILE_NAME = re.compile(r"\.(?:db|sqlite3?|json|ya?ml|toml|ini|conf|cnf|sock|log|txt|py|js|sh)$")
+_FILE_NAME = re.compile(
+    r"\.(?:db|sqlite3?|json|ya?ml|toml|ini|conf|cnf|sock|log|txt"
+    r"|py|[cm]?js|ts|sh|rb|ru|php|jar|war|dll|exe|xml|html|csv|sql|cfg|env|pem|crt|key|pid|rdb|aof|properties)$"
+)
+_DOTTED_NAME = re.compile(r"(?:[a-z\d][a-z\d-]*\.)+[a-z][a-z\d-]+\.?")
+_MODULE = re.compile(r"\.(?:main|[aw]sgi|settings|tasks|celery|worker|server)$")
+_NAMES_SOMETHING_ELSE = re.compile(
+    r"(?:^|_)(?:[AM]|APP|CLASS|PACKAGE|HANDLER|ENGINE|DRIVER|SETTINGS|CONFIG|LOGGER|FILE|PATH|USER|KEY|ID|PREFIX|TYPE"
+    r"|QUEUES?|TOPICS?|EXCHANGE|SUBJECT|CHANNEL|GROUP|TABLE|INDEX)$|NAME$"
+)
 _NO_HOST = re.compile(r"(?:.*\.)?localhost|true|false|yes|no|on|off|null|none|auto|[\d.]+")
 _PLACEHOLDER = re.compile(r"[$%{`]")
 _CLOUD_RESOURCE = re.compile(r"arn:aws[\w-]*:(?!iam|kms|acm)|\b[\w-]{1,63}:[a-z]+-[a-z]+\d:[\w-]|\bAccountName=")
@@ -132,7 +141,7 @@ def _may_be_connected_to(address: PossibleAddress) -> bool:
 
 
 def _addresses_in(setting: Setting) -> Iterator[PossibleAddress]:
-    for scheme, authority, rest in _URL.findall(setting.text):
+    for scheme, authority, rest in _URL.findall(setting.text.replace("dns:///", "dns://")):
         if not _LOCAL_SCHEMES.match(scheme):
             yield from (PossibleAddress(setting, host, scheme.lower()) for host in _hosts_of_url(authority, rest))
     if names_a_secret(setting.name) and setting.from_secret and not re.search("[ =(]", setting.text):
@@ -143,12 +152,22 @@ def _addresses_in(setting: Setting) -> Iterator[PossibleAddress]:
     yield from (PossibleAddress(setting, _normal(host), "sql") for host in _IN_A_DSN.findall(text))
     yield from (PossibleAddress(setting, host.lower()) for host in (text, *_IPV6.findall(text)) if _is_ip(host))
     yield from _by_name(setting, text)
+    if _is_dotted_name(setting):
+        yield PossibleAddress(setting, _normal(text))
     for after_user, word, port in _WORD.findall(text.replace("@", " @")):
         host = _normal(word)
         is_mail_address = after_user and not port and "/" not in text
         is_host = _is_ip(host) or _DOMAIN.search(host) or ".svc." in host or (port and "." in host)
         if not is_mail_address and f"{word}@" not in text and (is_host or port or word == text):
             yield PossibleAddress(setting, host, is_only_a_word=not is_host)
+
+
+def _is_dotted_name(setting: Setting) -> bool:
+    """Whether a variable or an argument is like ``ledger.books``, and nothing says that it is no host."""
+    if setting.origin.startswith("/") or setting.in_source_code or not _DOTTED_NAME.fullmatch(setting.text):
+        return False
+    is_file = _FILE_NAME.search(setting.text) or _MODULE.search(setting.text)
+    return not (is_file or _NAMES_SOMETHING_ELSE.search(setting.name) or names_a_secret(setting.name))
 
 
 def _hosts_of_url(authority: str, rest: str) -> Iterator[str]:
@@ -169,12 +188,12 @@ def _hosts_of_url(authority: str, rest: str) -> Iterator[str]:
 def _by_name(setting: Setting, text: str) -> Iterator[PossibleAddress]:
     """The hosts of a setting whose name says that it has some."""
     is_certain = bool(_HOLDS_HOSTS.search(setting.name))
-    if not is_certain and not _MAY_HOLD_HOSTS.search(setting.name):
+    if not is_certain and (not _MAY_HOLD_HOSTS.search(setting.name) or _NAMES_SOMETHING_ELSE.search(setting.name)):
         return
     if is_certain and _PLACEHOLDER.search(text.partition(":")[0]) and not re.search(r"""[="']|^/""", text):
         yield PossibleAddress(setting, "")
     for part in re.split(r"[,;]" if "=" in text else r"[\s,;]+", text):
-        if (found := _HOST.fullmatch(part.strip("\"'"))) and not _FILE_NAME.search(part):
+        if (found := _HOST.fullmatch(part.strip("\"'"))) and (is_certain or not _FILE_NAME.search(part)):
             host = _normal(found[1] or found[2])
             # Without a dot it may as well be a label, such as that of an upstream in a proxy's file.
             is_host = "." in host or (is_certain and not setting.origin.startswith("/") and not setting.in_source_code)

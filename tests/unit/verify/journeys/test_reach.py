@@ -78,6 +78,8 @@ def _needed(*objects: Object) -> list[str]:
     ("name", "form"),
     [
         ("DB_HOST", "HOST"),
+        ("LEDGER", "HOST"),
+        ("X", "dns:///HOST:443"),
         ("PGHOST", "HOST"),
         ("LEDGER", "HOST:5432"),
         ("KAFKA_BOOTSTRAP_SERVERS", "db:9092,HOST:9092"),
@@ -153,6 +155,8 @@ def test_what_is_no_server_needs_no_consent() -> None:
         RABBITMQ_VHOST="orders",
         DB_DATABASE="orders",
         DATABASE_URL="sqlite:///data/app.db",
+        QUEUE="orders.created",
+        START="index.mjs",
         RELEASE="1.2.3",
     )
     own_namespace = {"name": "NS", "valueFrom": {"fieldRef": {"fieldPath": "metadata.namespace"}}}
