@@ -16,6 +16,10 @@ def _slow_products(platform: FakePlatform) -> None:
     platform.shop.workload.slow_s["products"] = 0.6
 
 
+def _slow_orders(platform: FakePlatform) -> None:
+    platform.shop.workload.slow_s["orders"] = 1.2
+
+
 def _very_slow_products(platform: FakePlatform) -> None:
     """Every products request takes longer than the gateway promises, even when no request has to queue."""
     platform.shop.workload.slow_s["products"] = 1.2
@@ -72,7 +76,7 @@ SABOTAGES: Mapping[str, Sabotage] = {
     "throughput/object-store": _discards_objects,
     "throughput/redis": _read_only,
     "throughput/requests": _very_slow_products,
-    "throughput/checkouts": _very_slow_products,
+    "throughput/checkouts": _slow_orders,
     "throughput/gateway": _slow_products,
     "throughput/knee": _slow_products,
     "throughput/broker-loss": _one_node_stops_the_cluster,

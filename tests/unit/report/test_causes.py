@@ -86,7 +86,8 @@ def test_every_scenario_says_what_it_is_about() -> None:
         ("failover/shop-cache", False, Subject.YOURS),
         ("conformance/databases-port", False, Subject.DOCUMENT),
         ("conformance/object-store-buckets", False, Subject.STAND_IN),
-        ("isolation/edges", False, Subject.DOCUMENT),
+        ("isolation/edges", False, Subject.SIM_SETTING),  # its policies are corrected
+        ("conformance/cache-port", False, Subject.DOCUMENT),
         ("isolation/edges", True, Subject.YOURS),
         ("isolation/policy-dns", True, Subject.SIM_ITSELF),
     ],

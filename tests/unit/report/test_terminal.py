@@ -47,8 +47,8 @@ def test_scenarios_have_a_line_each_followed_by_failures_and_the_verdict(record:
         text.index("mysqld-exporter: connection reset by peer"),
         text.index("an anonymous client read an object of bucket sav"),
         text.index("anonymous GET sav/attachment-1.pdf: 200"),
-        text.index("FAIL  2 of 18 scenarios failed"),
         text.index("15 passed, 2 failed, 1 unknown, 1 not provable"),
+        text.index("FAIL  2 of 18 scenarios failed"),
         text.index("Run it again: sim run "),
         text.index("Report: reports/latest/index.html"),
     ]

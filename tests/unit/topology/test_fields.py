@@ -36,6 +36,7 @@ ONLY_DOCUMENTED = {
     "Spread.databases_pinned_to_zone": "each has one server, and so one zone",
     "Spread.broker_anti_affinity": "there is one node",
     "Gateway.service_type": "has one value",
+    "Contradiction.change": "is read for the summary of a run",
     "Gateway.duties": "is prose",
     "Service.domain": "is prose",
     "Exchange.purpose": "is prose",

@@ -16,7 +16,7 @@ def test_documented_jaeger_image_is_configured_with_port_and_trace_limit() -> No
         configuration["receivers"]["otlp"]["protocols"]["http"]["endpoint"] == f"0.0.0.0:{server.port('otlp').number}"
     )
     assert configuration["extensions"]["jaeger_storage"]["backends"]["memory"]["memory"]["max_traces"] > 0
-    assert not [departure for departure in plan().departures if departure.server == "jaeger"]
+    assert [departure.settings for departure in plan().departures if departure.server == "jaeger"] == [("*",)]
 
 
 def test_jaeger_stand_in_is_reported_as_a_deviation() -> None:

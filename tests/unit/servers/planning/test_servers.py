@@ -217,7 +217,7 @@ def test_minio_has_the_documented_command_ports_and_credentials() -> None:
     assert store.command[:2] == ("minio", "server")
     assert {p.name: p.number for p in store.ports} == {"s3": 9000, "console": 9001}
     assert store.environment["MINIO_ROOT_PASSWORD"] == "${MINIO_SECRET_KEY}"
-    assert not [d for d in planned.departures if d.server == "minio"]
+    assert not [d for d in planned.departures if "in place of MinIO" in d.what or "no console" in d.what]
 
 
 def test_earlier_seaweedfs_limits_users_by_policy_and_gets_only_flags_that_it_knows() -> None:

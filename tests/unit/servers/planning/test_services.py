@@ -127,7 +127,7 @@ def test_service_has_the_memory_limit_and_only_on_request_the_cpu_limit() -> Non
     assert [d for d in plan().departures if d.server == "service" and "100m" in d.what]
     strict = plan(environment_limits=True)
     assert strict.server("orders-service").limits.cpu_cores == 0.1
-    assert not [d for d in strict.departures if d.server == "service"]
+    assert [d.settings for d in strict.departures if d.server == "service"] == [("*",)]
 
 
 def test_real_service_image_runs_with_its_own_command_and_without_confinement() -> None:
