@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -11,7 +12,7 @@ import click
 from sim.backends.reset_report import LIMITS, POLICIES, SETTINGS
 from sim.cli import options
 from sim.cli.spinner import spinner
-from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
+from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput, NotReady
 from sim.record import plain
 from sim.support.wrapping import wrapped
 
@@ -46,12 +47,13 @@ def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
     what sim seed, a scenario or you added is removed. So are Alertmanager silences, and changes to NetworkPolicies, to
     limits, and to the settings and users of MySQL, Redis and RabbitMQ; each is listed. A canary is first
     added to every part, to prove that leftovers would be detected. If a reset is interrupted, run it again.
-    Exit 3 when the reset is incomplete.
+    A stopped stack is resumed first. Exit 3 when the reset is incomplete.
     """
     from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.inventory import has_stopped_balancer, is_stopped, resolve_stack_id  # noqa: PLC0415
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.cli.resuming import resume_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     if not found.saved.ready:
@@ -59,6 +61,9 @@ def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
             f"Stack {found.id!r} did not start completely: nothing to restore.",
             next_step=f"sim down --stack {found.id}",
         )
+    if is_stopped(found.engine.client, found.id) or has_stopped_balancer(found.engine.client, found.id):
+        with suppress(NotReady):  # a changed setting may keep it unready; the reset restores that, or reports it
+            resume_stack(found)
     with state.ownership(found.id), spinner(f"resetting stack {found.id}"):
         done = found.reset()
     if as_json:

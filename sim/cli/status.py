@@ -3,14 +3,21 @@
 from __future__ import annotations
 
 import json
+from typing import TYPE_CHECKING
 
 import click
 
 from sim.cli import options
 from sim.cli.spinner import spinner
-from sim.cli.status_view import print_status, status_document
+from sim.cli.status_view import fault_warnings, print_status, status_document
 from sim.cli.welcome import welcome
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
+
+if TYPE_CHECKING:
+    import docker
+
+    from sim.backends.containers.state import StackState
+    from sim.record import ServerRow
 
 
 @click.command()
@@ -43,31 +50,31 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
 
                 heal_if_unowned(client, found.id)
         probed = [] if secrets else [(found, probed_rows(client, found)) for found in stacks]
+        stopped = {found.id for found, rows in probed if _needs_resume(client, found, rows)}
     if secrets:
         values = dict(stacks[0].secrets)
         click.echo(json.dumps(values, indent=2) if as_json else "\n".join(f"{k}={v}" for k, v in values.items()))
     for number, (found, rows) in enumerate(probed):
         if as_json:
-            click.echo(json.dumps(status_document(found, rows), indent=2))
+            click.echo(json.dumps(status_document(found, rows, stopped=found.id in stopped), indent=2))
             continue
         if number:
             click.echo()
-        print_status(found, rows, hints=[*welcome(found.id, found.plan, rows).brief(), *_warnings(found.id)])
-    context.exit(EXIT_PASS if all(row.state == "ready" for _, rows in probed for row in rows) else EXIT_UNKNOWN)
+        advice = [f"Resume it    sim up --stack {found.id}"] if found.id in stopped else fault_warnings(found.id)
+        hints = [*welcome(found.id, found.plan, rows).brief(), *advice]
+        print_status(found, rows, hints=hints, stopped=found.id in stopped)
+    ready = all(row.state == "ready" for _, rows in probed for row in rows)
+    context.exit(EXIT_PASS if ready and not stopped else EXIT_UNKNOWN)
 
 
-def _warnings(stack_id: str) -> list[str]:
-    """Active faults and an interrupted reset, each with the command that ends it."""
-    from sim.backends.containers import active_faults  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.freshness import is_half_reset  # noqa: PLC0415
+def _needs_resume(client: docker.DockerClient, stack: StackState, rows: tuple[ServerRow, ...]) -> bool:
+    from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.inventory import has_stopped_balancer  # noqa: PLC0415
+    from sim.backends.containers.outage import find_outage  # noqa: PLC0415
 
-    heal = f"sim fault heal --all --stack {stack_id}"
-    lines = [
-        f"sim dev stopped {', '.join(fault.targets)} for your application. End it with Ctrl-C; if it was killed: {heal}"
-        if fault.fault == active_faults.DEV
-        else f"Active fault: {fault.fault} of {', '.join(fault.targets)}. Heal it: {heal}"
-        for fault in active_faults.load(stack_id)
-    ]
-    if is_half_reset(stack_id):
-        lines.append(f"Reset was interrupted. Run: sim reset --stack {stack_id}")
-    return lines
+    if not (stack.kept and stack.ready) or state.owner_alive(stack.id):
+        return False
+    if all(row.state == "ready" for row in rows):  # the usual case, without inspecting every container
+        return state.resume_marker(stack.id).exists() or has_stopped_balancer(client, stack.id)
+    outage = find_outage(client, stack)
+    return bool(outage) and not outage.removed

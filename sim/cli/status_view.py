@@ -8,6 +8,7 @@ import click
 
 from sim.cli.welcome import welcome
 from sim.record import ServerRow, plain
+from sim.servers.rabbitmq.balanced import balancer_ports
 from sim.support.wrapping import wrapped
 
 if TYPE_CHECKING:
@@ -16,9 +17,12 @@ if TYPE_CHECKING:
 _FIDELITY_MARKS = {"documented": " ", "same-software": "◐", "stand-in": "○"}
 
 
-def status_document(stack: StackState, rows: tuple[ServerRow, ...]) -> dict[str, Any]:
-    """The documented JSON of ``status --json`` for one stack with the given server states."""
-    ready = all(row.state == "ready" for row in rows)
+def status_document(stack: StackState, rows: tuple[ServerRow, ...], *, stopped: bool = False) -> dict[str, Any]:
+    """The documented JSON of ``status --json`` for one stack with the given server states.
+
+    ``stopped``: it has to be resumed, if only for its load balancer.
+    """
+    ready = not stopped and all(row.state == "ready" for row in rows)
     return {
         "stack": stack.id,
         "state": "ready" if ready else "degraded",
@@ -26,6 +30,7 @@ def status_document(stack: StackState, rows: tuple[ServerRow, ...]) -> dict[str,
         "namespace": stack.plan.namespace,
         "created_at": stack.created_at,
         "servers": plain(rows),
+        "rabbitmq_ports": balancer_ports(stack.plan),
         "next": welcome(stack.id, stack.plan, rows).document(),
         "departures": [
             {"server": d.server, "what": d.what, "reason": d.reason, "section": d.section}
@@ -53,14 +58,33 @@ def server_lines(stack: StackState, rows: tuple[ServerRow, ...], *, addresses: b
     ]
 
 
-def print_status(stack: StackState, rows: tuple[ServerRow, ...], *, hints: list[str]) -> None:
+def print_status(stack: StackState, rows: tuple[ServerRow, ...], *, hints: list[str], stopped: bool = False) -> None:
     """Prints the status for people, within 80 columns. ``hints`` come before the last lines."""
-    document = status_document(stack, rows)
+    document = status_document(stack, rows, stopped=stopped)
     click.echo(f"stack {document['stack']}: {document['state']} ({document['environment']}, {document['namespace']})")
     click.echo("\n".join(server_lines(stack, rows)))
+    if ports := balancer_ports(stack.plan):
+        click.echo(f"Broker       amqp={ports['amqp']} management={ports['management']}, to any ready RabbitMQ node")
     for hint in hints:
         click.echo(hint)
     named = f" --stack {stack.id}"
     click.echo("Ports        on 127.0.0.1 only")
     click.echo(f"Credentials  sim status{named} --secrets")
     click.echo(f"Remove it    sim down{named}")
+
+
+def fault_warnings(stack_id: str) -> list[str]:
+    """Active faults and an interrupted reset, each with the command that ends it."""
+    from sim.backends.containers import active_faults  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.freshness import is_half_reset  # noqa: PLC0415
+
+    heal = f"sim fault heal --all --stack {stack_id}"
+    lines = [
+        f"sim dev stopped {', '.join(fault.targets)} for your application. End it with Ctrl-C; if it was killed: {heal}"
+        if fault.fault == active_faults.DEV
+        else f"Active fault: {fault.fault} of {', '.join(fault.targets)}. Heal it: {heal}"
+        for fault in active_faults.load(stack_id)
+    ]
+    if is_half_reset(stack_id):
+        lines.append(f"Reset was interrupted. Run: sim reset --stack {stack_id}")
+    return lines

@@ -9,22 +9,24 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
+from click.core import ParameterSource
 
 from sim.backends.preparing import StackOptions, check_names, complete_plan, prepare, read_topology_file
 from sim.cli import options
 from sim.cli.progress import startup_progress
 from sim.cli.spinner import say, spinner
-from sim.cli.status_view import print_status, status_document
+from sim.cli.status_view import fault_warnings, print_status, status_document
 from sim.cli.welcome import welcome
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.run.policy_options import check_policies, given_policies
 from sim.servers.kinds import KINDS
 from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
+from sim.servers.rabbitmq.balanced import balancer_ports
 from sim.support.project import Project, find_project
 from sim.support.waiting import poll
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
-from sim.topology.plan.model import Plan
+from sim.topology.plan.model import LOOPBACK, Plan
 from sim.topology.plan.resolver import by_deployment, server_called
 
 if TYPE_CHECKING:
@@ -35,6 +37,11 @@ if TYPE_CHECKING:
     from sim.backends.containers.state import StackState
 
 _READY_AGAIN_S = 10.0
+_NOT_CONFIGURATION = frozenset({"on", "name", "keep_on_failure", "as_json"})
+_COMPARED_BY_PLAN = frozenset(
+    {"topology_path", "environment", "limits", "no_policies", "audit", "only", "also", "ports"}
+)
+"""Options that can be compared with a saved stack without getting any image."""
 
 
 @click.command()
@@ -83,11 +90,15 @@ def up(
     keep_on_failure: bool,
     as_json: bool,
 ) -> None:
-    """Start the documented servers, or your project's (sim.toml), and leave them running."""
+    """Start the documented servers, or your project's (sim.toml), and leave them running.
+
+    A stack that has stopped, after a reboot or a server's crash, is resumed with its data, ports and NetworkPolicies.
+    """
     with spinner("loading"):
         from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
         from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
         from sim.backends.containers.taken_ports import require_free  # noqa: PLC0415
+        from sim.cli.resuming import resume_stack  # noqa: PLC0415
 
     options.check_stack_name(name)
     if audit and no_policies:
@@ -122,14 +133,21 @@ def up(
     requested = requested_ports(ports or _project_ports(project, planned if only else None))
     fixed = fixed_ports(with_fixed_ports(planned, requested))
     client = connect()
+    own_topology = document.text if topology_path else None
+    stack = _stopped_stack(client, wanted, with_fixed_ports(planned, requested), own_topology)
+    if stack is not None:
+        say(f"stack {stack.id} keeps the topology and images that it was started with")
+        resume_stack(stack)
+        context.exit(print_started(stack, as_json=as_json))
     require_free(client, fixed, except_own=True)
     with spinner("getting the images"):
         order = prepare(client, document, wanted, say, planned)
     plan_on = order.plan_on
-    order = replace(order, plan_on=lambda subnet: with_fixed_ports(plan_on(subnet), requested))
+    order = replace(order, plan_on=lambda subnet: with_fixed_ports(plan_on(subnet), requested), load_balancer=True)
     stack = _running_stack(client, order)
     if stack is not None:
-        say(f"already up: stack {stack.id}")
+        if not resume_stack(stack):
+            say(f"already up: stack {stack.id}")
     else:
         require_free(client, fixed)
         names = tuple(server.name for server in planned.servers)
@@ -168,8 +186,59 @@ def print_started(stack: LiveStack, *, as_json: bool) -> int:
     if as_json:
         click.echo(json.dumps(status, indent=2))
     else:
-        print_status(stack.saved, rows, hints=welcome(stack.id, stack.plan, rows).lines(stack.secrets))
+        next_steps = welcome(stack.id, stack.plan, rows)
+        if ports := balancer_ports(stack.plan):
+            next_steps = replace(next_steps, broker=f"http://{LOOPBACK}:{ports['management']}")
+        print_status(stack.saved, rows, hints=[*next_steps.lines(stack.secrets), *fault_warnings(stack.id)])
     return EXIT_PASS if status["state"] == "ready" else EXIT_UNKNOWN
+
+
+def _stopped_stack(
+    client: docker.DockerClient, wanted: StackOptions, planned: Plan, own_topology: str | None
+) -> LiveStack | None:
+    """The stopped stack that the command means: by its name alone, or by the options that started it.
+
+    Images and the packaged topology are not compared: they change with a release of sim, and the data has to outlast
+    that.
+    """
+    from sim.backends.containers import state  # noqa: PLC0415
+    from sim.backends.containers.outage import find_outage  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+
+    given = _given_options()
+    if not given <= _COMPARED_BY_PLAN:
+        return None
+    for stack_id in reversed(state.remembered()):
+        if wanted.name not in {"", stack_id}:
+            continue
+        saved = state.load(stack_id)
+        if not (saved.kept and saved.ready and find_outage(client, saved)):
+            continue
+        if (wanted.name and not given) or (own_topology in {None, saved.topology} and _is_like(saved, wanted, planned)):
+            return open_stack(client, stack_id)
+        if not wanted.name:
+            say(f"stack {stack_id} has other options, and stays stopped. Resume it: sim up --stack {stack_id}")
+    return None
+
+
+def _given_options() -> set[str]:
+    """The options on the command line that say what to start."""
+    context = click.get_current_context()
+    names = {option.name for option in context.command.params if option.name} - _NOT_CONFIGURATION
+    return {name for name in names if context.get_parameter_source(name) is ParameterSource.COMMANDLINE}
+
+
+def _is_like(saved: StackState, wanted: StackOptions, planned: Plan) -> bool:
+    def outline(plan: Plan) -> tuple[object, ...]:
+        servers = {server.name: (server.image.component, server.limits) for server in plan.servers}
+        policies = {(policy.namespace, policy.name) for policy in plan.policies}
+        return plan.platform, plan.environment, plan.audit_policies, servers, policies
+
+    return (
+        outline(saved.plan) == outline(planned)
+        and (saved.enforce_limits, saved.enforce_policies) == (wanted.enforce_limits, wanted.enforce_policies)
+        and fixed_ports(planned).items() <= fixed_ports(saved.plan).items()
+    )
 
 
 def _matches(memory: StackState, order: StackSpec) -> bool:
@@ -182,6 +251,7 @@ def _matches(memory: StackState, order: StackSpec) -> bool:
 def _running_stack(client: docker.DockerClient, order: StackSpec) -> LiveStack | None:
     """A running stack with the requested configuration. Raises BadInput when its name belongs to a different one."""
     from sim.backends.containers import state  # noqa: PLC0415
+    from sim.backends.containers.outage import find_outage  # noqa: PLC0415
     from sim.backends.containers.stack import find_or_reclaim_stack, open_stack  # noqa: PLC0415
 
     if not order.name:
@@ -191,6 +261,11 @@ def _running_stack(client: docker.DockerClient, order: StackSpec) -> LiveStack |
     memory = find_or_reclaim_stack(client, order.name)
     if memory is None:
         return None
+    if memory.ready and not _matches(memory, order) and find_outage(client, memory):
+        raise BadInput(
+            f"Stack {order.name!r} is stopped, and has another configuration.",
+            next_step=f"sim up --stack {order.name} without other options, which resumes it as it was; or another name",
+        )
     if not memory.ready or not _matches(memory, order):
         state_of = "is up with another configuration" if memory.ready else "failed to start and was kept for inspection"
         raise BadInput(f"Stack {order.name!r} {state_of}.", next_step=f"sim down --stack {order.name}, or another name")

@@ -31,6 +31,8 @@ class Live:
     """Makes the readiness probe from (server, its ports, secrets), where the kind states no ``readiness``."""
     set_up: Callable[[Connector, ServerSpec, Topology], None] | None = None
     """Runs as soon as the server is ready."""
+    set_up_on_resume: bool = False
+    """What ``set_up`` does is lost when all servers of the kind stop, so a resume repeats it."""
     wait_for_cluster: Callable[[Any, Sequence[ServerSpec], Clock], None] | None = None
     """Takes the first server's client and all servers of the kind; returns when they have formed a cluster."""
     access: Callable[[Connector, ServerSpec], object] | None = None

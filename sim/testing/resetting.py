@@ -8,11 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 from functools import partial
 
 from sim.backends.containers import active_faults, freshness
 from sim.backends.containers.configured import ConfiguredServer, settings_of
+from sim.backends.containers.inventory import has_stopped_balancer, is_stopped
+from sim.backends.containers.resuming import resume
 from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.startup import NoProgress
 from sim.errors import Refused, RigError, SimError, Unreachable
 from sim.servers.data_parts import Part
 from sim.servers.stack_data import parts_of
@@ -61,7 +65,10 @@ def reset_contents(stack: LiveStack) -> None:
 
 
 def _heal(stack: LiveStack) -> None:
-    """Needed after a test process was killed, which leaves its faults active."""
+    """Needed after a test process was killed, which leaves its faults active, and after the engine's restart."""
+    if is_stopped(stack.engine.client, stack.id) or has_stopped_balancer(stack.engine.client, stack.id):
+        resume(stack, lambda _servers: nullcontext(NoProgress()))
+    stack.engine.forget_pods()  # another test process may have resumed it
     active_faults.heal(stack.id, stack.engine, lambda _: True)
     for server, state in stack.engine.states().items():
         if state == "paused":

@@ -12,7 +12,7 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
@@ -138,6 +138,7 @@ def _stack_id(folder: Path, request: Request) -> str:
     with starting:
         save(folder, replace(request, topology=str(Path(request.topology).resolve()) if request.topology else ""))
         if not (folder / KEEPER).exists() or _keeper_died(folder):
+            _remove_abandoned_stack(folder)
             for stale in (RESULT, _USED):
                 (folder / stale).unlink(missing_ok=True)
             _start_keeper(folder)
@@ -145,6 +146,15 @@ def _stack_id(folder: Path, request: Request) -> str:
     if "error" in result:
         raise RigError(result["error"])
     return str(result["stack"])
+
+
+def _remove_abandoned_stack(folder: Path) -> None:
+    """Remove the stack of a keeper that died. A reboot also ends the watchdog, which would do that."""
+    with suppress(OSError, ValueError, KeyError, RigError):  # there is none, or its watchdog is at work
+        stack_id = json.loads((folder / RESULT).read_text())["stack"]
+        from sim.backends.containers.sweeping import remove_owned  # noqa: PLC0415 - see above
+
+        remove_owned(stack_id)
 
 
 def _start_keeper(folder: Path) -> None:

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from sim.backends.containers.engine import connect
 from sim.backends.preparing import Say, StackOptions, check_names, prepare, read_topology_file
 from sim.testing.platform import Platform
-
-if TYPE_CHECKING:
-    from sim.backends.containers.startup import Phase
 
 
 @contextmanager
@@ -37,17 +34,13 @@ def started(
     document = read_topology_file(path)
     planned = check_names(document, wanted)
     from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415 - a wrong name needs no driver
+    from sim.backends.containers.startup import NoProgress  # noqa: PLC0415
 
     client = connect()
     order = prepare(client, document, wanted, say, planned)
-    with start_stack(client, order, _NoProgress()) as stack:
+    with start_stack(client, replace(order, load_balancer=True), NoProgress()) as stack:
         opened = Platform(stack)
         try:
             yield opened
         finally:
             opened.faults.heal_all()
-
-
-class _NoProgress:
-    def server(self, name: str, phase: Phase, elapsed_s: float) -> None:
-        """Discards the event."""

@@ -196,13 +196,13 @@ def test_a_second_up_finds_the_first(rig: Rig) -> None:
 
 
 def test_already_up_is_not_said_of_a_stopped_server(rig: Rig) -> None:
-    """A server that was stopped by hand is shown as such, and the exit code says that it is not ready."""
+    """A server that was stopped by hand is started again."""
     stack = rig.name("stopped")
     assert rig.up(stack).returncode == 0
     rig.engine.containers.get(labels.container_name(stack, "redis")).kill()
     again = rig.up(stack)
-    assert again.returncode == 3
-    assert "exited" in again.stdout
+    assert again.returncode == 0
+    assert f"resumed: stack {stack}, 1 server started" in again.stderr
     assert rig.run("status", "--stack", stack).returncode == 3
 
 

@@ -6,6 +6,7 @@ import json
 import os
 import threading
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
@@ -47,6 +48,12 @@ def clear(stack_id: str, kept: ActiveFault) -> None:
         _write(
             stack_id, tuple(p for p in load(stack_id) if (p.undo_steps, p.began_at) != (kept.undo_steps, kept.began_at))
         )
+
+
+def disown(stack_id: str, faults: Sequence[ActiveFault]) -> None:
+    """Make orphans of these faults, so that they are healed even if they were injected by hand."""
+    with _lock:
+        _write(stack_id, [replace(fault, by_hand=False) if fault in faults else fault for fault in load(stack_id)])
 
 
 def _write(stack_id: str, faults: Sequence[ActiveFault]) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from pathlib import Path
 
 from sim.backends.capabilities import Capability
@@ -61,6 +62,7 @@ class Containers(Backend):
         from sim.backends.containers.lifecycle import start_stack
 
         spec = stack_spec(request.file, request.options, request.images)
+        spec = replace(spec, load_balancer=request.keep_on_failure)  # scenarios connect to each node
         with ExitStack() as held:
             with show(tuple(server.name for server in request.planned.servers)) as progress:
                 starting = start_stack(connect(), spec, progress, keep_on_failure=request.keep_on_failure)

@@ -10,6 +10,7 @@ import shlex
 from typing import TYPE_CHECKING
 
 from sim.backends.containers import cluster_state, labels, state
+from sim.backends.containers.engine import no_answer
 from sim.errors import BadInput, RigError
 from sim.support.project import default_stack
 from sim.topology.plan.model import Plan
@@ -65,6 +66,34 @@ def published_ports(client: docker.DockerClient, stack_id: str) -> dict[str, dic
         pause["Labels"][labels.SERVER]: {p["PrivatePort"]: p["PublicPort"] for p in pause["Ports"] if "PublicPort" in p}
         for pause in client.api.containers(filters=_with_role(stack_id, labels.ROLE_PAUSE))
     }
+
+
+def has_stopped_pods(client: docker.DockerClient, stack_id: str) -> bool:
+    """Whether a pause container has exited, as after a reboot; no fault does that."""
+    return _has_exited(client, stack_id, labels.ROLE_PAUSE)
+
+
+def has_stopped_balancer(client: docker.DockerClient, stack_id: str) -> bool:
+    """Whether the stack has a load balancer for RabbitMQ that has exited."""
+    return _has_exited(client, stack_id, labels.ROLE_BALANCER)
+
+
+def is_stopped(client: docker.DockerClient, stack_id: str) -> bool:
+    """Whether the stack has to be resumed before its servers can be started, or its faults healed."""
+    return state.resume_marker(stack_id).exists() or has_stopped_pods(client, stack_id)
+
+
+def refuse_stopped(client: docker.DockerClient, stack_id: str) -> None:
+    """Raises RigError for a stack with stopped pods."""
+    if has_stopped_pods(client, stack_id):
+        raise RigError(f"Stack {stack_id} is stopped.", next_step=f"sim up --stack {stack_id}, which resumes it")
+
+
+def _has_exited(client: docker.DockerClient, stack_id: str, role: str) -> bool:
+    try:
+        return bool(client.api.containers(all=True, filters={**_with_role(stack_id, role), "status": ["exited"]}))
+    except OSError as error:
+        raise no_answer(error) from error
 
 
 def _with_role(stack_id: str, role: str) -> dict[str, list[str]]:

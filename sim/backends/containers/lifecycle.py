@@ -13,6 +13,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from sim.backends.containers import cluster_state, freshness, secrets, state
+from sim.backends.containers.balancer import start_balancer, wait_for_balancer
 from sim.backends.containers.owning import watched_ownership
 from sim.backends.containers.pods import PodEngine
 from sim.backends.containers.resetting import record_contents
@@ -38,7 +39,8 @@ _RECORDING_DEADLINE_S = 60.0
 class StackSpec:
     """What to start. ``plan_on`` creates the plan for a chosen subnet; ``topology`` is the topology file's text.
 
-    A restored stack brings its ``secrets``, and puts its data in place ``before_start``.
+    A restored stack brings its ``secrets``, and puts its data in place ``before_start``. A stack that the user's
+    programs connect to has a ``load_balancer`` for RabbitMQ.
     """
 
     name: str
@@ -48,6 +50,7 @@ class StackSpec:
     enforce_policies: bool = True
     secrets: Mapping[str, str] | None = None
     before_start: Callable[[LiveStack], None] | None = None
+    load_balancer: bool = False
 
     def configuration(self, plan: Plan) -> str:
         """A hash that is equal for two specs that would start the same stack. ``plan`` is this spec's on any subnet."""
@@ -120,16 +123,18 @@ def _create(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> Live
             enforce_limits=spec.enforce_limits,
             enforce_policies=spec.enforce_policies,
         )
-        engine = PodEngine(client, plan, pod_settings(saved))
         state.save(saved)
         state.save_authority(saved)
         try:
-            engine.create_network()
+            PodEngine(client, plan, pod_settings(saved)).create_network()
         except RigError:
             if attempt == _SUBNET_ATTEMPTS:
                 raise
             continue
-        return LiveStack(saved, engine)
+        if spec.load_balancer:
+            saved = replace(saved, plan=start_balancer(client, stack_id, plan))
+            state.save(saved)
+        return LiveStack(saved, PodEngine(client, saved.plan, pod_settings(saved)))
     raise AssertionError("unreachable: the last attempt returns or raises")
 
 
@@ -139,6 +144,7 @@ def _start_servers(stack: LiveStack, progress: Progress) -> None:
     spans = starter.start_all(stack.plan)
     stack.engine.write_pod_names()
     stack.wait_for_cluster()
+    wait_for_balancer(stack.id, stack.saved.plan, stack.clock)
     # On a busy machine one read can time out although its server is ready.
     contents = poll(
         lambda: record_contents(stack.servers, stack.plan, stack.set_up),

@@ -88,7 +88,7 @@ class NetworkNamespaces:
                 raise RigError(
                     f"The pod of {server} has ended; its network namespace is gone.",
                     evidence=f"pause container {inspected['State']['Status']}",
-                    next_step="sim down, then sim up",
+                    next_step=f"sim up --stack {self._stack_id}",
                 )
             self._holders[server] = PauseContainer(str(inspected["Id"]), pid)
         return self._holders[server]

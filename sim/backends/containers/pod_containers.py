@@ -42,7 +42,7 @@ class PodContainers:
         self._client = client
         self._settings = settings
 
-    def pause(self, plan: Plan, server: ServerSpec) -> DockerContainer:
+    def pause(self, plan: Plan, server: ServerSpec, port_labels: Mapping[str, str]) -> DockerContainer:
         """The pause container: on the plan's network, with the server's address and DNS names."""
         network = labels.network_name(self._settings.stack_id)
         endpoint = self._client.api.create_endpoint_config(ipv4_address=server.address, aliases=list(server.aliases))
@@ -51,12 +51,9 @@ class PodContainers:
             plan.pause_image.reference,
             name=labels.pause_name(self._settings.stack_id, server.name),
         )
-        # None lets the engine pick a free port on loopback; Testcontainers' type hint allows only numbers.
-        bindings: Any = {f"{p.number}/tcp": (LOOPBACK, p.host_port) for p in server.ports if p.published}
-        container.ports = bindings
         domain = plan.cluster_domain
         return container.with_kwargs(
-            labels=self.stack_labels(server, labels.ROLE_PAUSE),
+            labels={**self.stack_labels(server, labels.ROLE_PAUSE), **port_labels},
             network=network,
             networking_config={network: endpoint},
             hostname=server.hostname,

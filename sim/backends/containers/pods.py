@@ -19,6 +19,8 @@ from sim.backends.containers import active_faults, labels
 from sim.backends.containers.container_limits import make_variant
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host import load as host_load
+from sim.backends.containers.host_ports import HostPorts
+from sim.backends.containers.inventory import refuse_stopped
 from sim.backends.containers.migration import migrate
 from sim.backends.containers.one_off_container import run_one_off
 from sim.backends.containers.pod_containers import PodContainers, PodSettings
@@ -29,6 +31,7 @@ from sim.backends.containers.power_loss.stack_disks import StackDisks
 from sim.backends.containers.spare_database import spare_database
 from sim.backends.containers.stack_containers import StackContainers
 from sim.backends.containers.stack_network import StackNetworking
+from sim.backends.containers.state import resume_marker
 from sim.backends.containers.stock_server import StockContainer, stock_server
 from sim.backends.containers.subnets import create_pod_network
 from sim.backends.control import ContainerManifest, HostLoad, Limits, OneOffResult
@@ -37,6 +40,8 @@ from sim.clock import SystemClock
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.clients import LiveServers
 from sim.servers.mysql.dumping import MySqlDumpClient
+from sim.servers.planning.fixed_ports import fixed_ports
+from sim.servers.rabbitmq.balanced import balanced_ports
 from sim.servers.readiness import ready_probe
 from sim.servers.restoring import restore_access
 from sim.support.waiting import poll
@@ -54,6 +59,7 @@ class PodEngine(StackContainers):
         super().__init__(client, plan, settings)
         self._own = plan.servers
         self._containers = PodContainers(client, settings)
+        self._host_ports = HostPorts(client, fixed_ports(plan).values())
         self._naming = Lock()
         self._cancelled = Event()
         self._starting: dict[str, Lock] = {}
@@ -85,9 +91,30 @@ class PodEngine(StackContainers):
         """Start the pause container, once for all containers of the pod."""
         with self._starting.setdefault(server.name, Lock()):
             if server.name not in self._started:
-                self._containers.pause(self._plan, server).start()
+                self._host_ports.publish(partial(self._containers.pause, self._plan, server), _wanted_ports(server))
                 self.networking.apply_to_pod(server)
                 self._started.add(server.name)
+
+    def forget_pods(self) -> None:
+        """Drop what is known about the pause containers: one that starts again has a new network namespace."""
+        self._started.clear()
+        self._endpoints.clear()
+        self.networking.namespaces.forget(server.name for server in self._plan.servers)
+
+    def protect(self, server: str) -> None:
+        """Apply the policies in the server's pod if a resume, perhaps an interrupted one, has started it without."""
+        pod = self._plan.server(server).pod
+        if pod not in self._started and resume_marker(self.stack_id).exists():
+            self.networking.apply_if_missing(self._plan.server(pod))
+            self._started.add(pod)
+
+    def start(self, server: str) -> None:
+        try:
+            self.protect(server)
+            super().start(server)
+        except RigError:
+            refuse_stopped(self._client, self.stack_id)
+            raise
 
     def reserve_pods(self, app: str, most: int) -> tuple[str, ...]:
         self._plan = with_replicas(self._plan, app, most)
@@ -199,6 +226,7 @@ class PodEngine(StackContainers):
         poll(restore, SystemClock(), deadline_s=_STARTED_S, satisfied=lambda _: True, retry=(Unreachable, Refused))
 
     def _recreate(self, chosen: ServerSpec) -> None:
+        self.protect(chosen.name)
         try:
             with suppress(NotFound):
                 name = labels.container_name(self.stack_id, chosen.name)
@@ -237,6 +265,12 @@ class PodEngine(StackContainers):
 
     def release(self) -> None:
         self.networking.release()
+
+
+def _wanted_ports(server: ServerSpec) -> dict[int, int | None]:
+    """Container port → fixed host port, unless the load balancer has that one."""
+    balanced = balanced_ports(server)
+    return {port.number: None if port.name in balanced else port.host_port for port in server.ports if port.published}
 
 
 @contextmanager

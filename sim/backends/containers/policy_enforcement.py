@@ -89,6 +89,9 @@ class PolicyEnforcer:
         # A pod without a table has no rules to flush: both directions are open.
         self._everywhere(lambda pod: self._networks.run(self._pods[pod], flush))
 
+    def has_table(self, pod: str) -> bool:
+        return bool(self._found(pod))
+
     def tables(self) -> Mapping[str, str]:
         """Pod → its current table as nft lists it; empty where it has none."""
         return self._of_each(self._found)

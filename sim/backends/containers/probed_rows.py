@@ -44,7 +44,9 @@ def probed_rows(client: docker.DockerClient, saved: StackState) -> tuple[ServerR
             saved.secrets,
             partial(_execute, client, saved.id),
         )
-        return server_row(server, states[server.name], endpoints, probe, ready_s.get(server.name))
+        # A server whose pause container has exited runs on, without a network.
+        state = "unreachable" if states[server.name] == "running" and server.pod not in ports else states[server.name]
+        return server_row(server, state, endpoints, probe, ready_s.get(server.name))
 
     # A command in a container is the slowest probe. Started first, it runs while the other probes import their drivers.
     ordered = sorted(saved.plan.servers, key=lambda server: not isinstance(KINDS[server.kind].readiness, ExecReadiness))

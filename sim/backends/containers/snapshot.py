@@ -25,6 +25,7 @@ from requests.exceptions import RequestException
 
 from sim.backends.containers import active_faults, labels
 from sim.backends.containers.engine import engine_message
+from sim.backends.containers.inventory import is_stopped
 from sim.backends.containers.lifecycle import StackSpec
 from sim.backends.containers.pod_containers import PodContainers
 from sim.backends.containers.snapshot_file import Snapshot, SnapshotWriter, write_snapshot
@@ -65,13 +66,15 @@ def save(stack: LiveStack, target: Path) -> float:
 
 def _require_healthy(stack: LiveStack) -> None:
     faults = [fault.fault for fault in active_faults.load(stack.id)]
+    if is_stopped(stack.engine.client, stack.id):
+        raise BadInput(f"Stack {stack.id} is stopped.", next_step=f"sim up --stack {stack.id}, which resumes it")
     if faults:
         raise BadInput(f"Active faults on stack {stack.id}: {', '.join(faults)}.", next_step="sim fault heal --all")
     absent = [f"{name} ({state})" for name, state in stack.engine.states().items() if state != "running"]
     if absent or not stack.saved.ready:
         raise BadInput(
             f"Stack {stack.id} is not complete: {', '.join(absent) or 'it did not come up'}.",
-            next_step="sim restart NAME, or sim reset",
+            next_step=f"sim {'up' if stack.saved.ready else 'down'} --stack {stack.id}",
         )
 
 
@@ -121,6 +124,7 @@ def stack_spec(snapshot: Snapshot, name: str, plan: Plan) -> StackSpec:
         held.enforce_policies,
         secrets=held.secrets,
         before_start=fill_volumes,
+        load_balancer=True,
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from sim.backends.containers import active_faults, cluster_state, state
 from sim.backends.containers.host import describe
+from sim.backends.containers.inventory import is_stopped, refuse_stopped
 from sim.backends.containers.pod_containers import PodSettings
 from sim.backends.containers.pods import PodEngine
 from sim.backends.containers.resetting import Resetter
@@ -125,10 +126,10 @@ class LiveStack:
         if set_up := live_of(KINDS[server.kind]).set_up:
             set_up(self.servers.connector, server, parse_topology(self.saved.topology, "the stack's topology"))
 
-    def wait_for_cluster(self) -> None:
-        """Wait until the servers of each clustered kind have formed their cluster."""
+    def wait_for_cluster(self, kinds: Container[str] = KINDS) -> None:
+        """Wait until the servers of each clustered kind among ``kinds`` have formed their cluster."""
         for kind in kinds_in(self.plan):
-            if wait := live_of(kind).wait_for_cluster:
+            if kind.name in kinds and (wait := live_of(kind).wait_for_cluster):
                 nodes = self.plan.of_kind(kind.name)
                 wait(self.servers.client(nodes[0].name), nodes, self.clock)
 
@@ -136,9 +137,9 @@ class LiveStack:
 def heal_orphaned_faults(client: docker.DockerClient, stack_id: str) -> tuple[ActiveFault, ...]:
     """Heal the faults that a dead sim process left on a kept stack; faults injected by hand stay.
 
-    The caller holds the stack's lock.
+    The caller holds the stack's lock. Those of a stopped stack are healed when it is resumed.
     """
-    if not any(map(active_faults.is_orphaned, active_faults.load(stack_id))):
+    if not any(map(active_faults.is_orphaned, active_faults.load(stack_id))) or is_stopped(client, stack_id):
         return ()
     return active_faults.heal(stack_id, open_stack(client, stack_id).engine, active_faults.is_orphaned)
 
@@ -146,8 +147,9 @@ def heal_orphaned_faults(client: docker.DockerClient, stack_id: str) -> tuple[Ac
 def open_and_heal_stack(client: docker.DockerClient, stack_id: str) -> LiveStack:
     """Open an existing stack after healing faults that a dead sim process left.
 
-    Raises BadInput when there is no such stack.
+    Raises BadInput when there is no such stack, and RigError when it is stopped.
     """
+    refuse_stopped(client, stack_id)
     heal_if_unowned(client, stack_id)
     return open_stack(client, stack_id)
 

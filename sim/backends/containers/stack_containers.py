@@ -75,7 +75,11 @@ class StackContainers(ContainerView):
             for name, ports in running.items():
                 self._endpoints[name] = {number: Endpoint(LOOPBACK, port) for number, port in ports.items()}
         if pod not in self._endpoints:
-            raise Unreachable(f"{server} has no published ports.", evidence="its pod does not run")
+            raise Unreachable(
+                f"{server} has no published ports.",
+                evidence="its pod does not run",
+                next_step=f"sim up --stack {self.stack_id}",
+            )
         return self._endpoints[pod]
 
     def states(self) -> Mapping[str, str]:

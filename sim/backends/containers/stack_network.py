@@ -15,11 +15,12 @@ from sim.backends.containers.bare_pods import BarePodBuilder
 from sim.backends.containers.pod_network import EnginePodNetwork
 from sim.backends.containers.policy_enforcement import PolicyEnforcer, replacing
 from sim.backends.undo import ActiveFault, UndoStep
+from sim.servers.rabbitmq.balanced import balancer_address, balancer_ports
 from sim.topology.plan.cluster import cluster_of, with_pods
 from sim.topology.plan.draft import FIRST_FREE_HOST
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.topology.policy.denials import Denial
-from sim.topology.policy.objects import Pod
+from sim.topology.policy.objects import Cluster, Pod
 
 _TRIAL = "a trial of network policies"
 _UNWANTED = "policies are enforced, though this stack has none"
@@ -71,7 +72,7 @@ class StackNetworking:
         self.namespaces = self._builder.networks({s.name: s.pod for s in plan.servers if s.sidecar_of})
         self._pods = {f"{server.namespace}/{server.name}": server.name for server in plan.pods}
         self._there = self._pods
-        self._own = PolicyEnforcer(self.namespaces, cluster_of(plan), self._pods)
+        self._own = PolicyEnforcer(self.namespaces, _cluster(plan), self._pods)
         self._before_replicas: _EarlierPolicies | None = None
         self._kept_network: tuple[tuple[Pod, ...], EnginePodNetwork, ExitStack] | None = None
 
@@ -80,7 +81,7 @@ class StackNetworking:
 
         Pods whose policies were changed by hand keep them, so that the change can be measured.
         """
-        cluster = cluster_of(plan)
+        cluster = _cluster(plan)
         if self._enforced:
             if self._before_replicas is None:
                 self._before_replicas = _EarlierPolicies(self._stack_id, self._own, self._there)
@@ -99,6 +100,13 @@ class StackNetworking:
         """Apply the pod's policies before its main container starts. Raises RigError with nftables' error message."""
         if self._enforced:
             self._own.apply_to_pod(f"{server.namespace}/{server.name}")
+
+    def apply_if_missing(self, server: ServerSpec) -> bool:
+        """Apply the pod's policies if it should have some and has none; returns whether it did."""
+        missing = self._enforced and not self._own.has_table(f"{server.namespace}/{server.name}")
+        if missing:
+            self.apply_to_pod(server)
+        return missing
 
     def changed_pods(self) -> Mapping[str, str]:
         """Server → how the policies in force in its pod differ from the plan's; only servers with a difference."""
@@ -159,3 +167,11 @@ class StackNetworking:
             _, _, stack = self._kept_network
             self._kept_network = None
             stack.close()
+
+
+def _cluster(plan: Plan) -> Cluster:
+    """The plan's pods and policies. The load balancer counts as the node: it forwards only this machine's clients."""
+    cluster = cluster_of(plan)
+    if not balancer_ports(plan):
+        return cluster
+    return replace(cluster, node_addresses=(*cluster.node_addresses, balancer_address(plan)))

@@ -65,6 +65,11 @@ class Progress(Protocol):
     def server(self, name: str, phase: Phase, elapsed_s: float) -> None: ...
 
 
+class NoProgress:
+    def server(self, name: str, phase: Phase, elapsed_s: float) -> None:
+        """Discards the event."""
+
+
 @dataclass(slots=True)
 class _StartingServer:
     server: ServerSpec

@@ -86,6 +86,11 @@ def authority_file(stack_id: str) -> Path:
     return folder(stack_id) / "ca.pem"
 
 
+def resume_marker(stack_id: str) -> Path:
+    """The file that exists while a resume is under way, and after one that was interrupted."""
+    return folder(stack_id) / "resume-begun"
+
+
 def save_authority(state: StackState) -> None:
     """Write that certificate, in a stack that has an ingress."""
     for server in state.plan.servers:

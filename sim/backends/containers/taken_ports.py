@@ -41,16 +41,19 @@ def require_free(
     ``except_own`` tolerates a port that a stack publishes for the same server: that may be the stack asked for.
     """
     for (server, _), port in ports.items():
-        if _is_free(port):
-            continue
-        holder = _container(client, port) or _process(port)
-        if except_own and holder.server == server:
+        holder = holder_of(client, port)
+        if holder is None or (except_own and holder.server == server):
             continue
         remedy = f"sim down --stack {holder.stack}, or another port" if holder.stack else "another port"
         raise BadInput(f"Port {port} is in use{f' by {holder.text}' if holder.text else ''}.", next_step=remedy)
 
 
-def _is_free(port: int) -> bool:
+def holder_of(client: docker.DockerClient, port: int) -> Holder | None:
+    """What listens on the port; None when it is free."""
+    return None if is_free(port) else _container(client, port) or _process(port)
+
+
+def is_free(port: int) -> bool:
     """Whether nothing listens there. A port that only root may bind counts as free: the engine may bind it."""
     with socket.socket() as one:
         one.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # closed connections do not block the port
@@ -66,7 +69,8 @@ def _container(client: docker.DockerClient, port: int) -> Holder | None:
         for container in client.api.containers():
             if any(one.get("PublicPort") == port for one in container["Ports"] or ()):
                 stack_labels = container["Labels"] or {}
-                stack, server = stack_labels.get(labels.STACK, ""), stack_labels.get(labels.SERVER, "")
+                stack = stack_labels.get(labels.STACK, "")
+                server = stack_labels.get(labels.SERVER) or stack_labels.get(labels.FIRST_NODE, "")
                 name = f"the container {container['Names'][0].lstrip('/')}"
                 return Holder(f"{server} of stack {stack}" if stack else name, stack, server)
     return None

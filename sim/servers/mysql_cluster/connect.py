@@ -42,4 +42,4 @@ def _nodes(stack: Connector, role: str) -> list[Node]:
     ]
 
 
-LIVE = Live(probe=node_probe, client=node_client, set_up=set_up)
+LIVE = Live(probe=node_probe, client=node_client, set_up=set_up, set_up_on_resume=True)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from urllib.parse import quote, urlsplit
 
 from sim.servers.kinds import KINDS, trace_stores
+from sim.servers.rabbitmq.balanced import balanced_ports
 from sim.servers.service.environment import expanded
 from sim.topology.plan.model import LOOPBACK, PLACEHOLDER, Plan, ServerSpec
 from sim.topology.programs import ENDPOINT_HOST
@@ -13,7 +14,7 @@ from sim.topology.programs import ENDPOINT_HOST
 PublishedPort = Callable[[str, int], int]
 """(server, container port) → the port published for it. Raises SimError when the server has none."""
 
-# Variables that give a server's host and port. RABBITMQ_HOSTS lists all nodes; from this machine one is enough.
+# Variables that give a server's host and port. RABBITMQ_HOSTS lists all nodes; this machine gets one address.
 _HOST_AND_PORT = (("DB_HOST", "DB_PORT"), ("REDIS_HOST", "REDIS_PORT"), ("RABBITMQ_HOSTS", "RABBITMQ_PORT"))
 _ENDPOINT_URLS = ("AWS_ENDPOINT_URL", "OTEL_EXPORTER_OTLP_ENDPOINT")
 
@@ -63,7 +64,7 @@ def _from_this_machine(
     for host_name, port_name in _HOST_AND_PORT:
         if host_name in found:
             server = _server_at(plan, found[host_name].split(",")[0])
-            found[port_name] = str(published(server.name, int(found[port_name])))
+            found[port_name] = str(balanced_ports(server).get("amqp") or published(server.name, int(found[port_name])))
             found[host_name] = LOOPBACK
     if "RABBITMQ_HOST" in found:
         found["RABBITMQ_HOST"] = LOOPBACK

@@ -1,14 +1,16 @@
-"""The address and administrator of a RabbitMQ node, for a program on this machine."""
+"""The address and administrator of a RabbitMQ node or of its load balancer, for a program on this machine."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
+from sim.servers.rabbitmq.balanced import balanced_ports
 from sim.topology.plan.model import LOOPBACK, ServerSpec
 
 
 def variables(server: ServerSpec, ports: Mapping[str, int], secrets: Mapping[str, str]) -> Mapping[str, str]:
     facts = server.facts
+    ports = {**ports, **balanced_ports(server)}
     return {
         "RABBITMQ_HOSTS": LOOPBACK,
         "RABBITMQ_PORT": str(ports["amqp"]),
