@@ -21,7 +21,7 @@ from sim.testing import messages
 
 _POLL_S = 0.1
 _READ_BYTES = 1 << 16
-_INTERRUPTIBLE = frozenset({"start", "join", "begin_turn", "inject", "reset"})
+_INTERRUPTIBLE = frozenset({"start", "join", "begin_turn", "inject", "reset", "adopt_contents"})
 """Cleaning up always runs to its end."""
 
 

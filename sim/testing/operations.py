@@ -3,21 +3,27 @@
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from sim.backends.containers.engine import connect
 from sim.backends.preparing import Say
-from sim.errors import SimError
+from sim.errors import RigError, SimError
 from sim.support.project import find_project
+from sim.support.redaction import redact
 from sim.testing import shared
 from sim.testing.faults import ActiveFault
 from sim.testing.marks import Mark, names_of, request_for
 from sim.testing.platform import Platform
+from sim.testing.server_logs import logs_since
 from sim.testing.starting import started
 from sim.topology.plan.model import ServerKind
+
+if TYPE_CHECKING:
+    from sim.backends.containers.stack import LiveStack
 
 _Stack = tuple[str, tuple[str, ...]]
 """Its name and its servers."""
@@ -31,6 +37,8 @@ class Operations:
         self._platform: Platform | None = None
         self._shared: shared.SharedStack | None = None
         self._refusal: SimError | None = None
+        self._services: tuple[str, ...] = ()
+        self._turn_began_s = 0.0
         self._valid_marks: set[str] = set()
         self._faults: dict[str, ActiveFault] = {}
 
@@ -61,17 +69,40 @@ class Operations:
         if self._refusal is not None:
             raise self._refusal
         try:
-            stack = shared.join(request_for(marks, topology, keep))
+            request = request_for(marks, topology, keep)
+            stack = shared.join(request)
         except SimError as error:
             self._refusal = error
             raise
         self._held.callback(stack.leave)
+        self._services = request.services
         return stack
 
-    def begin_turn(self) -> None:
+    def begin_turn(self, baseline: str) -> tuple[str, ...] | None:
+        """Wait for the stack and reset it. Returns the services if the caller has to migrate them first."""
         assert self._shared is not None  # noqa: S101 - join comes first
         self.end_turn()
-        self._turn.enter_context(self._shared.exclusive_use())
+        self._turn.enter_context(self._shared.exclusive_use(baseline))
+        self._turn_began_s = time.time()
+        return self._services if self._shared.needs_migration(baseline) else None
+
+    def adopt_contents(self, stack_id: str, baseline: str) -> None:
+        """End a migration: resets to ``baseline`` restore what the servers hold now."""
+        from sim.testing.resetting import adopt_contents  # noqa: PLC0415 - a wrong name needs no driver
+
+        self.heal_all()
+        adopt_contents(self._stack(stack_id), baseline)
+        self._turn_began_s = time.time()
+
+    def fail_migration(self, stack_id: str, baseline: str, reason: str, trace: str) -> None:
+        """Record the failure for the run's other tests, and raise it without the stack's secrets."""
+        assert self._shared is not None  # noqa: S101 - join comes first
+        secrets = self._stack(stack_id).secrets.values()
+        self._shared.fail_migration(baseline, redact(reason, secrets))
+        raise RigError(f"pytest_sim_migrate failed, so no test can use the servers.\n{redact(trace, secrets)}")
+
+    def logs_of_turn(self, stack_id: str) -> dict[str, str]:
+        return logs_since(self._stack(stack_id), self._turn_began_s)
 
     def end_turn(self) -> None:
         with self._turn:
@@ -84,8 +115,8 @@ class Operations:
     def operator(self, stack_id: str, kind: ServerKind) -> Mapping[str, str]:
         return dict(self._opened(stack_id)._operator(kind))  # noqa: SLF001 - no part of the users' API
 
-    def reset(self, stack_id: str) -> None:
-        self._opened(stack_id).reset()
+    def reset(self, stack_id: str, baseline: str) -> None:
+        self._opened(stack_id)._reset_to(baseline)  # noqa: SLF001 - no part of the users' API
 
     def inject(
         self, stack_id: str, name: str, targets: Sequence[str], against: tuple[str, ...], options: Mapping[str, float]
@@ -109,6 +140,9 @@ class Operations:
     def close(self) -> None:
         with self._held:
             self.end_turn()
+
+    def _stack(self, stack_id: str) -> LiveStack:
+        return self._opened(stack_id)._stack  # noqa: SLF001 - no part of the users' API
 
     def _opened(self, stack_id: str) -> Platform:
         """The agent of a forked child has not seen the stack yet."""

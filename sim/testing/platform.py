@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import functools
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -134,14 +134,17 @@ class Platform:
         return self.service(service).bucket
 
     def reset(self) -> None:
-        """Heal all faults; put data, messages and definitions back to what they were when the servers came up.
+        """Heal all faults; put data, messages and definitions back to what they were after the start, or the migration.
 
         Raises RigError when something is left.
         """
+        self._reset_to("")
+
+    def _reset_to(self, baseline: str) -> None:
         from sim.testing.resetting import reset_contents
 
         self.faults.heal_all()
-        reset_contents(self._stack)
+        reset_contents(self._stack, baseline)
 
     @functools.cached_property
     def _whole_plan(self) -> Plan:
@@ -170,7 +173,8 @@ class Platform:
 class LinkedPlatform(Platform):
     """What a test gets: its agent has the stack, and does the work."""
 
-    def __init__(self, link: Link, name: str, servers: tuple[str, ...]) -> None:
+    def __init__(self, link: Link, name: str, servers: tuple[str, ...], baseline: str = "") -> None:
+        self._baseline = baseline
         self._link = link
         self._name = name
         self._servers = servers
@@ -192,7 +196,7 @@ class LinkedPlatform(Platform):
 
     def reset(self) -> None:
         """Heal all faults; put data, messages and definitions back. Raises RigError when something is left."""
-        self._link.call("reset", self._name)
+        self._link.call("reset", self._name, self._baseline)
 
     def _operator(self, kind: ServerKind) -> Mapping[str, str]:
         variables: Mapping[str, str] = self._look_up("operator", kind)
@@ -213,21 +217,33 @@ def platform(
     services: bool = False,
     broker_cluster: bool = False,
     say: Say | None = None,
+    migrate: Callable[[Platform], object] | None = None,
 ) -> Iterator[Platform]:
     """Start documented servers, and remove them at the end of the ``with`` block, whichever way it is left.
 
     ``only`` names services: what these use is started, and your own program takes their place; ``services`` starts
     their stand-ins, too. It may also name servers. Without names the whole platform is started. ``topology`` is a file
     of your own. ``broker_cluster`` starts every documented RabbitMQ node instead of one. ``say`` receives progress
-    messages. Raises BadInput for a name that the document does not have, before anything is started.
+    messages. ``migrate`` is called with the platform before the block, and ``reset`` restores what it leaves.
+    Raises BadInput for a name that the document does not have, before anything is started.
     """
     if isinstance(only, str):
         raise BadInput(f"only={only!r} is one name.", next_step=f"only=[{only!r}]")
+    if migrate is not None and not callable(migrate):
+        raise BadInput(f"migrate={migrate!r} is not a function.", next_step="a function that takes the platform")
     link = outside_of_tests(os.environ)
     try:
         path = None if topology is None else str(topology)
-        yield LinkedPlatform(
+        started = LinkedPlatform(
             link, *link.call("start", tuple(only), path, bool(services), bool(broker_cluster), say=say)
         )
+        if migrate is not None:
+            try:
+                migrate(started)
+            except Exception as error:
+                error.add_note("The migration of sim.platform failed, and its servers are removed.")
+                raise
+            link.call("adopt_contents", started.name, "")
+        yield started
     finally:
         link.close()

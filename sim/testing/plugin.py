@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from collections.abc import Generator, Iterator
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -22,6 +22,12 @@ if TYPE_CHECKING:
 
 _MARK = "sim"
 _TURNS: dict[pytest.Session, Turns] = {}
+
+
+def pytest_addhooks(pluginmanager: pytest.PytestPluginManager) -> None:
+    from sim.testing import hooks  # noqa: PLC0415 - see above
+
+    pluginmanager.add_hookspecs(hooks)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -58,6 +64,14 @@ def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
     if forked and item.get_closest_marker(_MARK) and "sim_platform" in getattr(item, "fixturenames", ()):
         _turns(item.session).hold(item)
     yield
+
+
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    """Adds the servers' logs to a failure, after other plug-ins have decided whether it was expected."""
+    report = (yield).get_result()
+    if report.failed and (turns := _TURNS.get(item.session)):
+        report.sections.extend(turns.log_sections())
 
 
 @pytest.hookimpl(trylast=True)

@@ -14,6 +14,7 @@ from functools import partial
 from sim.backends.containers import active_faults, freshness
 from sim.backends.containers.configured import ConfiguredServer, settings_of
 from sim.backends.containers.inventory import has_stopped_balancer, is_stopped
+from sim.backends.containers.lifecycle import record_baseline
 from sim.backends.containers.resuming import resume
 from sim.backends.containers.stack import LiveStack
 from sim.backends.containers.startup import NoProgress
@@ -28,10 +29,22 @@ _RELEASED_S = 10.0
 _RELEASED_POLL_S = 0.01
 
 
-def reset_contents(stack: LiveStack) -> None:
+def adopt_contents(stack: LiveStack, baseline: str) -> None:
+    """Make what a migration has left the state that resets to ``baseline`` restore.
+
+    A reset follows, so that the first test finds the same as all others: queues and the cache are empty.
+    """
+    for part in parts_of(stack.servers, freshness.load(stack.id), stack.set_up):
+        if part.kind == "database":  # a lock that the migration still holds would block the reading
+            _release(stack, part)
+    record_baseline(stack, baseline)
+    reset_contents(stack, baseline)
+
+
+def reset_contents(stack: LiveStack, baseline: str = "") -> None:
     """Raises RigError, which names what is left, when something cannot be restored."""
     _heal(stack)
-    fresh = freshness.load(stack.id)
+    fresh = freshness.load(stack.id, baseline)
     parts = {part.name: part for part in parts_of(stack.servers, fresh, stack.set_up)}
     known = fresh.settings or {}
     settings = {

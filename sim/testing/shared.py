@@ -49,8 +49,11 @@ class SharedStack:
         self.platform = Platform(open_stack(connect(), stack_id))
 
     @contextmanager
-    def exclusive_use(self) -> Iterator[Platform]:
-        """The stack for one test: fresh, and used by nobody else. Raises RigError when it is not available."""
+    def exclusive_use(self, baseline: str = "") -> Iterator[Platform]:
+        """The stack for one test: fresh, and used by nobody else. Raises RigError when it is not available.
+
+        ``baseline`` names a test run with a migration. Until that has run, the stack is as it was after its start.
+        """
         held = lock(self._folder / _TURN, deadline_s=_TURN_DEADLINE_S)
         if held is None:
             raise RigError(
@@ -62,14 +65,32 @@ class SharedStack:
                 raise RigError(
                     f"Stack {self.platform.name} is gone: the process that kept it ended.", next_step="run pytest again"
                 )
+            if baseline and self._failure(baseline).exists():
+                raise RigError(
+                    "pytest_sim_migrate failed earlier in this run.",
+                    evidence=self._failure(baseline).read_text(),
+                    next_step="correct the migration; the first test's error has its traceback",
+                )
             used = self._folder / _USED
             if used.exists():
-                self.platform.reset()
+                self.platform._reset_to("" if self.needs_migration(baseline) else baseline)  # noqa: SLF001 - not for users
             used.touch()
             try:
                 yield self.platform
             finally:
                 self.platform.faults.heal_all()
+
+    def needs_migration(self, baseline: str) -> bool:
+        from sim.backends.containers.freshness import is_recorded  # noqa: PLC0415 - see above
+
+        return not is_recorded(self.platform.name, baseline)
+
+    def fail_migration(self, baseline: str, reason: str) -> None:
+        """Make the run's other tests fail at once, also in other processes."""
+        self._failure(baseline).write_text(reason)
+
+    def _failure(self, baseline: str) -> Path:
+        return self._folder / f"migration-failed-{baseline}"
 
     def leave(self) -> None:
         """Return when the stack is gone, unless another process uses it or it is to stay for the next run."""

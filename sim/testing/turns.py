@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
@@ -25,6 +26,10 @@ class Turns:
         config = session.config
         folders = str(config.invocation_params.dir), str(config.rootpath)
         self._settings = (*folders, str(config.getini("sim_topology")), config.getoption("--sim-keep"))
+        self._stack_in_use = ""
+        # The next run on a kept stack migrates again, because the migration may have changed.
+        run_id = getattr(config, "workerinput", {}).get("testrunuid", "").encode() or os.urandom(16)
+        self._baseline = run_id.hex() if config.hook.pytest_sim_migrate.get_hookimpls() else ""
 
     @contextmanager
     def turn(self, item: pytest.Item) -> Iterator[Platform]:
@@ -32,12 +37,35 @@ class Turns:
         try:
             try:
                 name, servers = self._join(item)
-                self._link.call("begin_turn")
-                yield LinkedPlatform(self._link, name, servers)
+                unmigrated = self._link.call("begin_turn", self._baseline)
+                if unmigrated is not None:
+                    self._migrate(LinkedPlatform(self._link, name, servers), unmigrated)
+                self._stack_in_use = name
+                yield LinkedPlatform(self._link, name, servers, self._baseline)
             finally:
+                self._stack_in_use = ""
                 self._link.clean_up("end_turn")
         except SimError as error:
             raise pytest.fail.Exception(str(error), pytrace=False) from None
+
+    def _migrate(self, platform: Platform, services: tuple[str, ...]) -> None:
+        try:
+            self._session.config.hook.pytest_sim_migrate(platform=platform, services=services)
+        except (Exception, SystemExit, pytest.fail.Exception) as error:  # noqa: BLE001 - the agent raises it again
+            reason = "".join(traceback.format_exception_only(error))
+            self._link.call("fail_migration", platform.name, self._baseline, reason, _users_traceback(error))
+        self._link.call("adopt_contents", platform.name, self._baseline)
+
+    def log_sections(self) -> list[tuple[str, str]]:
+        """Titles and texts for the report of the test whose turn it is: what each server has logged meanwhile."""
+        if not self._stack_in_use:
+            return []
+        try:
+            logs = self._link.call("logs_of_turn", self._stack_in_use)
+        except Exception as error:  # noqa: BLE001 - raised in a report's hook, it would end the whole run
+            return [("Captured server logs", f"They could not be read: {error}")]
+        sections = [(f"Captured log of {server}", log) for server, log in logs.items()]
+        return sections or [("Captured server logs", "No server logged anything during this test.")]
 
     def hold(self, item: pytest.Item) -> None:
         """Keeps the stack up for a test that runs in another process, which reports what goes wrong."""
@@ -55,3 +83,11 @@ class Turns:
         own = item.get_closest_marker(self._mark_name)
         self._link.replace_ended()
         return self._link.call("join", own and (own.args, dict(own.kwargs)), self._marks, self._settings)
+
+
+def _users_traceback(error: BaseException) -> str:
+    """The traceback from the hook's own frame on."""
+    frames = error.__traceback__
+    while frames and frames.tb_frame.f_globals.get("__name__", "").startswith((__name__, "pluggy.")):
+        frames = frames.tb_next
+    return "".join(traceback.format_exception(type(error), error, frames)).rstrip()

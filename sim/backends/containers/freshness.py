@@ -1,5 +1,7 @@
 """Records what a stack contained when it came up, and whether a reset was started but not finished.
 
+A test run with a migration has a record of its own, named by ``baseline``.
+
 The folder is readable only by its owner: RabbitMQ definitions and database rows contain password hashes.
 """
 
@@ -15,26 +17,25 @@ from sim.backends.containers import state
 from sim.errors import RigError
 from sim.servers.data_parts import RecordedContents
 
-_FILE = "fresh.json"
 _BEGUN = "reset-begun"
 _FRESH = TypeAdapter(RecordedContents)
 
 
-def save(stack_id: str, fresh: RecordedContents) -> None:
+def save(stack_id: str, fresh: RecordedContents, baseline: str = "") -> None:
     """Write atomically; readable only by the owner."""
-    place = state.folder(stack_id)
-    draft = place / f"{_FILE}.new"
+    path = _file(stack_id, baseline)
+    draft = path.with_suffix(".new")
     descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with os.fdopen(descriptor, "wb") as file:
         file.write(_FRESH.dump_json(fresh))
-    draft.replace(place / _FILE)
+    draft.replace(path)
 
 
-def load(stack_id: str) -> RecordedContents:
+def load(stack_id: str, baseline: str = "") -> RecordedContents:
     """Raises RigError when nothing was recorded, or the file cannot be read."""
     again = f"sim down --stack {stack_id}, then sim up"
     try:
-        return _FRESH.validate_json((state.folder(stack_id) / _FILE).read_bytes())
+        return _FRESH.validate_json(_file(stack_id, baseline).read_bytes())
     except FileNotFoundError:
         raise RigError(
             f"The initial contents of stack {stack_id} were not recorded.",
@@ -47,6 +48,14 @@ def load(stack_id: str) -> RecordedContents:
             evidence=str(error)[:300],
             next_step=again,
         ) from error
+
+
+def is_recorded(stack_id: str, baseline: str) -> bool:
+    return _file(stack_id, baseline).exists()
+
+
+def _file(stack_id: str, baseline: str) -> Path:
+    return state.folder(stack_id) / (f"fresh-{baseline}.json" if baseline else "fresh.json")
 
 
 def begin(stack_id: str) -> None:

@@ -145,6 +145,13 @@ def _start_servers(stack: LiveStack, progress: Progress) -> None:
     stack.engine.write_pod_names()
     stack.wait_for_cluster()
     wait_for_balancer(stack.id, stack.saved.plan, stack.clock)
+    record_baseline(stack)
+    stack.saved = replace(stack.saved, spans=spans, ready=True)
+    state.save(stack.saved)
+
+
+def record_baseline(stack: LiveStack, baseline: str = "") -> None:
+    """Record what the servers hold now as the state that a reset restores."""
     # On a busy machine one read can time out although its server is ready.
     contents = poll(
         lambda: record_contents(stack.servers, stack.plan, stack.set_up),
@@ -152,9 +159,7 @@ def _start_servers(stack: LiveStack, progress: Progress) -> None:
         deadline_s=_RECORDING_DEADLINE_S,
         retry=Unreachable,
     )
-    freshness.save(stack.id, contents)
-    stack.saved = replace(stack.saved, spans=spans, ready=True)
-    state.save(stack.saved)
+    freshness.save(stack.id, contents, baseline)
 
 
 def _keep_or_remove(client: docker.DockerClient, stack_id: str, watchdog: WatchdogHandle, *, keep: bool) -> None:

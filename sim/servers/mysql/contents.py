@@ -135,12 +135,14 @@ def _batches(rows: Sequence[str]) -> Iterable[Sequence[str]]:
 
 
 def _with_rows(connection: Any, name: str, table: TableContents) -> TableContents:
-    columns = tuple(
-        str(row[0])
+    types = {
+        str(row[0]): str(row[1])
         for row in _ask(connection, f"SHOW COLUMNS FROM {backticked(name)}")
         if "VIRTUAL" not in str(row[5]) and "STORED" not in str(row[5]) and "PERSISTENT" not in str(row[5])
-    )
-    listed = ", ".join(map(backticked, columns))
+    }
+    columns = tuple(types)
+    # MySQL prints a FLOAT with six digits, which is another number; as a DOUBLE it is exact.
+    listed = ", ".join(f"{backticked(c)} * 1e0" if types[c].startswith("float") else backticked(c) for c in columns)
     rows = _ask(connection, f"SELECT {listed} FROM {backticked(name)}")  # noqa: S608 - quoted
     written = tuple(f"({', '.join(_literal(connection, value) for value in row)})" for row in rows)
     return TableContents(table.create, table.checksum, columns, written)

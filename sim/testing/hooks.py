@@ -1,0 +1,15 @@
+"""The hook that a ``conftest.py`` can implement."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from sim.testing.platform import Platform
+
+
+def pytest_sim_migrate(platform: Platform, services: tuple[str, ...]) -> None:
+    """Prepare the servers once for a test run; each reset restores what this leaves.
+
+    ``services`` are the names in the marks of the selected tests.
+    """

@@ -1,0 +1,38 @@
+"""Reads what the servers logged during one test, for the report of its failure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+from sim.errors import Unreachable
+from sim.support.redaction import redact
+
+if TYPE_CHECKING:
+    from sim.backends.containers.stack import LiveStack
+
+MOST_LINES = 30
+_LINE_CHARACTERS = 400
+
+
+def logs_since(stack: LiveStack, since_s: float) -> dict[str, str]:
+    """Server → the end of its log since that Unix time; without those that run and have logged nothing."""
+    found = {}
+    for server, state in stack.engine.states().items():
+        try:
+            log = b"".join(stack.engine.log_stream(server, since_s=since_s, tail=MOST_LINES + 1))
+        except Unreachable as error:
+            log = error.what.encode()
+        lines = excerpt(log.decode(errors="replace"), stack.secrets.values())
+        if state != "running":
+            lines.append(f"(container {state})")
+        if lines:
+            found[server] = "\n".join(lines)
+    return found
+
+
+def excerpt(log: str, secrets: Iterable[str]) -> list[str]:
+    """The last lines, shortened. Secrets are redacted first: half of one would no longer be found."""
+    lines = redact(log, secrets).splitlines()
+    shown = [line if len(line) <= _LINE_CHARACTERS else f"{line[:_LINE_CHARACTERS]}…" for line in lines[-MOST_LINES:]]
+    return shown if len(lines) <= MOST_LINES else [f"(only the last {MOST_LINES} lines)", *shown]
