@@ -137,7 +137,8 @@ def up(
     stack = _stopped_stack(client, wanted, with_fixed_ports(planned, requested), own_topology)
     if stack is not None:
         say(f"stack {stack.id} keeps the topology and images that it was started with")
-        resume_stack(stack)
+        if not resume_stack(stack):
+            say(f"already up: stack {stack.id}")
         context.exit(print_started(stack, as_json=as_json))
     require_free(client, fixed, except_own=True)
     with spinner("getting the images"):
@@ -202,7 +203,7 @@ def _stopped_stack(
     that.
     """
     from sim.backends.containers import state  # noqa: PLC0415
-    from sim.backends.containers.outage import find_outage  # noqa: PLC0415
+    from sim.backends.containers.outage import find_outage, has_ever_stopped  # noqa: PLC0415
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
 
     given = _given_options()
@@ -212,11 +213,16 @@ def _stopped_stack(
         if wanted.name not in {"", stack_id}:
             continue
         saved = state.load(stack_id)
-        if not (saved.kept and saved.ready and find_outage(client, saved)):
+        if not (saved.kept and saved.ready):
             continue
-        if (wanted.name and not given) or (own_topology in {None, saved.topology} and _is_like(saved, wanted, planned)):
+        by_name = bool(wanted.name) and not given
+        same_topology = own_topology in {None, saved.topology}
+        is_meant = by_name or (same_topology and _is_like(saved, wanted, planned))
+        is_down = bool(find_outage(client, saved))
+        # The command that resumed it can be repeated. With the user's own topology, a changed build has to be noticed.
+        if is_meant and (is_down or (own_topology is None and has_ever_stopped(client, saved))):
             return open_stack(client, stack_id)
-        if not wanted.name:
+        if is_down and not wanted.name:
             say(f"stack {stack_id} has other options, and stays stopped. Resume it: sim up --stack {stack_id}")
     return None
 

@@ -203,7 +203,7 @@ def test_already_up_is_not_said_of_a_stopped_server(rig: Rig) -> None:
     again = rig.up(stack)
     assert again.returncode == 0
     assert f"resumed: stack {stack}, 1 server started" in again.stderr
-    assert rig.run("status", "--stack", stack).returncode == 3
+    assert rig.run("status", "--stack", stack).returncode == 0
 
 
 def test_two_stacks_at_once(rig: Rig) -> None:

@@ -79,6 +79,13 @@ def find_outage(client: docker.DockerClient, saved: state.StackState) -> Outage:
     return outage_of(saved.id, saved.plan, containers, active_faults.load(saved.id), interrupted=interrupted)
 
 
+def has_ever_stopped(client: docker.DockerClient, saved: state.StackState) -> bool:
+    """Whether a pause container has exited since the stack's start, even if it runs again."""
+    containers = inspect_stack(client, saved.id)
+    pauses = (containers.get(labels.pause_name(saved.id, pod.name)) for pod in saved.plan.pods)
+    return any(pause.has_exited_before for pause in pauses if pause)
+
+
 def outage_of(
     stack_id: str,
     plan: Plan,

@@ -19,7 +19,7 @@ from sim.backends.containers.probed_rows import probed_rows
 from sim.backends.containers.stack import LiveStack, pod_settings
 from sim.backends.containers.stack_containers import StackContainers
 from sim.backends.containers.state import Span, StackState
-from sim.errors import RigError, Unreachable
+from sim.errors import RigError
 from sim.servers import readiness
 from tests.unit.samples.plan_sample import plan
 
@@ -92,9 +92,8 @@ def test_rows_are_those_of_the_opened_stack(
     assert rows == LiveStack(_SAVED, containers).rows()
 
 
-def test_running_server_without_its_pod_is_an_error() -> None:
-    with pytest.raises(Unreachable, match="has no published ports"):
-        probed_rows(_engine(None, {}), _SAVED)
+def test_running_server_without_its_pod_is_unreachable() -> None:
+    assert {row.state for row in probed_rows(_engine(None, {}), _SAVED)} == {"unreachable"}
 
 
 def test_engine_that_stops_answering_is_a_fault_of_the_rig() -> None:

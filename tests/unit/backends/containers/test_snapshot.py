@@ -32,6 +32,10 @@ class _FakeEngine:
         self.copied: dict[str, set[str]] = {}
         self.fails = False
 
+    def containers(self, **_options: object) -> list[object]:
+        """No pause container has exited."""
+        return []
+
     def get_archive(self, container: str, path: str) -> tuple[Iterator[bytes], object]:
         if self.fails:
             raise APIError("disk on fire")
