@@ -64,7 +64,7 @@ def _start_with_init_script(context: ScenarioContext) -> None:
             record_trial(context, _FAILED_START, form, {server.name: "ready"})
         elif error := _ERROR.search(log):
             others = f"{affected} of {len(databases)} servers lack {shared.user}"
-            said = f'{server.name} {exited} after "{error[0]}"; {others}'
+            said = f'{others}, and {server.name} {exited} after "{error[0]}"'
             record_trial(context, _FAILED_START, form, {server.name: error[1]}, said)
         else:
             record_trial(context, _FAILED_START, form, {server.name: exited}, log[-300:])

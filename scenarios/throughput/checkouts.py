@@ -1,4 +1,4 @@
-"""A short Locust run in which every shopper checks out through the gateway; then their orders are counted."""
+"""A short Locust run of shoppers who check out through the gateway while others browse; then their orders are counted."""
 
 from __future__ import annotations
 
@@ -14,27 +14,27 @@ from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
 from sim.scenario import Scenario, ScenarioContext
 
 from .checks.checkouts import judge_checkouts
-from .direct import CONTROL_S, STALL_S, stall_actions
+from .direct import CONTROL_S, STALL_S, in_attempt, stall_actions
 from .recording import record
 from .shop_load import people_for, shoppers
 
-_MIX = {"checkout": 1.0}
+_MIX = {"checkout": 25, "browse": 75}
+"""Checkouts alone would saturate two slow cores before there are enough samples for a 99th percentile."""
 _ONE_PAGE = {"limit": 100}
 """Far more orders than one shopper has the time to place."""
 RATE_PER_S = 24.0
-"""Requests, of which a checkout takes four."""
 WARM_UP_S = 3.0
-MEASURED_S = 15.0
-"""A 99th percentile needs 299 samples."""
+MEASURED_S = 20.0
 
 
 def run(context: ScenarioContext) -> None:
     gateway = context.servers.gateway().name
     # Spare accounts give each basket some seconds to be emptied, by the event of its order, before it is filled again.
     people = people_for(context, 2 * customers_needed(_MIX, RATE_PER_S))
+    measured = in_attempt(Segment(MEASURED, RATE_PER_S, MEASURED_S), context.attempt)
     with shoppers(context, RATE_PER_S, _MIX, people) as engine, ExitStack() as fault:
         record(context, engine.name, gateway, engine.play(Segment(WARM_UP, RATE_PER_S, WARM_UP_S)))
-        record(context, engine.name, gateway, engine.play(Segment(MEASURED, RATE_PER_S, MEASURED_S)))
+        record(context, engine.name, gateway, engine.play(measured))
         ask(context, ops.ORDER_COUNT, gateway, lambda: _count_orders(context, people))
         stall = stall_actions(context, fault, gateway)
         record(context, engine.name, gateway, engine.play(Segment(CONTROL, RATE_PER_S, CONTROL_S), stall))

@@ -61,10 +61,10 @@ def load_server(context: ScenarioContext, server: str, workers: Sequence[Worker]
     with ExitStack() as fault:
         for segment in segments:
             actions = stall_actions(context, fault, server) if segment.name == CONTROL else ()
-            record(context, engine.name, server, engine.play(_in_attempt(segment, context.attempt), actions))
+            record(context, engine.name, server, engine.play(in_attempt(segment, context.attempt), actions))
 
 
-def _in_attempt(segment: Segment, attempt: int) -> Segment:
+def in_attempt(segment: Segment, attempt: int) -> Segment:
     if attempt == 1 or segment.name in {WARM_UP, CONTROL}:
         return segment
     return replace(segment, duration_s=_LONGER_WHEN_REPEATED * segment.duration_s)

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from sim.checks.judging import counts, overall
 from sim.record import ContradictionRow, Record, ScenarioResult
 from sim.report.summary import duration_text, in_memory, number_text
-from sim.support.wording import counted
 from sim.topology.model import Damage
 from sim.verdict import Status
 
@@ -128,7 +127,7 @@ def _throughput(results: _Results) -> tuple[str, list[str]]:
         if name and result.verdict is Status.PASS and {"achieved_per_s", "p99_ms"} <= numbers.keys():
             rate = f"{name} {numbers['achieved_per_s']:.0f}/s"
             if "checkouts_per_s" in numbers:
-                rate = f"{counted(round(numbers['checkouts_per_s']), 'checkout')}/s"
+                rate = f"gateway {numbers['achieved_per_s']:.0f}/s with {numbers['checkouts_per_s']:.1f} checkouts/s"
             figures.setdefault(name, f"{rate} ({duration_text(numbers['p99_ms'] / 1000)})")
     return "Minimum rates, with their p99:" if figures else "", list(figures.values())
 

@@ -142,7 +142,7 @@ def _print_summary(console: Console, record: Record) -> None:
     if subjects := by_subject(record):
         _listed(console, "Results about", [f"{SUBJECT_WORDS[one]}: {len(found)}" for one, found in subjects.items()])
     lines: list[Text] = []
-    if len(record.scenarios) > _FEW and (answered := answers(record)):
+    if (answered := answers(record)) and (len(record.scenarios) > _FEW or answers_everything(record)):
         lines += [Text(), *answer_lines(answered, console.width)]
     if by_damage := changes(record):
         lines += [Text(), *change_lines(by_damage, console.width, brief=record.verdict is not Status.PASS)]

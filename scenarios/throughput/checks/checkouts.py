@@ -18,7 +18,7 @@ _CHECKOUT = "check out"
 
 
 def judge_checkouts(evidence: Evidence) -> Verdict:
-    findings = check_gateway(evidence)
+    findings = check_gateway(evidence, longest_warm_up_s=0.0)  # so short a run needs all of its samples
     measured = loads(evidence.observations).get(MEASURED)
     answered = {
         kind.detail["segment"]: kind.detail["count"] - kind.detail["errors"]

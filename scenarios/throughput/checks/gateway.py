@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
 
 from sim.checks.findings import Findings
 from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP, loads
 from sim.checks.statistics.load_steps import Promise
+from sim.checks.statistics.warm_up import STABLE_SAMPLES
 from sim.scenario import Evidence
 from sim.verdict import Verdict
 
@@ -25,7 +27,8 @@ def judge_gateway(evidence: Evidence) -> Verdict:
     return check_gateway(evidence).verdict(pass_reason)
 
 
-def check_gateway(evidence: Evidence) -> Findings:
+def check_gateway(evidence: Evidence, *, longest_warm_up_s: float = math.inf) -> Findings:
+    """Checks the measured segment, of which at most ``longest_warm_up_s`` are left out, and the control."""
     findings = Findings.of(evidence)
     seen = loads(evidence.observations)
     if WARM_UP not in seen:
@@ -34,7 +37,7 @@ def check_gateway(evidence: Evidence) -> Findings:
     if measured is None or not measured.answered:
         findings.inconclusive.insert(0, "nothing was measured")
     else:
-        check_load(measured, promised(evidence), findings)
+        check_load(measured, promised(evidence), findings, first_attempt_s=longest_warm_up_s + STABLE_SAMPLES)
     control = seen.get(CONTROL)
     slowest_s = control.latencies.max_s if control is not None else 0.0
     check_stall(evidence.observations, slowest_s, findings)
