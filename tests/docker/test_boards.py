@@ -38,6 +38,8 @@ def test_first_errors_of_a_route_show_with_the_next_scrape(tmp_path: Path) -> No
         assert wait_for(gateway_share) == wait_for(service_share) == 0
         with Platform(stack).faults.stop("questions-service-mysql"):
             assert min(statuses()) >= 500
-        failed = wait_for(f'sum(gateway_http_requests_total{{status=~"5.."}}) >= {_REQUESTS}')
+        failed = wait_for(
+            f'sum(gateway_http_requests_total{{status=~"5..", exported_service="questions"}}) >= {_REQUESTS}'
+        )
         assert wait_for(gateway_share) >= failed / wait_for("sum(gateway_http_requests_total)") - 0.01
         assert wait_for(f"({service_share}) > 0") <= 1

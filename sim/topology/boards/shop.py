@@ -9,6 +9,8 @@ from sim.topology.boards.rates import rate_from_zero
 from sim.topology.model import Topology
 
 _FAILED = 'status=~"5.."'
+# A gateway that is starting answers its readiness probe with 503, which no customer sees.
+_NO_PROBE = 'route!~"/health.*"'
 # A scrape target has a label `service` of its own, so Prometheus renames the gateway's.
 _CALLED = "exported_service"
 
@@ -21,7 +23,7 @@ def overview(topology: Topology) -> Board:
     slow, promised = f"{GATEWAY_SIGNALS[LATENCY].removesuffix('_count')}_bucket", topology.gateway.objectives
     by_service = f"sum by ({_CALLED})"
     requests = rate_from_zero(asked)
-    failures = rate_from_zero(f"{asked}{{{_FAILED}}}")
+    failures = rate_from_zero(f"{asked}{{{_FAILED}, {_NO_PROBE}}}")
     all_requests = f"sum({requests})"
     return Board(
         key="overview",
