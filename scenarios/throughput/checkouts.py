@@ -1,4 +1,4 @@
-"""A short Locust run of shoppers who check out through the gateway while others browse; then their orders are counted."""
+"""A short Locust run of shoppers who check out through the gateway while others browse."""
 
 from __future__ import annotations
 
