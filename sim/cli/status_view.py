@@ -32,10 +32,7 @@ def status_document(stack: StackState, rows: tuple[ServerRow, ...], *, stopped: 
         "servers": plain(rows),
         "rabbitmq_ports": balancer_ports(stack.plan),
         "next": welcome(stack.id, stack.plan, rows).document(),
-        "departures": [
-            {"server": d.server, "what": d.what, "reason": d.reason, "section": d.section}
-            for d in stack.plan.departures
-        ],
+        "departures": plain(stack.plan.departures),
     }
 
 

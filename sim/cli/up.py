@@ -24,6 +24,7 @@ from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_
 from sim.servers.rabbitmq.balanced import balancer_ports
 from sim.support.project import Project, find_project
 from sim.support.waiting import poll
+from sim.topology.load import describe_same_servers
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import LOOPBACK, Plan
@@ -251,6 +252,8 @@ def _matches(memory: StackState, order: StackSpec) -> bool:
     """Whether the stack has the requested configuration, and at least the requested ports."""
     plan = order.plan_on("10.0.0.0/24")
     requested = fixed_ports(plan).items()
+    if describe_same_servers(memory.topology, order.topology):
+        order = replace(order, topology=memory.topology)
     return memory.configuration == order.configuration(plan) and requested <= fixed_ports(memory.plan).items()
 
 

@@ -159,3 +159,15 @@ def _kind_problems(document: MarkedDocument) -> list[Problem]:
         return [Problem(Mark(1, 1), (), "the file is empty: expected a topology, starting with 'schema: 1'")]
     position = document.position(())
     return [Problem(position.value, (), f"expected a mapping of keys to values, found {position.written}")]
+
+
+def describe_same_servers(text: str, other: str) -> bool:
+    """Whether two topology files differ at most in comments and contradictions, which a new release may reword."""
+
+    def without_prose(written: str) -> Topology:
+        return parse_topology(written, "a stack's topology").model_copy(update={"contradictions": ()})
+
+    try:
+        return text == other or without_prose(text) == without_prose(other)
+    except BadInput:
+        return False
