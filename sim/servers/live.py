@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import dataclass
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
@@ -19,6 +19,9 @@ if TYPE_CHECKING:
     from sim.topology.model import Topology
     from sim.topology.plan.model import ServerSpec
 
+EditFile = Callable[[str, str, Callable[[bytes], bytes]], None]
+"""Changes a file of a stopped server: (server, path, old content → new content)."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Live:
@@ -31,6 +34,8 @@ class Live:
     """Makes the readiness probe from (server, its ports, secrets), where the kind states no ``readiness``."""
     set_up: Callable[[Connector, ServerSpec, Topology], None] | None = None
     """Runs as soon as the server is ready."""
+    before_resume: Callable[[Sequence[ServerSpec], Container[str], EditFile], None] | None = None
+    """Prepares the kind's servers for a start after an outage; it also gets the names of those that have exited."""
     set_up_on_resume: bool = False
     """What ``set_up`` does is lost when all servers of the kind stop, so a resume repeats it."""
     wait_for_cluster: Callable[[Any, Sequence[ServerSpec], Clock], None] | None = None

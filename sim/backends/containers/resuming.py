@@ -19,11 +19,12 @@ from sim.backends.containers.outage import Inspected, Outage, find_outage, inspe
 from sim.backends.containers.pods import PodEngine
 from sim.backends.containers.stack import LiveStack
 from sim.backends.containers.startup import CREATORS, Progress, Starter
+from sim.backends.containers.stopped_files import edit_file
 from sim.backends.containers.taken_ports import holder_of
 from sim.backends.control import ServerState
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.errors import BadInput, RigError
-from sim.servers.kinds import KINDS
+from sim.servers.kinds import KINDS, kinds_in
 from sim.servers.live import live_of
 from sim.support.wording import counted
 from sim.topology.plan.model import ServerSpec
@@ -138,6 +139,10 @@ def _start_pods(stack: LiveStack, outage: Outage, stopped: Mapping[str, Inspecte
 def _start_servers(stack: LiveStack, outage: Outage, progress: Progress) -> None:
     for fault in reversed(outage.faults):
         apply_all([step for step in fault.undo_steps if step.verb in _BEFORE_START], stack.engine)
+    exited = {name for name, found in stack.engine.states().items() if found == "exited" and name in outage.servers}
+    for kind in kinds_in(stack.plan):
+        if prepare := live_of(kind).before_resume:
+            prepare(stack.plan.of_kind(kind.name), exited, partial(edit_file, stack.engine.client, stack.id))
     backend = _ExistingContainers(stack.engine, stack.clock.now_s())
     starter = Starter(backend, stack.clock, stack.probe, partial(_set_up, stack), progress, cores=stack.machine().cpus)
     starter.start_all(replace(stack.plan, servers=tuple(map(stack.plan.server, outage.servers))))

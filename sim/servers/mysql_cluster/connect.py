@@ -8,7 +8,7 @@ from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.mysql.connect import client as node_client
 from sim.servers.mysql_cluster.client import MySqlCluster
 from sim.servers.mysql_cluster.configuration import MEMBER, REPLICA
-from sim.servers.mysql_cluster.forming import form
+from sim.servers.mysql_cluster.forming import form, prevent_futile_joins
 from sim.servers.mysql_cluster.node import Node
 from sim.servers.mysql_cluster.plan import NODE_KIND
 from sim.servers.mysql_cluster.readiness import node_probe
@@ -42,4 +42,6 @@ def _nodes(stack: Connector, role: str) -> list[Node]:
     ]
 
 
-LIVE = Live(probe=node_probe, client=node_client, set_up=set_up, set_up_on_resume=True)
+LIVE = Live(
+    probe=node_probe, client=node_client, set_up=set_up, before_resume=prevent_futile_joins, set_up_on_resume=True
+)

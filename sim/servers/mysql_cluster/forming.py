@@ -2,20 +2,36 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Container, Sequence
 from functools import partial
 
 from sim.clock import Clock
 from sim.errors import Refused, RigError, Unreachable
+from sim.servers.live import EditFile
+from sim.servers.mysql_cluster.configuration import MEMBER
 from sim.servers.mysql_cluster.node import IS_JOINING, ONLINE, Node
 from sim.servers.mysql_cluster.router import metadata_sql
 from sim.support.waiting import wait_until
+from sim.topology.plan.model import ServerSpec
 
 _ONLINE_DEADLINE_S = 120.0
+_JOINS_AT_START = re.compile(rb'("group_replication_start_on_boot"\s*:\s*\{\s*"Value"\s*:\s*)"ON"')
+
+
+def prevent_futile_joins(nodes: Sequence[ServerSpec], exited: Container[str], edit: EditFile) -> None:
+    """Keep the members from looking for their group if all have exited; :func:`form` then creates it again.
+
+    They would try until they run out of memory.
+    """
+    members = [node for node in nodes if node.facts["role"] == MEMBER]
+    if all(member.name in exited for member in members):
+        for member in members:
+            edit(member.name, f"{member.data_path}/mysqld-auto.cnf", partial(_JOINS_AT_START.sub, rb'\1"OFF"'))
 
 
 def form(members: Sequence[Node], replicas: Sequence[Node], clock: Clock) -> None:
-    """Does nothing while a node is not ready yet, or when the group exists: it is called as each becomes ready."""
+    """Does nothing while a node is not ready yet, or when the group is whole: it is called as each becomes ready."""
     try:
         if any(node.rows(IS_JOINING) for node in (*members, *replicas)):
             return
@@ -23,6 +39,9 @@ def form(members: Sequence[Node], replicas: Sequence[Node], clock: Clock) -> Non
     except (Unreachable, Refused):
         return
     if not members or ONLINE in states:
+        for member, state in zip(members, states, strict=True):
+            if state == "OFFLINE":  # a resume was interrupted while it formed the group
+                member.join()
         return
     first = _most_advanced(members)
     first.join(bootstrap=True)
