@@ -10,6 +10,7 @@ from sim.scenario import Scenario
 _ESTIMATED_S = {
     "isolation/*-under-policies": 15,
     "isolation/mutations*": 90,
+    "as-written/disruption-budget": 30,
     "platform/bad-messages": 90,
     "platform/service-trouble": 60,
     "platform/orders-killed-at-commit": 120,

@@ -73,7 +73,11 @@ def env(*, name: str | None, stack: str | None, output_format: str) -> None:
     def published(server: str, port: int) -> int:
         pod = found.plan.server(server).pod
         if pod not in ports:
-            raise Unreachable(f"{server} has no published ports.", evidence="its pod does not run")
+            raise Unreachable(
+                f"{server} has no published ports.",
+                evidence="its pod does not run",
+                next_step=f"sim up --stack {found.id}",
+            )
         return ports[pod][port]
 
     if name is None:

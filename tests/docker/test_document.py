@@ -68,7 +68,9 @@ def _output(stock: StockServer, *argv: str) -> str:
 def test_mysql_differs_only_as_declared(stack: LiveStack) -> None:
     topology = load_topology()
     server = stack.plan.server("auth-service-mysql")
-    manifest = mysql.documented_manifest(server, topology.database_server.args, topology.databases["auth"])
+    # The default value. It makes a local build initialise with the arguments, as the official image always does.
+    args = (*topology.database_server.args, "--innodb-data-file-path=ibdata1:12M:autoextend")
+    manifest = mysql.documented_manifest(server, args, topology.databases["auth"])
     with stack.control.stock_server(server.name, manifest) as stock:
         assert stock.wait_until_ready(mysql.PING).ready_s, stock.logs()
         admin = LocalAdmin("stock", manifest.environment["MYSQL_ROOT_PASSWORD"], _inside(stock))
@@ -109,6 +111,7 @@ def test_rabbitmq_differs_only_as_declared(stack: LiveStack) -> None:
     )
     with stack.control.stock_server(nodes[0].name, ContainerManifest(("rabbitmq-server",), files=files)) as stock:
         assert stock.wait_until_ready(("bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/5672")).ready_s, stock.logs()
+        _output(stock, "rabbitmqctl", "await_startup")
         of_stock = RabbitSettings(["stock"], _inside(stock), lambda _: None).read()
     documented = _comparable({name.partition(" ")[2]: value for name, value in of_stock.items()})
     cluster = stack.servers.broker()

@@ -116,12 +116,9 @@ def _declare_settings(draft: Draft, declare: Differences) -> None:
         "time zones",
     )
     declare.plumbing(
-        "its host name, UUID, socket, PID file and log files",
-        "hostname",
-        "server_uuid",
-        "socket",
-        "pid_file",
-        "*_log_file",
+        "its host name, UUID, socket, PID file, log files, and the size of its unused host cache",
+        *("hostname", "server_uuid", "socket", "pid_file", "host_cache_size"),
+        *("*_log_file", "relay_log", "relay_log_basename", "relay_log_index"),
     )
 
 

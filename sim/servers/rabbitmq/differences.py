@@ -39,6 +39,7 @@ def _declare_settings(declare: Differences) -> None:
         "the memory and disk alarms are the documented shares of the whole memory limit",
         "the operator would subtract a fifth of that limit, and override the disk limit with 2 GB",
         TOTAL_MEMORY,
+        "disk_free_limit",
         "disk_limit_in_force",
     )
     declare.departure(
@@ -47,9 +48,10 @@ def _declare_settings(declare: Differences) -> None:
         "RABBITMQ_*_ERL_ARGS=+S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none",
     )
     declare.plumbing(
-        "node names, the cookie, logging to the console, the import of definitions, and code that is loaded early",
+        "node names and paths, the cookie, logging to the console, the import of definitions, and code that is loaded early",
         *("RABBITMQ_NODENAME", "RABBITMQ_USE_LONGNAME", "RABBITMQ_ERLANG_COOKIE", "cluster_name", "log", "log.*"),
         *("definitions*", "RABBITMQ_NODE_ONLY", "RABBITMQ_SERVER_START_ARGS", "file preload.erl"),
+        *("data_dir", "feature_flags_file", "plugins_expand_dir"),
     )
 
 
