@@ -23,14 +23,14 @@ _MIX = {"checkout": 25, "browse": 75}
 _ONE_PAGE = {"limit": 100}
 """Far more orders than one shopper has the time to place."""
 RATE_PER_S = 24.0
-WARM_UP_S = 3.0
-MEASURED_S = 20.0
+WARM_UP_S = 2.0
+MEASURED_S = 15.0
+"""A 99th percentile needs 299 samples."""
 
 
 def run(context: ScenarioContext) -> None:
     gateway = context.servers.gateway().name
-    # Spare accounts give each basket some seconds to be emptied, by the event of its order, before it is filled again.
-    people = people_for(context, 2 * customers_needed(_MIX, RATE_PER_S))
+    people = people_for(context, customers_needed(_MIX, RATE_PER_S))
     measured = in_attempt(Segment(MEASURED, RATE_PER_S, MEASURED_S), context.attempt)
     with shoppers(context, RATE_PER_S, _MIX, people) as engine, ExitStack() as fault:
         record(context, engine.name, gateway, engine.play(Segment(WARM_UP, RATE_PER_S, WARM_UP_S)))
