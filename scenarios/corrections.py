@@ -46,7 +46,7 @@ DEPENDENTS: Mapping[str, tuple[str, ...]] = {
         *("isolation/names-under-policies", "edge/gateway-from-traefik-only", "kubernetes/monitoring"),
     ),
     "C22": ("kubernetes/manifests", "kubernetes/pod-security", "kubernetes/admission-rules", "kubernetes/gatekeeper"),
-    "C28": (*_EVERY_EDGE, "isolation/store-edges", "isolation/scraping"),
+    "C28": (*_EVERY_EDGE, "isolation/store-edges", "isolation/scraping", "conformance/prometheus-targets-up"),
     "C33": ("observability/logs-*",),
     "C34": ("edge/rate-limit",),
     "C36": (

@@ -25,6 +25,8 @@ SUBJECTS: Mapping[str, Subject] = {
     "conformance/object-store-versioning": _CHOSEN,
     "conformance/broker-dead-letter*": _CHOSEN,
     "conformance/broker-message-expiry": _CHOSEN,
+    "conformance/broker-default-queue-type": _CHOSEN,
+    "conformance/broker-quorum-by-default": _CHOSEN,
     "conformance/broker-disk-limit": _CHOSEN,
     "conformance/broker-foreign-vhost": _CHOSEN,
     "conformance/prometheus-alert-rules": _CHOSEN,

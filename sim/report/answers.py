@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sim.checks.judging import counts, overall
 from sim.record import ContradictionRow, Record, ScenarioResult
-from sim.report.summary import duration_text, in_memory, number_text
+from sim.report.summary import duration_text, in_memory, number_text, on_users_cluster
 from sim.topology.model import Damage
 from sim.verdict import Status
 
@@ -63,6 +63,8 @@ def answers_everything(record: Record) -> bool:
 
 def changes(record: Record) -> dict[str, list[Change]]:
     """Lists what must change, by its damage, worst first. A run of one topic lists only what its results involve."""
+    if on_users_cluster(record):
+        return {}
     shown_by = {result.contradiction: result for result in record.scenarios}
     involved = set(shown_by).union(*(result.corrections for result in record.scenarios))
     is_whole = answers_everything(record)

@@ -169,9 +169,14 @@ def _sentence(record: Record) -> str:
 
 def is_corrected(record: Record) -> bool:
     """Whether the run's verdict is about the document with sim's corrections, and not as it is written."""
-    return any(
+    return not on_users_cluster(record) and any(
         result.corrections or (result.contradiction and result.group == AS_WRITTEN) for result in record.scenarios
     )
+
+
+def on_users_cluster(record: Record) -> bool:
+    """Whether the run tested what the user has deployed, in which sim corrects nothing."""
+    return "--context" in record.options
 
 
 def corrections_text(result: ScenarioResult) -> str:
@@ -207,7 +212,7 @@ def rerun_command(record: Record, result: ScenarioResult) -> str:
     if starts_a_stack and environment != _USUAL_ENVIRONMENT:
         parts.append(f"--env {environment}")
     parts.append(f"--seed {(record.shard_run_of(result.name) or record).seed}")
-    if starts_a_stack and "--context" not in record.options:
+    if starts_a_stack and not on_users_cluster(record):
         parts.append("--runtime fake" if in_memory(record) else "--keep on-failure")
     return " ".join(parts)
 

@@ -48,7 +48,7 @@ def _declare_settings(declare: Differences) -> None:
         "RABBITMQ_*_ERL_ARGS=+S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none",
     )
     declare.plumbing(
-        "node names and paths, the cookie, logging to the console, the import of definitions, and code that is loaded early",
+        "node names and paths, the cookie, console logging, the import of definitions, and code that is loaded early",
         *("RABBITMQ_NODENAME", "RABBITMQ_USE_LONGNAME", "RABBITMQ_ERLANG_COOKIE", "cluster_name", "log", "log.*"),
         *("definitions*", "RABBITMQ_NODE_ONLY", "RABBITMQ_SERVER_START_ARGS", "file preload.erl"),
         *("data_dir", "feature_flags_file", "plugins_expand_dir"),
@@ -60,6 +60,10 @@ def _declare_queues(declare: Differences) -> None:
         "C15",
         "sim's consumers acknowledge a message after they have processed it",
         "with automatic acknowledgement, a consumer's crash loses its messages",
+    )
+    declare.departure(
+        "the virtual host has the topology's default queue type",
+        "the document asks for quorum queues, but has no setting for them; each client would have to ask",
     )
     declare.departure(
         "policies set the TTL and the dead-letter exchange; the services' queues dead-letter at least once",
