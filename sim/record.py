@@ -29,6 +29,9 @@ TOPOLOGY_FILE = "topology.yaml"
 KUBERNETES = "kubernetes"
 """The ``runtime`` of a run on a cluster, and the component of its control plane among the images."""
 
+AS_WRITTEN = "as-written"
+"""The group of scenarios that run a part of the document both as it is written and with its correction."""
+
 _RUN_AGAIN = "run the scenarios again; do not edit the record by hand"
 
 
@@ -192,6 +195,11 @@ class ScenarioResult:
     @property
     def group(self) -> str:
         return self.name.split("/", 1)[0]
+
+    @property
+    def shows_corrected_damage(self) -> bool:
+        """Whether it saw a contradiction's damage beside the stack, and none with the correction."""
+        return bool(self.contradiction) and self.group == AS_WRITTEN
 
 
 @dataclass(frozen=True, slots=True)

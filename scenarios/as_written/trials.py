@@ -8,8 +8,8 @@ from typing import Any
 
 from sim.checks import operations as ops
 from sim.checks.corrections import must_change
-from sim.checks.known_contradiction import AS_WRITTEN
 from sim.history import Outcome
+from sim.record import AS_WRITTEN
 from sim.scenario import Scenario, ScenarioContext
 from sim.topology.requirements import Requirement
 

@@ -18,7 +18,6 @@ from typing import SupportsFloat
 from sim.checks import causes
 from sim.checks.attempts import attempts_of, over_attempts, with_shortage
 from sim.checks.corrections import corrections_of
-from sim.checks.known_contradiction import AS_WRITTEN
 from sim.checks.operations import ABSENT, RIG_FAULT, SERVER_DOWN
 from sim.checks.probe_delay import probe_delay_s
 from sim.checks.subjects import subject_of
@@ -125,7 +124,7 @@ def overall(results: Iterable[ScenarioResult], *, strict: bool) -> Status:
     for result in results:
         if counts(result, strict=strict):
             verdicts.append(result.verdict)
-        elif result.contradiction and result.group == AS_WRITTEN:
+        elif result.shows_corrected_damage:
             verdicts.append(Status.PASS)
     return worst(verdicts)
 

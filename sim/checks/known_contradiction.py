@@ -7,9 +7,6 @@ from dataclasses import replace
 from sim.topology.model import Topology
 from sim.verdict import Status, Verdict
 
-AS_WRITTEN = "as-written"
-"""The group of scenarios that run a part of the document both as it is written and with its correction."""
-
 
 def as_known_contradiction(verdict: Verdict, topology: Topology, contradiction: str) -> Verdict:
     """Returns the FAIL marked with the contradiction's id (such as ``C5``); unchanged if the topology lists no such id.

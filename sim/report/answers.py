@@ -50,7 +50,7 @@ def answers(record: Record) -> tuple[Answer, ...]:
             continue
         evaluated = [result for result in results if counts(result, strict=record.strict)]
         passed = sum(result.verdict is Status.PASS for result in results)
-        tally = f"{passed} of {len(results)}{' in memory' if in_memory(record) else ''}"
+        tally = f"{passed} of {len(results)}{' in memory' if in_memory(record) else ' passed'}"
         summary, figures = describe([result for result in evaluated if result.verdict is not Status.UNKNOWN])
         verdict = overall(results, strict=record.strict)
         found.append(Answer(group, verdict, f"{tally}. {summary}".rstrip(), tuple(figures)))

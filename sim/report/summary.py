@@ -7,8 +7,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from sim.checks.judging import counts
-from sim.checks.known_contradiction import AS_WRITTEN
-from sim.record import Record, ScenarioResult
+from sim.record import AS_WRITTEN, Record, ScenarioResult
 from sim.verdict import Fidelity, Status, Subject
 
 GROUPS = ("conformance", "isolation", "failover", "limits", "throughput")
@@ -170,7 +169,7 @@ def _sentence(record: Record) -> str:
 def is_corrected(record: Record) -> bool:
     """Whether the run's verdict is about the document with sim's corrections, and not as it is written."""
     return not on_users_cluster(record) and any(
-        result.corrections or (result.contradiction and result.group == AS_WRITTEN) for result in record.scenarios
+        result.corrections or result.shows_corrected_damage for result in record.scenarios
     )
 
 

@@ -305,5 +305,8 @@ def _suspects(results: tuple[ScenarioResult, ...], servers: tuple[ServerRow, ...
 
     So may those of a claim that was repeated: a stall that contention excuses can still be the server's own.
     """
-    kinds = {kind for r in results if r.verdict is Status.FAIL or r.attempts > 1 for kind in r.needs}
+    kinds: set[str] = set()
+    for result in results:
+        if (result.verdict is Status.FAIL and not result.shows_corrected_damage) or result.attempts > 1:
+            kinds.update(result.needs)
     return tuple(s.name for s in servers if s.kind in kinds or s.state not in {"ready", "running"})

@@ -166,6 +166,7 @@ def test_the_damage_is_shown_and_a_kept_stack_keeps_its_data(stack: LiveStack, t
     shown = _contradictions_shown(tmp_path, "as-written", "--reuse")
     assert shown >= {"C1", "C3", "C6", "C15", "C36"}
     assert "" not in shown
+    assert not (tmp_path / "latest/logs").exists(), "no server of the stack has failed"
     assert stack.servers.cache().get("session") == "mine"
     assert stack.servers.object_store().buckets() == buckets
     assert {name: stack.control.state(name).started_at for name in started} == started

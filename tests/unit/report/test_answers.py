@@ -62,7 +62,9 @@ def test_passes_are_listed_only_if_they_were_not_announced(record: Record) -> No
 def test_a_failure_fits_on_the_last_screen_too(record: Record) -> None:
     lossy = _with(record, "failover/mysql-commits", verdict=Status.FAIL, numbers={"lost": 7, "acknowledged": 300})
     screen = " ".join(_printed(lossy)[-_LINES:])
-    assert re.search(r"Isolation +PASS.*Failover +FAIL  5 of 6\. 7 of .*C36.*sim run failover/mysql-commits", screen)
+    assert re.search(
+        r"Isolation +PASS.*Failover +FAIL  5 of 6 passed\. 7 of .*C36.*sim run failover/mysql-commits", screen
+    )
 
 
 @pytest.mark.parametrize("status", [Status.UNKNOWN, Status.FAIL])
@@ -76,7 +78,7 @@ def test_no_evidence_gives_no_figure(record: Record) -> None:
     unknown = tuple(replace(result, verdict=Status.UNKNOWN) for result in record.scenarios)
     answered = answers(replace(record, scenarios=unknown))
     assert [(answer.verdict, answer.figures) for answer in answered] == [(Status.UNKNOWN, ())] * 3
-    assert all(re.fullmatch(r"0 of \d+\.", answer.summary) for answer in answered)
+    assert all(re.fullmatch(r"0 of \d+ passed\.", answer.summary) for answer in answered)
 
 
 @pytest.mark.parametrize(("name", "expected"), [("cache-entries", {"Loses data": ["C36"]}), ("mysql-commits", {})])
