@@ -833,7 +833,7 @@ contradictions:
     what: minio/minio:latest names no version, and its repository on Docker Hub was deleted in September 2026.
     default: Pinned mirrors first, then a stand-in that the report names.
     damage: does-not-start
-    change: pin an available MinIO image
+    change: another registry for MinIO
     section: "7"
   - id: C8
     what: The bucket setup job carries an administrator's password in plain text, though no secret may be in Git.
