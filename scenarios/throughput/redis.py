@@ -9,12 +9,10 @@ from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocol import CacheServer, CacheSession
 
-from .checks.direct import PIPELINED, judge_redis
+from .checks.direct import MEASURED_S, PIPELINED, judge_redis
 from .direct import CONTROL_S, STALL_S, WARM_UP_S, ReconnectingSession, load_server
 
 RATE_PER_S = 100.0
-MEASURED_S = 10.0
-"""At this rate, that gives more samples than the longer segments of MySQL and the object store."""
 PIPELINE = 16
 CONNECTIONS = 4
 

@@ -48,7 +48,6 @@ ONLY_DOCUMENTED = {
     "ObjectStore.storage_bytes": _SIZE,
     "Prometheus.storage_bytes": _SIZE,
     "Alertmanager.storage_bytes": _SIZE,
-    "Namespace": "the parts name theirs, and are checked against this list",
     "Bucket.owner": "is checked against the service that names the bucket",
     "Topology.schema_version": "is checked when the file is read",
     "DrillWrite": "is read while the drill runs",
