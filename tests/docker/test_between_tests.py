@@ -194,7 +194,7 @@ def test_what_cannot_be_restored_is_named(stack: LiveStack, monkeypatch: pytest.
     fresh = freshness.load(stack.id)
     assert fresh.settings
     other = {**fresh.settings, "redis": {**fresh.settings["redis"], "directive databases": "3"}}
-    monkeypatch.setattr(freshness, "load", lambda _: replace(fresh, settings=other))
+    monkeypatch.setattr(freshness, "load", lambda *_: replace(fresh, settings=other))
     with pytest.raises(RigError, match="redis: directive databases") as caught:
         resetting.reset_contents(stack)
     assert f"sim down --stack {stack.id}" in caught.value.next_step
