@@ -38,6 +38,7 @@ def record(context: ScenarioContext, actor: str, target: str, report: LoadReport
             service=kind.service,
             count=kind.count,
             errors=kind.errors,
+            created=kind.created,
             hdr=kind.latencies.encoded(),
         )
     context.record_at(

@@ -160,4 +160,4 @@ def test_checkouts_pass_only_with_their_orders(name: str, runs: _Runs) -> None:
     assert run.judged([*others, count]).verdict is Status.PASS
     one_less = run.judged([*others, replace(count, detail={"value": count.detail["value"] - 1})])
     assert one_less.verdict is Status.FAIL
-    assert "left no order" in one_less.reason
+    assert "acknowledged checkouts left no order" in one_less.reason

@@ -20,11 +20,13 @@ _CHECKOUT = "check out"
 def judge_checkouts(evidence: Evidence) -> Verdict:
     findings = check_gateway(evidence, longest_warm_up_s=0.0)  # so short a run needs all of its samples
     measured = loads(evidence.observations).get(MEASURED)
-    answered = {
-        kind.detail["segment"]: kind.detail["count"] - kind.detail["errors"]
+    segments = [
+        kind.detail
         for kind in only(evidence.observations, ops.KIND)
         if kind.target == _CHECKOUT and kind.detail["segment"] in {WARM_UP, MEASURED}
-    }
+    ]
+    answered = {segment["segment"]: segment["count"] - segment["errors"] for segment in segments}
+    acknowledged = sum(segment.get("created", 0) for segment in segments)
     counts = [count for count in only(evidence.observations, ops.ORDER_COUNT) if count.outcome is Outcome.OK]
     if measured is None or not answered.get(MEASURED):
         findings.inconclusive.append("no checkout was answered")
@@ -35,7 +37,9 @@ def judge_checkouts(evidence: Evidence) -> Verdict:
         checkouts = sum(answered.values())
         findings.numbers["orders"] = orders
         findings.numbers["checkouts_per_s"] = round(answered[MEASURED] / measured.duration_s, 1)
-        if orders < checkouts:
+        if orders < acknowledged:
+            findings.data_fault(f"{acknowledged - orders} of {acknowledged} acknowledged checkouts left no order")
+        elif orders < checkouts:
             # An earlier order's event that comes seconds late empties the basket, and the checkout gets 409.
             findings.late(f"{checkouts - orders} of {checkouts} answered checkouts left no order", *measured.span_s)
     return findings.verdict(lambda numbers: f"{numbers['orders']:.0f} orders; {pass_reason(numbers)}")

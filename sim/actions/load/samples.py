@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from typing import Any, NamedTuple
 
 from sim.actions.load.journeys import JourneyRequest
@@ -41,6 +42,8 @@ class Kind:
     count: int
     errors: int
     latencies: Latencies
+    created: int = 0
+    """Those that were answered with 201. Another good answer, such as "sold out", acknowledges no write."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +98,7 @@ class _Tally:
     count: int = 0
     errors: int = 0
     answered: int = 0
+    created: int = 0
     latencies: Latencies = field(default_factory=Latencies)
 
 
@@ -114,6 +118,7 @@ def summarise(samples: Sequence[Sample], begins_s: float, duration_s: float) -> 
         good, latency_s = sample.status in ask.good, sample.done_s - sample.due_s
         late.add(sample.late_s)
         services[ask.name] = ask.service
+        kinds[ask.name].created += sample.status == HTTPStatus.CREATED
         tallies = [kinds[ask.name]]
         if not ask.uploads:
             tallies.append(seconds[int((sample.due_s - begins_s) / INTERVAL_S)])
@@ -133,7 +138,7 @@ def summarise(samples: Sequence[Sample], begins_s: float, duration_s: float) -> 
         "latencies": whole.encoded(),
         "late": late.encoded(),
         "kinds": [
-            [name, services[name], tally.count, tally.errors, tally.latencies.encoded()]
+            [name, services[name], tally.count, tally.errors, tally.latencies.encoded(), tally.created]
             for name, tally in kinds.items()
         ],
         "intervals": [
@@ -163,7 +168,8 @@ def merge_reports(parts: Sequence[Mapping[str, Any]], began_s: float) -> LoadRep
         whole.merge(Latencies.decoded(part["latencies"]))
         late.merge(Latencies.decoded(part["late"]))
         errors.update(part["errors"])
-        for name, service, count, bad, encoded in part["kinds"]:
+        for name, service, count, bad, encoded, created in part["kinds"]:
+            kinds[name, service].created += created
             _add(kinds[name, service], count, bad, encoded)
         for at_s, count, bad, answered, encoded in part["intervals"]:
             tally = seconds[float(at_s)]
@@ -184,7 +190,9 @@ def merge_reports(parts: Sequence[Mapping[str, Any]], began_s: float) -> LoadRep
         cut_short=any(part["cut_short"] for part in parts),
         latencies=whole,
         late=late,
-        kinds=tuple(Kind(*key, tally.count, tally.errors, tally.latencies) for key, tally in kinds.items()),
+        kinds=tuple(
+            Kind(*key, tally.count, tally.errors, tally.latencies, tally.created) for key, tally in kinds.items()
+        ),
         intervals=tuple(
             Interval(at_s, tally.count, tally.errors, tally.answered, tally.latencies)
             for at_s, tally in sorted(seconds.items())
