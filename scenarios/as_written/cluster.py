@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from sim.backends.kubernetes.resources import Object, name_of
-from sim.checks.corrections import affected_environments, blocking_budgets
+from sim.checks.corrections import affected_environments
 from sim.scenario import ScenarioContext
 from sim.support.waiting import wait_until
+from sim.topology.budgets import blocking_budgets
 from sim.topology.requirements import databases
 
 from ..kubernetes.budgets import OWN_PODS, REFUSAL, REFUSED_FOR_S, cordoned, drain, nodes_of
@@ -22,13 +23,13 @@ def _drain_under_budget(context: ScenarioContext) -> None:
     topology = context.topology
     outcomes: dict[Form, dict[str, str]] = {form: {} for form in Form}
     for environment in affected_environments("C18", topology):
-        documented = blocking_budgets(topology, environment)[0]
+        documented = blocking_budgets(topology, topology.environments[environment])[0]
         with scratch(context, environment) as place:
-            deployment = small(context, place.named("Deployment", topology.services[documented.service].name))
+            deployment = small(context, place.named("Deployment", documented.deployment))
             deployment["spec"]["template"]["metadata"]["labels"][OWN_PODS] = place.namespace
             place.open([place.namespace])
             start(place, [deployment])
-            budget = _create_budget(place, deployment, documented.min_available)
+            budget = _create_budget(place, deployment, documented.budget.min_available)
             tried = f"the node of {name_of(deployment)} in {environment}"
             outcomes[Form.AS_WRITTEN][tried] = _drain(place, deployment, REFUSED_FOR_S)
             place.delete([budget])

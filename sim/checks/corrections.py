@@ -9,20 +9,12 @@ from sim.checks import operations as ops
 from sim.scenario import Evidence, Scenario
 from sim.servers.mysql.plan import arguments_in
 from sim.servers.redis.differences import adds_append_only_file
-from sim.topology.model import DisruptionBudget, EnvironmentName, Topology
+from sim.topology.budgets import blocking_budgets
+from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import base_namespace
 
 _ADDED_RULES = ("C4", "C12", "C13", "C28")
 _OF_POLICIES = frozenset({*_ADDED_RULES, "C21"})
-
-
-def blocking_budgets(topology: Topology, environment: EnvironmentName) -> list[DisruptionBudget]:
-    """Lists the services' PDBs that allow no eviction with the environment's fixed number of replicas."""
-    settings = topology.environments[environment]
-    if settings.autoscaling:
-        return []
-    of_services = [budget for budget in topology.disruption_budgets if budget.service in topology.services]
-    return [budget for budget in of_services if settings.replicas <= budget.min_available]
 
 
 def _adds_rule(contradiction: str, topology: Topology, _environment: EnvironmentName) -> bool:
@@ -33,7 +25,7 @@ _CONDITIONS: Mapping[str, Callable[[Topology, EnvironmentName], bool]] = {
     **{contradiction: partial(_adds_rule, contradiction) for contradiction in _ADDED_RULES},
     "C1": lambda topology, _: len(topology.databases) > 1,
     "C6": lambda topology, environment: arguments_in(topology, environment) != topology.database_server.args,
-    "C18": lambda topology, environment: bool(blocking_budgets(topology, environment)),
+    "C18": lambda topology, environment: bool(blocking_budgets(topology, topology.environments[environment])),
     "C21": lambda topology, environment: topology.environments[environment].namespace != base_namespace(topology),
     "C22": lambda topology, environment: topology.environments[environment].pod_security == "restricted",
     "C36": lambda topology, _: topology.cache is not None and adds_append_only_file(topology.cache),
