@@ -26,7 +26,6 @@ class Recording(Protocol):
     def clock(self) -> Clock: ...
     @property
     def origin_s(self) -> float: ...
-    def record(self, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any) -> None: ...
     def record_at(
         self, now_s: float, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any
     ) -> None: ...
@@ -79,7 +78,8 @@ def writing(context: Recording, entries: Entries, ledger_store: Callable[[], Led
 
 
 def _record_end(context: Recording, entries: Entries, progress: Progress) -> None:
-    context.record(
+    context.record_at(
+        context.clock.now_s(),
         LOAD,
         entries.target,
         Outcome.FAILED if progress.failure else Outcome.OK,

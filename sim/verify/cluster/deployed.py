@@ -8,7 +8,6 @@ import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Any
 
 from sim.backends.kubernetes.drilled import DrilledCluster, Provided
 from sim.backends.kubernetes.ephemeral import egress
@@ -36,6 +35,7 @@ from sim.verify.cluster.shared_nodes import SharedNodes
 from sim.verify.cluster.shortened_delay import Delay
 from sim.verify.cluster.view import View
 from sim.verify.cluster.wait_timer import ADDING_A_NODE, WaitTimer, allowed_wait_s
+from sim.verify.events.common import NotReady
 from sim.verify.stopwatch import Stopwatch
 from sim.verify.supplied.model import Supplies
 
@@ -191,26 +191,27 @@ class Deployed:
                 message = message.replace(text, WITHHELD)
         return message
 
-    def described(self, workload: Workload, cause: Cause) -> dict[str, Any]:
-        """A cause as the details of an observation. ``evidence``: the last network error in its container's log."""
+    def describe_failure(self, workload: Workload, cause: Cause) -> NotReady:
+        """A cause as the history has it, with its container's log."""
         lines = self.log_lines(workload, cause.pod, cause.container, previous=cause.previous)
-        return {
-            "reason": cause.reason,
-            "message": self.message_of(workload, cause),
-            "container": cause.container,
-            "definite": cause.seen_at_s > 0,
-            "doubt": cause.doubt,
-            "uncreated": self.view.uncreated(workload),
-            "log": "\n".join(lines[-_LOG_LINES:]),
-            "evidence": next(filter(NETWORK_ERROR.search, reversed(lines)), ""),
-            "contention": self.contention(self._waiting_since_s) if cause.may_be_a_time_out else [],
-        }
+        return NotReady(
+            reason=cause.reason,
+            message=self.message_of(workload, cause),
+            container=cause.container,
+            definite=cause.seen_at_s > 0,
+            doubt=cause.doubt,
+            uncreated=self.view.uncreated(workload),
+            log="\n".join(lines[-_LOG_LINES:]),
+            evidence=next(filter(NETWORK_ERROR.search, reversed(lines)), ""),
+            contention=self.contention(self._waiting_since_s) if cause.may_be_a_time_out else (),
+        )
 
-    def contention(self, from_s: float, to_s: float = math.inf) -> list[list[float]]:
-        """What the run lost to something outside it between these times of the clock, as a detail of an observation."""
+    def contention(self, from_s: float, to_s: float = math.inf) -> tuple[tuple[float, ...], ...]:
+        """What the run lost to something outside it between these times of the clock, as an event has it."""
         lost = self.meter.since(from_s).during(from_s, to_s).mean()
         origin_s = self.recorder.origin_s
-        return Contention((replace(lost, from_s=lost.from_s - origin_s, to_s=lost.to_s - origin_s),)).rows()
+        period = replace(lost, from_s=lost.from_s - origin_s, to_s=lost.to_s - origin_s)
+        return tuple(map(tuple, Contention((period,)).rows()))
 
     def log(self, workload: Workload, pod: str, container: str, *, previous: bool = False) -> str:
         """The last lines of that run of the container, or else of the other."""

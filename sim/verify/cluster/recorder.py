@@ -9,12 +9,10 @@ from typing import Any
 from sim.clock import Clock
 from sim.history import TIME_DECIMALS, History, Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
-from sim.verify.events import operations as ops
-from sim.verify.events.event import DRILL_GROUP
+from sim.verify.events.event import DRILL_GROUP, FREE_TEXT, Event
+from sim.verify.events.start import LeftOut
 from sim.verify.redaction import Redactor
 
-_FREE_TEXT = frozenset({"message", "evidence", "log"})
-"""The details that quote a server or an event. Names stay as they are, even if a password is called the same."""
 _MAX_TEXT_LENGTH = 600
 
 
@@ -42,28 +40,40 @@ class Recorder:
     def observations(self, *parts: str) -> tuple[Observation, ...]:
         return tuple(observation for observation in self.history if observation.scenario in parts)
 
-    def record(self, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any) -> None:
-        self.record_at(self.clock.now_s(), op, target, outcome, actor=actor, **detail)
+    def record(self, event: Event, *, at_s: float | None = None, actor: str = "rig") -> None:
+        """Appends the event. ``at_s``: the time of the clock at which it happened, if that is not now."""
+        t_s = self._since_origin_s(self.clock.now_s() if at_s is None else at_s)
+        detail = self._with_group(event.to_detail(self._redact))
+        self.history.append(Observation(t_s, self.part, actor, event.op, event.target, event.outcome, detail))
 
     def leave_out(self, what: str, why: str, *, on_purpose: bool = True, owed: bool = False) -> None:
         """Records that something was not tried.
 
         ``owed``: unless the step has other evidence, it is UNKNOWN. See :func:`.left_out.left_out` for the rest.
         """
-        self.record(ops.LEFT_OUT, "", outcome_of(on_purpose), what=what, why=why, owed=owed)
+        self.record(LeftOut(target="", outcome=outcome_of(on_purpose), what=what, why=why, owed=owed))
 
     def record_at(
         self, now_s: float, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any
     ) -> None:
-        for key in _FREE_TEXT.intersection(detail):
-            text = detail[key]
-            if text not in self._redacted:
-                self._redacted[text] = Redactor.of(self.inventories, self.secrets).text(text)[-_MAX_TEXT_LENGTH:]
-            detail[key] = self._redacted[text]
-        if self.drill_group:
-            detail[DRILL_GROUP] = self.drill_group
-        t_s = round(now_s - self.origin_s, TIME_DECIMALS)  # as in the file, so that sim judge gives the same figures
-        self.history.append(Observation(t_s, self.part, actor, op, target, outcome, detail))
+        """Appends a line of the ledger writers, which ``sim run`` shares. All other code uses :meth:`record`."""
+        for key in FREE_TEXT.intersection(detail):
+            detail[key] = self._redact(detail[key])
+        t_s = self._since_origin_s(now_s)
+        self.history.append(Observation(t_s, self.part, actor, op, target, outcome, self._with_group(detail)))
+
+    def _since_origin_s(self, at_s: float) -> float:
+        return round(at_s - self.origin_s, TIME_DECIMALS)  # as in the file, so that sim judge gives the same figures
+
+    def _with_group(self, detail: dict[str, Any]) -> dict[str, Any]:
+        return detail | {DRILL_GROUP: self.drill_group} if self.drill_group else detail
+
+    def _redact(self, text: str) -> str:
+        if not text:
+            return text
+        if text not in self._redacted:
+            self._redacted[text] = Redactor.of(self.inventories, self.secrets).text(text)[-_MAX_TEXT_LENGTH:]
+        return self._redacted[text]
 
 
 def outcome_of(worked: object) -> Outcome:

@@ -20,7 +20,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.deployment import egress_block
 from sim.verify.deployment.reuse import Earlier
-from sim.verify.events import operations as ops
+from sim.verify.events.start import ApplyRejected, NotOperated
 
 _TTL = "ttlSecondsAfterFinished"
 _APPLY_RETRY_TIMEOUT_S = 10.0
@@ -107,13 +107,21 @@ class Manifests:
         self.rejected.add(object_id)
         if "failed calling webhook" in error.evidence:  # the API server's words
             why = f"its operator did not answer: {error.evidence}"
-            self.platform.recorder.record(ops.NOT_OPERATED, str(object_id), Outcome.INDETERMINATE, message=why)
+            self.platform.recorder.record(
+                NotOperated(target=str(object_id), outcome=Outcome.INDETERMINATE, message=why)
+            )
             return
         no_kind = error.code == NOT_FOUND and error.evidence.startswith("no matches for kind")
         group = object_id.group
         is_built_in = "." not in group or (group in self.built_in_groups and not is_custom(object_id))
-        detail: Object = {"message": error.evidence, "no_operator": no_kind and not is_built_in}
-        self.platform.recorder.record(ops.APPLY, str(object_id), Outcome.FAILED, **detail)
+        self.platform.recorder.record(
+            ApplyRejected(
+                target=str(object_id),
+                outcome=Outcome.FAILED,
+                message=error.evidence,
+                no_operator=no_kind and not is_built_in,
+            )
+        )
 
 
 def create_namespaces(api: KubernetesApi, objects: Collection[ObjectId]) -> None:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TypeVar
 
@@ -19,14 +19,14 @@ from sim.backends.images.resolution import ImageUnavailableError
 from sim.backends.kubernetes.documented_images import absent_images
 from sim.backends.kubernetes.drilled import DrilledCluster, Provided
 from sim.backends.kubernetes.nodes.images import prepare_for_nodes
-from sim.backends.kubernetes.resources import NODES, Object
+from sim.backends.kubernetes.resources import NODES
 from sim.history import Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.servers.container import parse_image
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.context import Verification
 from sim.verify.deployment.adaptations import Supply
-from sim.verify.events import operations as ops
+from sim.verify.events.start import ImageUnavailable
 from sim.verify.images import ImageOptions, can_be_pulled, images_of, needs_no_consent
 
 T = TypeVar("T")
@@ -113,9 +113,9 @@ def supply_for(
     images = dict(zip(running, _map_in_parallel(cluster.image_for, running), strict=True))
     if recorder:
         for image, workloads in users.items():
-            if detail := _failure_detail(image, obtained[image], images[built.get(image, image)], options.obtaining):
+            if failure := _failure(image, obtained[image], images[built.get(image, image)], options.obtaining):
                 for workload in workloads:
-                    recorder.record(ops.IMAGE, str(workload.id), Outcome.FAILED, **detail)
+                    recorder.record(replace(failure, target=str(workload.id)))
     why_not = {image: outcome.why_not for image, outcome in obtained.items() if outcome.why_not}
     return Supply(images=images, chosen={**built, **options.images}, node_labels=labels, why_not=why_not)
 
@@ -142,21 +142,25 @@ def _built_images(obtained: Mapping[str, _Obtained]) -> dict[str, str]:
     return {image: outcome.built for image, outcome in obtained.items() if outcome.built}
 
 
-def _failure_detail(image: str, obtained: _Obtained, provided: Provided | None, options: ImageOptions) -> Object | None:
-    """The details to record if the image is missing, did not build, or is absent from its registry; else None."""
+def _failure(
+    image: str, obtained: _Obtained, provided: Provided | None, options: ImageOptions
+) -> ImageUnavailable | None:
+    """The event, without its target, if the image is missing, did not build, or is absent from its registry."""
     why = obtained.why_not if provided is None or obtained.build_failed else provided.reason
     is_missing = provided is None and bool(obtained.why_not)
     is_absent = bool(IS_ABSENT.search(why))
     if not (is_missing or obtained.build_failed or is_absent):
         return None
-    return {
-        "image": image,
-        "message": why,
-        "evidence": obtained.evidence,
-        "option": obtained.option,
-        "is_absent": is_absent and not _may_be_built_first(image, options),
-        "build_failed": obtained.build_failed,
-    }
+    return ImageUnavailable(
+        target="",
+        outcome=Outcome.FAILED,
+        image=image,
+        message=why,
+        evidence=obtained.evidence,
+        option=obtained.option,
+        is_absent=is_absent and not _may_be_built_first(image, options),
+        build_failed=obtained.build_failed,
+    )
 
 
 def obtain_images(context: Verification) -> dict[str, str]:

@@ -10,7 +10,7 @@ from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.mesh import accepts_everything
 from sim.verify.cluster.recorder import outcome_of
-from sim.verify.events import operations as ops
+from sim.verify.events import start as events
 
 _STAND_IN_LISTEN_TIMEOUT_S = 3.0
 _PROGRAM_LISTEN_TIMEOUT_S = 45.0
@@ -46,12 +46,13 @@ def try_services(platform: Deployed) -> None:
     platform.cluster.raise_if_stopped()
     for attempt in attempts:
         platform.recorder.record(
-            ops.SERVICE_PORT,
-            str(attempt.service.id),
-            outcome_of(not attempt.refusal),
-            port=attempt.port.number,
-            message=attempt.refusal,
-            stand_in=attempt.has_stand_in,
+            events.ServicePort(
+                target=str(attempt.service.id),
+                outcome=outcome_of(not attempt.refusal),
+                port=attempt.port.number,
+                message=attempt.refusal,
+                stand_in=attempt.has_stand_in,
+            )
         )
 
 

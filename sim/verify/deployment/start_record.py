@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from dataclasses import asdict
+from collections.abc import Iterable
+from dataclasses import replace
+from itertools import chain
 
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.manifests.discover.dependencies import dependencies, is_program, probe_paths
@@ -12,8 +13,8 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.deployment.operators.absent import made_by_operators
-from sim.verify.events import operations as ops
 from sim.verify.events.pods import STOPPED_BY_KUBELET
+from sim.verify.events.start import Crash, Start
 
 
 def record_start(
@@ -24,32 +25,33 @@ def record_start(
     pods = platform.view.pods(workload)
     if cause is not None and platform.view.is_complete(workload) and (closed := closed_port(platform, workload)):
         cause = Cause("NotListening", closed, pod=name_of(pods[0]), container=workload.containers[0].name)
-    after_s = _start_time_s(platform, workload, applied_s, ready_s)
-    detail = _evidence(platform, workload, pods, cause)
-    if withheld := platform.supplies.withheld.get(workload.id):
-        detail["withheld_hosts"] = list(withheld)
-    platform.recorder.record(
-        ops.START,
-        str(workload.id),
-        outcome_of(cause is None),
+    is_application = _is_application(platform, workload)
+    start = Start(
+        target=str(workload.id),
+        outcome=outcome_of(cause is None),
         wanted=platform.view.wanted(workload),
-        after_s=after_s,
+        after_s=_start_time_s(platform, workload, applied_s, ready_s),
         restarts=restarts_of(pods),
-        fidelity=platform.fidelity(workload).value,
+        fidelity=platform.fidelity(workload),
         own_program=platform.runs_own_program(workload),
-        stand_ins=[container for container, image in provided.items() if image is None],
+        stand_ins=tuple(container for container, image in provided.items() if image is None),
         versions={container: image.version for container, image in provided.items() if image and image.version},
-        **detail,
-        **_of_an_application(platform, workload),
+        withheld_hosts=tuple(platform.supplies.withheld.get(workload.id, ())),
+        is_application=is_application,
+        probe_paths=tuple(chain.from_iterable(map(probe_paths, workload.containers))) if is_application else (),
     )
+    if cause is not None:
+        start = _with_cause(start, platform, workload, cause)
+    elif workload.runs_to_completion and pods:  # a script may succeed although its commands have failed
+        start = replace(start, log=platform.log(workload, name_of(pods[-1]), workload.containers[0].name))
+    else:
+        start = replace(start, crash=_earlier_crash(platform, workload, pods))
+    platform.recorder.record(start)
 
 
-def _of_an_application(platform: Deployed, workload: Workload) -> Object:
+def _is_application(platform: Deployed, workload: Workload) -> bool:
     is_real = bool(workload.containers) and platform.provided[workload.id][workload.containers[0].name] is not None
-    if workload.runs_to_completion or not (is_real and is_program(workload, platform.inventory)):
-        return {}
-    paths = [path for container in workload.containers for path in probe_paths(container)]
-    return {"is_application": True, "probe_paths": paths}
+    return not workload.runs_to_completion and is_real and is_program(workload, platform.inventory)
 
 
 def closed_port(platform: Deployed, workload: Workload) -> str:
@@ -85,18 +87,23 @@ def _start_time_s(
     return round(ready_s - applied_s, 1)
 
 
-def _evidence(platform: Deployed, workload: Workload, pods: Sequence[Object], cause: Cause | None) -> Object:
-    """The details of its cause; without one, a Job's log or a server's earlier crash."""
-    if cause is not None:
-        detail = platform.described(workload, cause) | {"skipped_jobs": _skipped_jobs(platform, workload)}
-        if not platform.cluster.capabilities.has_operators:
-            detail |= made_by_operators(platform.inventory, workload, cause.message)
-        if guesses := platform.supplies.guesses.get(workload.id):
-            detail["guesses"] = list(map(asdict, guesses))
-        return detail
-    if workload.runs_to_completion and pods:  # a script may succeed although its commands have failed
-        return {"log": platform.log(workload, name_of(pods[-1]), workload.containers[0].name)}
-    return _earlier_crash(platform, workload, pods)
+def _with_cause(start: Start, platform: Deployed, workload: Workload, cause: Cause) -> Start:
+    """Adds why it has not started, and what sim lacks or has guessed that may explain it."""
+    start = replace(
+        start,
+        cause=platform.describe_failure(workload, cause),
+        skipped_jobs=tuple(_skipped_jobs(platform, workload)),
+        guesses=tuple(platform.supplies.guesses.get(workload.id, ())),
+    )
+    if platform.cluster.capabilities.has_operators:
+        return start
+    absent = made_by_operators(platform.inventory, workload, cause.message)
+    return replace(
+        start,
+        operators_object=absent.operators_object,
+        operators_hosts=absent.operators_hosts,
+        has_made_up_values=absent.has_made_up_values,
+    )
 
 
 def _skipped_jobs(platform: Deployed, workload: Workload) -> list[str]:
@@ -110,7 +117,7 @@ def _skipped_jobs(platform: Deployed, workload: Workload) -> list[str]:
     ]
 
 
-def _earlier_crash(platform: Deployed, workload: Workload, pods: Iterable[Object]) -> Object:
+def _earlier_crash(platform: Deployed, workload: Workload, pods: Iterable[Object]) -> Crash | None:
     """How a server's earlier run has failed. One that a probe ended may only have been slow on this machine."""
     containers = {server.container.name for server in platform.servers_in(workload)}
     for pod in pods:
@@ -121,5 +128,5 @@ def _earlier_crash(platform: Deployed, workload: Workload, pods: Iterable[Object
             code = ended.get("exitCode", 0)
             if code not in STOPPED_BY_KUBELET or ended.get("reason") == "OOMKilled":
                 log = platform.log(workload, name_of(pod), status["name"], previous=True)
-                return {"exit_code": code, "ended_at": ended.get("finishedAt", ""), "log": log}
-    return {}
+                return Crash(exit_code=code, ended_at=ended.get("finishedAt", ""), log=log)
+    return None

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from sim.backends.kubernetes.drilled import Activity, Provided
 from sim.backends.kubernetes.probing.relay import admit_clients
-from sim.backends.kubernetes.resources import JOBS, Object, name_of, namespace_of
+from sim.backends.kubernetes.resources import JOBS, name_of, namespace_of
 from sim.history import Outcome
 from sim.manifests.discover.dependencies import awaited_servers
 from sim.manifests.discover.model import Workload
@@ -22,6 +22,7 @@ from sim.verify.deployment.install_order import stages_of
 from sim.verify.deployment.operators.starting import Operators
 from sim.verify.deployment.start_record import record_start
 from sim.verify.events import operations as ops
+from sim.verify.events.start import ClusterUsed
 
 _JOB_DELETION_TIMEOUT_S = 120.0
 
@@ -107,8 +108,9 @@ class Startup:
     def _wait_and_record(self) -> None:
         platform, manifests = self.platform, self.manifests
         is_shared = not platform.cluster.capabilities.deploys_workloads
-        detail: Object = {"shared": is_shared, "command": self.context.local_command}
-        platform.recorder.record(ops.CLUSTER, "", Outcome.OK, **detail)
+        platform.recorder.record(
+            ClusterUsed(target="", outcome=Outcome.OK, shared=is_shared, command=self.context.local_command)
+        )
         causes = platform.wait_for(self._accepted(platform.workloads), self._is_up, "starting")
         if self.unstarted and (failed := [program for program in platform.programs() if program.id in causes]):
             self._start_the_others(failed)

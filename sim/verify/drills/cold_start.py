@@ -19,8 +19,8 @@ from sim.verify.drills.dependency import NoOpenPortError, can_be_scaled_to_zero,
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods
 from sim.verify.drills.early_jobs import EarlyJobs, has_started
 from sim.verify.drills.survey import Survey
-from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.drills import ColdStart
 from sim.verify.observers.clients import needs_of
 
 _START_TIMEOUT_S = 60.0
@@ -106,8 +106,8 @@ def _run_without_servers(attempt: Attempt, programs: Sequence[Workload], away: C
     named = dependencies(platform.inventory)
     for workload in attempt.workloads:
         is_first = workload in programs and has_started(platform, workload)
-        needed = sorted(map(str, named[workload.id]))
-        attempt.recorder.record(ops.COLD, str(workload.id), Outcome.OK, first=is_first, on=needed)
+        needed = tuple(sorted(map(str, named[workload.id])))
+        attempt.recorder.record(ColdStart(target=str(workload.id), outcome=Outcome.OK, first=is_first, on=needed))
 
 
 def _is_scaled(platform: Deployed, workload: Workload, wanted: int) -> bool:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import copy
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
 
 from sim.backends.kubernetes.ephemeral.egress import CHECK
 from sim.backends.kubernetes.readiness import has_condition
@@ -18,7 +17,7 @@ from sim.verify.checks.predicted.start_order import is_ordered
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
-from sim.verify.events.drills import JobRun
+from sim.verify.events.drills import JobRun, JobState
 from sim.verify.observers.clients import needs_of
 
 _START_TIMEOUT_S = 60.0
@@ -129,26 +128,30 @@ class EarlyJobs:
             return "Failed"
         return "Complete" if has_condition(live, "Complete") else ""
 
-    def _record(self, job: Workload, run: JobRun, when: JobRun, **detail: Any) -> None:
+    def _record(self, job: Workload, run: JobRun, when: JobRun, *, ran_s: float = 0.0, on: Sequence[str] = ()) -> None:
         """Records the state of that ``run`` of the Job, as of the phase ``when``."""
         job_copy = _copy_of(job, run)
         state = self._state(job, run)
         live = self.platform.view.controller(job_copy)
-        failure = self._failure(job_copy, live) if state == "Failed" else {}
+        reason, log = self._failure(job_copy, live) if state == "Failed" else ("", "")
         spec = self.platform.applied[job.id]
         self.recorder.record(
-            ops.JOB,
-            str(job.id),
-            Outcome.OK,
-            run=when.value,
-            state=state,
-            backoff_limit=live.get("spec", {}).get("backoffLimit", 0),
-            in_place=job.spec.get("restartPolicy") == "OnFailure",
-            helm_hook="helm.sh/hook" in (spec["metadata"].get("annotations") or {}),
-            **failure | detail,
+            JobState(
+                target=str(job.id),
+                outcome=Outcome.OK,
+                run=when,
+                state=state,
+                backoff_limit=live.get("spec", {}).get("backoffLimit", 0),
+                in_place=job.spec.get("restartPolicy") == "OnFailure",
+                helm_hook="helm.sh/hook" in (spec["metadata"].get("annotations") or {}),
+                reason=reason,
+                log=log,
+                ran_s=ran_s,
+                on=tuple(on),
+            )
         )
 
-    def _failure(self, job: Workload, live: Object) -> Object:
+    def _failure(self, job: Workload, live: Object) -> tuple[str, str]:
         """The ``reason`` and the ``log`` of a Job that has failed."""
         cause = self.platform.cause(job)
         pods = self.platform.view.pods(job)
@@ -156,7 +159,7 @@ class EarlyJobs:
         pod = cause.pod or last_pod
         container = cause.container or job.containers[0].name
         failed = next(condition for condition in live["status"]["conditions"] if condition["type"].startswith("Fail"))
-        return {"reason": failed["reason"], "log": self.platform.log(job, pod, container) if pod else ""}
+        return failed["reason"], self.platform.log(job, pod, container) if pod else ""
 
 
 def _copy_of(job: Workload, run: JobRun) -> Workload:

@@ -8,7 +8,6 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 from sim.backends.kubernetes.resources import PODS, SERVICES, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused
@@ -22,10 +21,10 @@ from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.view import controller_of, has_ended, is_ending, is_ready
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods, are_gone
 from sim.verify.drills.survey import Survey
-from sim.verify.events import operations as ops
 from sim.verify.events.common import DEADLOCK
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drill_names import FULL_STOP
+from sim.verify.events.drills import HeldBack
 
 _MAX_GRACE_PERIOD_S = 60
 """A preStop hook may wait for a quorum that never returns. A node that shuts down does not wait for it, either."""
@@ -58,7 +57,7 @@ def _stop(attempt: Attempt) -> Hits:
         if (start := starts.get(workload.id)) is None:
             return Hit.refused(began_s, f"not all its pods had ended after {_POD_DELETION_TIMEOUT_S:.0f} s")
         if cause := start.deadlock or causes.get(workload.id):
-            attempt.recorder.record(ops.HELD_BACK, str(workload.id), Outcome.OK, **start.held_back())
+            attempt.recorder.record(start.held_back())
         evidence = f"all {len(pods[workload.id])} pods were stopped, {name_of(pods[workload.id][0])} first"
         return Hit(began_s, evidence, is_over=lambda: True, gave_up=cause)
 
@@ -117,11 +116,8 @@ class _Start:
             self.deadlock = self._deadlock()
         return self.deadlock is not None
 
-    def held_back(self) -> dict[str, Any]:
-        """What its start waits for, as the fields of a ``HeldBack`` event.
-
-        ``uncreated``: how many pods wait for an unready one. ``unpublished``: a Service that hides its pods.
-        """
+    def held_back(self) -> HeldBack:
+        """What its start waits for."""
         view = self.platform.view
         spec = view.controller(self.workload).get("spec", {})
         pods = view.pods(self.workload)
@@ -129,11 +125,13 @@ class _Start:
         name = spec.get("serviceName", "")
         service = self.platform.cluster.api.get(SERVICES, self.workload.namespace, name) if name else None
         hides_all = service and not service["spec"].get("publishNotReadyAddresses") and len(unready) == len(pods)
-        return {
-            "unready": unready,
-            "uncreated": view.uncreated(self.workload),
-            "unpublished": name if hides_all else "",
-        }
+        return HeldBack(
+            target=str(self.workload.id),
+            outcome=Outcome.OK,
+            unready=tuple(unready),
+            uncreated=view.uncreated(self.workload),
+            unpublished=name if hides_all else "",
+        )
 
     def _deadlock(self) -> Cause | None:
         """The cause, if every unready pod has logged that it waited in vain, and its peers cannot come."""
@@ -146,7 +144,7 @@ class _Start:
         if not all(log_lines):
             return None
         held_back = self.held_back()
-        if not held_back["uncreated"] and not held_back["unpublished"]:
+        if not held_back.uncreated and not held_back.unpublished:
             return None
         message = f"{unready[0]} has waited for its peers until it timed out: {log_lines[0][0].strip()}"
         return Cause(DEADLOCK, message, float("inf"), unready[0], server.container.name)

@@ -17,7 +17,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import is_running
 from sim.verify.drills.dependency import NoOpenPortError
 from sim.verify.drills.drill import Attempt, Hit, Hits, Target
-from sim.verify.events import operations as ops
+from sim.verify.events.drills import Held
 from sim.verify.observers.liveness import LivenessWatch, Probe
 from sim.verify.observers.readiness import ReadinessWatch
 
@@ -79,14 +79,17 @@ def _wait_and_record(
         ReadinessWatch(platform, recorder, attempt.routes, from_s, _MAX_FAULT_DURATION_S, attempt.check).follow(clients)
     for target in held:
         recorder.record(
-            ops.HELD,
-            str(target.workload.id),
-            Outcome.OK,
-            held_s=round(recorder.clock.now_s() - from_s, 2),
-            kept_passing=liveness.kept_passing(),
-            clients={
-                str(client.id): times_to_kill_s[client.id] for client in target.clients if client.id in times_to_kill_s
-            },
+            Held(
+                target=str(target.workload.id),
+                outcome=Outcome.OK,
+                held_s=round(recorder.clock.now_s() - from_s, 2),
+                kept_passing=liveness.kept_passing(),
+                clients={
+                    str(client.id): times_to_kill_s[client.id]
+                    for client in target.clients
+                    if client.id in times_to_kill_s
+                },
+            )
         )
 
 

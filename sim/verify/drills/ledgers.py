@@ -21,7 +21,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.server_access import backends_of
 from sim.verify.drills.table import chosen_drills
-from sim.verify.events import operations as ops
+from sim.verify.events.servers import Primary
 from sim.verify.observers.ledgers import open_ledger, take_inventory, try_ledger, why_not_written
 from sim.verify.observers.own_names import as_letters, own_suffix
 from sim.verify.observers.queues import imitate_queues
@@ -88,7 +88,7 @@ class Ledgers:
                 take_inventory(recorder, server, store)
             for primary in self.platform.replication.primary(server) or ():
                 recorder.record(
-                    ops.PRIMARY, str(server.workload.id), Outcome.OK, primary=primary.pod, previous=previous
+                    Primary(target=str(server.workload.id), outcome=Outcome.OK, primary=primary.pod, previous=previous)
                 )
 
         list(self.pool.map(take, [self.usable[workload_id] for workload_id in workloads if workload_id in self.usable]))

@@ -20,8 +20,8 @@ from sim.verify.cluster.server_access import login_to
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, first_servers, hit_each
 from sim.verify.drills.restarts import have_restarted, status_of
 from sim.verify.drills.survey import Survey
-from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.servers import Fill
 
 _MAX_LIMIT_BYTES = 2**30
 """It is this machine's memory that is filled."""
@@ -123,14 +123,15 @@ def _fill_one(attempt: Attempt, server: Server, pod: Object) -> Hit:
     elif not filling.has_reached(limit_bytes):
         return left_out(f"{evidence} without reaching its limit; this machine may swap, or be busy")
     attempt.recorder.record(
-        ops.FILL,
-        str(server.workload.id),
-        outcome_of(not filling.silence),
-        limit_bytes=limit_bytes,
-        written_bytes=filling.written_bytes,
-        evicted=last.evicted,
-        refused=last.refused,
-        evidence=evidence,
+        Fill(
+            target=str(server.workload.id),
+            outcome=outcome_of(not filling.silence),
+            limit_bytes=limit_bytes,
+            written_bytes=filling.written_bytes,
+            evicted=last.evicted,
+            refused=last.refused,
+            evidence=evidence,
+        )
     )
     killed = [pod] if filling.silence else []
     is_over = have_restarted(attempt.platform.view, server.workload, server.container.name, killed)

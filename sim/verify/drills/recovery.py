@@ -3,20 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, field
-from functools import partial
-from typing import Any
+from dataclasses import dataclass, field, replace
 
 from sim.actions.load.pacing import Progress
-from sim.checks import operations as ledger_ops
 from sim.checks.outages import HEAL, INJECT
-from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.drills.drill import Drill, Hit, Hits
+from sim.verify.events.drills import Healing, Injection
 
 _MIN_ANSWERS_AFTER_RECOVERY = 3
 """How many answers a workload gives after it has recovered."""
@@ -50,9 +47,8 @@ class Recovery:
     def record(self, recorder: Recorder, drill: Drill, workload: Workload, cause: Cause | None) -> None:
         """Records the injection and the healing, as every fault's history has them."""
         hit: Hit = self.hits[workload.id]
-        record = partial(recorder.record_at, op=ledger_ops.FAULT, target=str(workload.id), actor="fault")
-        record(
-            hit.began_s,
+        injection = Injection(
+            target=str(workload.id),
             outcome=outcome_of(not hit.refusal),
             name=recorder.part,
             phase=INJECT,
@@ -60,32 +56,33 @@ class Recovery:
             by_budget=hit.by_budget,
             stranded=hit.stranded,
             left_out=hit.left_out,
-            facts=asdict(drill.facts),
+            facts=drill.facts,
         )
+        recorder.record(injection, at_s=hit.began_s, actor="fault")
         if stays_gone(self.platform, workload):
             cause = Cause("NoController", "nothing replaces a pod that has no controller", float("inf"))
         elif cause is not None and workload.id in self.whole_s and self.platform.view.is_complete(workload):
             cause = Cause("NotAnswering", "its pods are Ready, but do not answer")
+        healing = Healing(target=str(workload.id), outcome=outcome_of(cause is None), name=recorder.part, phase=HEAL)
         if cause is None:
-            contention = self.platform.contention(hit.began_s, self.whole_s[workload.id])
-            detail = {"contention": contention, **self._real_delay(workload)}
-            record(self.whole_s[workload.id], outcome=Outcome.OK, name=recorder.part, phase=HEAL, **detail)
+            whole_s = self.whole_s[workload.id]
+            healing = replace(healing, contention=self.platform.contention(hit.began_s, whole_s))
+            recorder.record(self._with_real_delay(healing, workload), at_s=whole_s, actor="fault")
         else:
-            detail = self.platform.described(workload, cause)
-            detail["evidence"] = detail["message"]
-            record(recorder.clock.now_s(), outcome=Outcome.FAILED, name=recorder.part, phase=HEAL, **detail)
+            failure = self.platform.describe_failure(workload, cause)
+            recorder.record(replace(healing, cause=replace(failure, evidence=failure.message)), actor="fault")
 
-    def _real_delay(self, workload: Workload) -> dict[str, Any]:
-        """The real readiness delay, and how long it would have kept the workload unready.
+    def _with_real_delay(self, healing: Healing, workload: Workload) -> Healing:
+        """Adds the real readiness delay, and how long it would have kept the workload unready.
 
-        Empty unless the drill has started its server again, with a shortened delay.
+        It adds nothing unless the drill has started its server again, with a shortened delay.
         """
         platform = self.platform
         began_s = self.hits[workload.id].began_s
         ends_s = platform.end_of_delay_s(workload)
         if ends_s is None or ends_s - platform.delays[workload.id].real_s < began_s - _TIMESTAMP_RESOLUTION_S:
-            return {}
-        return {"delay_s": platform.delays[workload.id].real_s, "unready_s": round(ends_s - began_s, 2)}
+            return healing
+        return replace(healing, delay_s=platform.delays[workload.id].real_s, unready_s=round(ends_s - began_s, 2))
 
 
 def stays_gone(platform: Deployed, workload: Workload) -> bool:

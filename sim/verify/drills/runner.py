@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from functools import partial
 
 from sim.backends.effects import Effect
@@ -29,6 +29,7 @@ from sim.verify.drills.restart_limit import RestartLimit
 from sim.verify.drills.survey import Survey, read_pdbs
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import Reason
+from sim.verify.events.drills import DroppedOut, Spared
 from sim.verify.observers import safeguards
 from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.observers.clients import Clients, Watch
@@ -68,14 +69,15 @@ def with_answers(platform: Deployed, survey: Survey, workloads: Sequence[Workloa
 
 def record_spared(platform: Deployed, drill: Drill, workload: Workload, reason: Reason) -> None:
     platform.recorder.of(ops.SURVIVES).record(
-        ops.SPARED,
-        str(workload.id),
-        Outcome.OK,
-        reason=asdict(replace(reason, evidence="")),
-        evidence=reason.evidence,  # the recorder redacts this key
-        drill=drill.name,
-        facts=asdict(drill.facts),
-        wanted=platform.view.wanted(workload),
+        Spared(
+            target=str(workload.id),
+            outcome=Outcome.OK,
+            reason=replace(reason, evidence=""),
+            evidence=reason.evidence,
+            drill=drill.name,
+            facts=drill.facts,
+            wanted=platform.view.wanted(workload),
+        )
     )
 
 
@@ -152,8 +154,10 @@ class DrillRunner:
         causes = platform.wait_for(self.running, platform.view.is_complete, when, goal="to be ready again")
         for workload in self.running:
             if workload.id in causes:
-                detail = platform.described(workload, causes[workload.id])
-                platform.recorder.of(ops.SURVIVES).record(ops.DROPPED_OUT, str(workload.id), Outcome.FAILED, **detail)
+                cause = platform.describe_failure(workload, causes[workload.id])
+                platform.recorder.of(ops.SURVIVES).record(
+                    DroppedOut(target=str(workload.id), outcome=Outcome.FAILED, cause=cause)
+                )
         self.running = [workload for workload in self.running if workload.id not in causes]
 
     def _drill(self, drill: Drill, targets: Sequence[Target], part: str) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
@@ -111,6 +112,11 @@ class Stuck(Event):
     log: str
     absence: Absence | None = None
     refused_write: RefusedWrite | None = None
+
+    def to_detail(self, redact: Callable[[str], str]) -> dict[str, Any]:
+        """Writes an empty object for no answer."""
+        detail = super().to_detail(redact)
+        return detail | {"answer": detail["answer"] or {}}
 
     @classmethod
     def _values(cls, observation: Observation) -> dict[str, Any]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from sim.history import Outcome
-from sim.verify.events.event import Event, Record, inline_for
+from sim.verify.events.event import NOT_WRITTEN, Event, Record, inline_for
 
 DEADLOCK = "Deadlock"
 """The ``reason`` of a server that has said that it waited in vain for its peers."""
@@ -17,7 +17,7 @@ class Timed(Record):
 
     contention: tuple[tuple[float, ...], ...] | None = None
     """The rows of a ``Contention``."""
-    outside_share: float | None = None
+    outside_share: float | None = field(default=None, metadata=NOT_WRITTEN)
     """What release 0.4 recorded instead: the share of the cores that others used."""
 
 

@@ -1,14 +1,15 @@
 """An observation of the history as a typed record, so that a misspelt field is an error and not a missing value.
 
-A field has the name of its key in the observation's ``detail``. One without a default is always recorded. One with a
-default is recorded only in some cases, or was not by release 0.4. An inline field is a record whose keys stand in the
-same ``detail``, beside the event's own.
+A field has the name of its key in the observation's ``detail``. One with a default may be missing from the history of
+an earlier release. An inline field is a record whose keys stand in the same ``detail``, beside the event's own; where
+both have a key, the record's value is written.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields, is_dataclass
+from enum import Enum
 from functools import cache
 from typing import Any, ClassVar, Self
 
@@ -17,8 +18,14 @@ import msgspec
 from sim.history import Observation, Outcome
 
 _IsRecorded = Callable[[Observation], bool]
+_Redact = Callable[[str], str]
 _INLINE = "inline"
+_SCALARS = frozenset({str, int, float, bool, type(None)})
 DRILL_GROUP = "drill_group"
+FREE_TEXT = frozenset({"message", "evidence", "log"})
+"""The fields that quote a server or an event. Names stay as they are, even if a password is called the same."""
+NOT_WRITTEN = {"written": False}
+"""The metadata of a field that :meth:`Event.to_detail` leaves out."""
 
 
 def drill_group_of(observation: Observation) -> int:
@@ -40,11 +47,6 @@ def inline_for(*outcomes: Outcome) -> Mapping[str, _IsRecorded]:
 class Record:
     """Keys of a ``detail`` that belong together."""
 
-    @classmethod
-    def from_detail(cls, detail: Mapping[str, Any]) -> Self:
-        """Raises ValueError if a key is missing or has the wrong type. Unknown keys are ignored."""
-        return msgspec.convert(detail, cls)
-
 
 @dataclass(frozen=True, kw_only=True)
 class Event:
@@ -52,18 +54,27 @@ class Event:
 
     op: ClassVar[str]
 
-    t_s: float
-    part: str
+    t_s: float = field(default=0.0, metadata=NOT_WRITTEN)
+    """Seconds since the run began. The recorder fills it in, like ``part`` and ``drill_group``."""
+    part: str = field(default="", metadata=NOT_WRITTEN)
     """The step or drill that has recorded it: the observation's ``scenario``."""
-    target: str
+    target: str = field(metadata=NOT_WRITTEN)
     """An object of the manifests, as ``ObjectId`` prints it; empty if it is about none."""
-    outcome: Outcome
-    drill_group: int = 0
+    outcome: Outcome = field(metadata=NOT_WRITTEN)
+    """It has no default: one that was forgotten must not count as a success."""
+    drill_group: int = field(default=0, metadata=NOT_WRITTEN)
     """Which of the groups that were drilled side by side has recorded it, from 1; otherwise 0."""
 
     @property
     def is_ok(self) -> bool:
         return self.outcome is Outcome.OK
+
+    def to_detail(self, redact: _Redact) -> dict[str, Any]:
+        """The observation's ``detail``, with the free text of the event and of each record in it redacted."""
+        detail = _encode_record(self, redact)
+        for name in self.inline_fields():
+            detail.update(detail.pop(name) or {})
+        return detail
 
     @classmethod
     def all_in(cls, observations: Iterable[Observation]) -> list[Self]:
@@ -106,3 +117,29 @@ class Event:
         for name, is_recorded in cls.inline_fields().items():
             values[name] = observation.detail if is_recorded(observation) else None
         return values
+
+
+@cache
+def _written_fields(record_type: type) -> tuple[str, ...]:
+    return tuple(field.name for field in fields(record_type) if field.metadata != NOT_WRITTEN)
+
+
+def _encode_record(record: object, redact: _Redact) -> dict[str, Any]:
+    record_type: type = type(record)
+    encoded = {name: _encode(getattr(record, name), redact) for name in _written_fields(record_type)}
+    for name in FREE_TEXT.intersection(encoded):
+        encoded[name] = redact(encoded[name])
+    return encoded
+
+
+def _encode(value: object, redact: _Redact) -> Any:
+    """The value as JSON has it. A mapping's keys are the user's names, so one called ``log`` is no free text."""
+    if type(value) in _SCALARS:
+        return value
+    if isinstance(value, Enum):
+        return value.value
+    if isinstance(value, tuple | list):
+        return [_encode(item, redact) for item in value]
+    if isinstance(value, Mapping):
+        return {key: _encode(item, redact) for key, item in value.items()}
+    return _encode_record(value, redact) if is_dataclass(value) else value

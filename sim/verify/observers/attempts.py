@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, field
-from typing import Any
+from dataclasses import dataclass, field, replace
 
-from sim.history import ATTEMPT_MARK
 from sim.result import Result
 from sim.support.contention import MOST_ATTEMPTS
 from sim.verify.checks.contention import shortage_in
@@ -15,27 +13,27 @@ from sim.verify.checks.survives.attempts import part_of
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.events import operations as ops
+from sim.verify.events.drills import AttemptEnd
 from sim.verify.events.load import LoadFigures
 
-Figures = dict[str, Any]
 
-
-def load_until_decided(platform: Deployed, load: Callable[[], Figures], before_again: Callable[[], None]) -> Figures:
+def load_until_decided(
+    platform: Deployed, load: Callable[[], LoadFigures], before_again: Callable[[], None]
+) -> LoadFigures:
     """Runs ``load``, and again while contention may explain that it is too slow.
 
     Returns the figures of the last attempt, with its ``contention``, and those of the ``earlier`` ones.
     """
-    earlier: list[Figures] = []
+    earlier: list[LoadFigures] = []
     while True:
         began_s = platform.recorder.clock.now_s()
         figures = load()
-        if is_too_slow(LoadFigures.from_detail(figures)):
+        if is_too_slow(figures):
             platform.meter.catch_up()
-        figures["contention"] = platform.contention(began_s)
-        measured = LoadFigures.from_detail(figures)
-        shortage = shortage_in(measured) if is_too_slow(measured) else ""
+        figures = replace(figures, contention=platform.contention(began_s))
+        shortage = shortage_in(figures) if is_too_slow(figures) else ""
         if not shortage or len(earlier) + 1 == MOST_ATTEMPTS:
-            return {**figures, "earlier": earlier}
+            return replace(figures, earlier=tuple(earlier))
         earlier.append(figures)
         platform.say(f"measuring again: {shortage}")
         before_again()
@@ -94,5 +92,12 @@ class DrillAttempts:
     ) -> None:
         recorder = self.platform.recorder.of(ops.SURVIVES)
         began_s, ended_s = span_s
-        detail: Figures = {"drill": drill, "turn": turn, "number": number, "began_s": began_s - recorder.origin_s}
-        recorder.record_at(ended_s, ATTEMPT_MARK, "", outcome_of(is_finished), **detail)
+        end = AttemptEnd(
+            target="",
+            outcome=outcome_of(is_finished),
+            drill=drill,
+            turn=turn,
+            number=number,
+            began_s=began_s - recorder.origin_s,
+        )
+        recorder.record(end, at_s=ended_s)

@@ -15,6 +15,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.cluster.view import is_ending, is_ready
 from sim.verify.events import operations as ops
+from sim.verify.events.clients import Sample
 from sim.verify.events.start import ServicePort as ServicePortEvent
 
 _SAMPLE_INTERVAL_S = 0.25
@@ -60,8 +61,9 @@ def sampling(
             except SimError as error:
                 progress.failure = error.what
                 return
-            detail = {"latency_s": round(recorder.clock.now_s() - began_s, 6), "left": left}
-            recorder.record(ops.SAMPLE, str(workload.id), outcome_of(not refusal), actor="client", **detail)
+            latency_s = round(recorder.clock.now_s() - began_s, 6)
+            answer = Sample(target=str(workload.id), outcome=outcome_of(not refusal), latency_s=latency_s, left=left)
+            recorder.record(answer, actor="client")
             if not refusal:
                 progress.confirmed_sent_s.append(began_s)
             if progress.stop.wait(_SAMPLE_INTERVAL_S):

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from http import HTTPStatus
 
 from sim.backends.effects import Effect
-from sim.backends.kubernetes.resources import Object
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.errors import SimError
 from sim.history import Outcome
@@ -22,7 +21,7 @@ from sim.support.wording import listed
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.cluster.server_access import login_to
-from sim.verify.events import operations as ops
+from sim.verify.events.isolation import AnonymousAccess, BucketsMade, BucketTest
 from sim.verify.observers.own_names import own_suffix
 from sim.verify.observers.safeguards import why_spared
 
@@ -65,7 +64,9 @@ def record_buckets_made(recorder: Recorder, inventory: Inventory) -> None:
         for container in workload.containers:
             if made := sorted(set(_MAKES_BUCKET.findall(_script(container)))):
                 recorder.record(
-                    ops.BUCKETS_MADE, str(workload.id), Outcome.OK, buckets=made, path=_command_path(container)
+                    BucketsMade(
+                        target=str(workload.id), outcome=Outcome.OK, buckets=tuple(made), path=_command_path(container)
+                    )
                 )
 
 
@@ -89,7 +90,7 @@ class _BucketProbe:
         except SimError as error:
             self.platform.cluster.raise_if_stopped()
             message = f"{error.what} {error.evidence}"
-            self.recorder.record(ops.BUCKET, self.subject, Outcome.INDETERMINATE, message=message)
+            self.recorder.record(BucketTest(target=self.subject, outcome=Outcome.INDETERMINATE, message=message))
         finally:
             with self.platform.cluster.cleaning_up():
                 self._clean_up(buckets)
@@ -102,9 +103,9 @@ class _BucketProbe:
             "write": self.store.anonymous_put(bucket, self.name, _BODY).status,
         }
         self.platform.cluster.raise_if_stopped()
-        detail: Object = {"bucket": bucket, "control": bucket == self.name, "statuses": answers}
         opened_by = _opened_by(bucket, self.platform.inventory)
-        self.recorder.record(ops.BUCKET, self.subject, outcome_of(stored.accepted), opened_by=opened_by, **detail)
+        access = AnonymousAccess(bucket=bucket, control=bucket == self.name, statuses=answers, opened_by=opened_by)
+        self.recorder.record(BucketTest(target=self.subject, outcome=outcome_of(stored.accepted), access=access))
 
     def _clean_up(self, buckets: Sequence[str]) -> None:
         """Removes sim's objects and its bucket, including what a run that was killed has left."""
@@ -124,19 +125,19 @@ class _BucketProbe:
             )
 
 
-def _opened_by(bucket: str, inventory: Inventory) -> list[str | int]:
+def _opened_by(bucket: str, inventory: Inventory) -> tuple[str | int, ...]:
     """The workload and the field of the command that sets its policy, if the manifests have one."""
     sets_policy = re.compile(rf"\b(?:anonymous|policy)\b[^\n]*/{re.escape(bucket)}(?![\w.-])")
     for workload in inventory.workloads:
         for container in workload.containers:
             if sets_policy.search(_script(container)):
-                return [str(workload.id), *_command_path(container)]
-    return []
+                return (str(workload.id), *_command_path(container))
+    return ()
 
 
 def _script(container: Container) -> str:
     return " ".join(word.text or "" for word in container.words)
 
 
-def _command_path(container: Container) -> list[str | int]:
-    return [*container.path, "args" if "args" in container.spec else "command"]
+def _command_path(container: Container) -> tuple[str | int, ...]:
+    return (*container.path, "args" if "args" in container.spec else "command")

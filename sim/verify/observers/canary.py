@@ -13,7 +13,7 @@ from sim.support.waiting import poll
 from sim.topology.policy.objects import Protocol
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
-from sim.verify.events import operations as ops
+from sim.verify.events.isolation import Canary
 
 PROBE_TIMEOUT_S = 1.0
 SECOND_TIMEOUT_S = 4.0
@@ -65,6 +65,6 @@ def try_canary(platform: Deployed, recorder: Recorder, prober: PodProber, source
     closed_as = await_reach(connected=False)
     after = Reach.DROPPED if closed_as in REJECTED else closed_as  # its port is known to be open
     worked = (before, after) == (Reach.CONNECTED, Reach.DROPPED)
-    detail = {"before": before.value, "after": after.value, "closed_as": closed_as.value}
-    recorder.record(ops.CANARY, "canary", outcome_of(worked), actor="prober", **detail)
+    canary = Canary(target="canary", outcome=outcome_of(worked), before=before, after=after, closed_as=closed_as.value)
+    recorder.record(canary, actor="prober")
     return closed_as

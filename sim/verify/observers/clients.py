@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 
 from sim.history import Outcome
 from sim.manifests.discover.dependencies import dependencies, is_program, may_serve
@@ -14,7 +14,9 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
+from sim.verify.events.clients import Depends
 from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.drills import TurnEnd
 from sim.verify.observers.http_requests import (
     Requests,
     Routes,
@@ -132,22 +134,23 @@ class Clients:
             yield watch
         if watch.fault_s is not None:
             recorder.record(
-                ops.TURN,
-                "",
-                Outcome.OK,
-                began_s=began_s - recorder.origin_s,
-                fault_s=watch.fault_s - recorder.origin_s,
-                hit=sorted(map(str, watch.hit)),
-                option=option,
-                facts=asdict(facts),
-                contention=platform.contention(watch.fault_s),
+                TurnEnd(
+                    target="",
+                    outcome=Outcome.OK,
+                    began_s=began_s - recorder.origin_s,
+                    fault_s=watch.fault_s - recorder.origin_s,
+                    hit=tuple(sorted(map(str, watch.hit))),
+                    option=option,
+                    facts=facts,
+                    contention=platform.contention(watch.fault_s),
+                )
             )
 
 
 def explore(platform: Deployed, recorder: Recorder, options: LiveOptions, needs: Needs) -> Routes:
     """Records what the programs need, finds their routes and drafts journeys. Raises RigError when the relay fails."""
     for program, needed in needs.items():
-        recorder.record(ops.DEPENDS, str(program), Outcome.OK, on=list(map(str, needed)))
+        recorder.record(Depends(target=str(program), outcome=Outcome.OK, on=tuple(map(str, needed))))
     routes = find_routes(platform, recorder, options)
     if not options.journeys:
         draft_journeys(platform, recorder, options, needs)

@@ -18,7 +18,7 @@ from sim.servers.clustering import Membership
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events import operations as ops
+from sim.verify.events.servers import Rejoined
 from sim.verify.observers.ledgers import access_to, open_ledger
 from sim.verify.observers.queues import command_in
 
@@ -107,13 +107,14 @@ class Rejoining:
             _REJOIN_BY_RESTART_TIMEOUT_S if self.server.store.clustering.membership else _REJOIN_TIMEOUT_S
         )
         recorder.record(
-            ops.REJOINED,
-            str(self.server.workload.id),
-            _outcome_of_split(split),
-            waited_s=round(recorder.clock.now_s() - began_s, 1),
-            message=split.how if split else "",
-            setting=split.setting if split else "",
-            contention=self.platform.contention(began_s) if split and split.may_be_slow else [],
+            Rejoined(
+                target=str(self.server.workload.id),
+                outcome=_outcome_of_split(split),
+                waited_s=round(recorder.clock.now_s() - began_s, 1),
+                message=split.how if split else "",
+                setting=split.setting if split else "",
+                contention=self.platform.contention(began_s) if split and split.may_be_slow else (),
+            )
         )
         return split
 

@@ -14,7 +14,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.server_access import login_to
-from sim.verify.events import operations as ops
+from sim.verify.events.connections import Connected
 from sim.verify.observers.duties import count_pods
 from sim.verify.observers.server_data import usage_of
 from sim.verify.observers.sessions import (
@@ -103,4 +103,6 @@ class Connections:
         self._recorded.add((pair, is_consumer))
         program, server = map(str, pair)
         queues = sorted({queue for link in consumers for queue in link.session.queues})
-        self.recorder.record(ops.CONNECTED, program, Outcome.OK, server=server, is_consumer=is_consumer, queues=queues)
+        self.recorder.record(
+            Connected(target=program, outcome=Outcome.OK, server=server, is_consumer=is_consumer, queues=tuple(queues))
+        )

@@ -15,7 +15,7 @@ from sim.servers.clustering import MonitorState
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events import operations as ops
+from sim.verify.events.servers import Failover
 from sim.verify.observers.ledgers import access_to, first_write
 
 _LEDGER = "takeover"
@@ -76,18 +76,19 @@ class Takeover:
         without_successor = Outcome.FAILED if watchers else Outcome.INDETERMINATE
         if watchers or operator or ending.successor:
             recorder.record(
-                ops.FAILOVER,
-                str(self.cluster.server.workload.id),
-                Outcome.OK if ending.successor else without_successor,
-                primary=self.primary,
-                successor=ending.successor,
-                monitor=watchers[0].monitor.title if watchers else operator,
-                watcher=str(watchers[0].workload.id) if watchers else "",
-                waited_s=round(ending.waited_s, 1),
-                allowed_s=ending.allowed_s,
-                message=ending.cause.obstacle,
-                fix=ending.cause.fix,
-                contention=self.platform.contention(began_s),
+                Failover(
+                    target=str(self.cluster.server.workload.id),
+                    outcome=Outcome.OK if ending.successor else without_successor,
+                    primary=self.primary,
+                    successor=ending.successor,
+                    monitor=watchers[0].monitor.title if watchers else operator,
+                    watcher=str(watchers[0].workload.id) if watchers else "",
+                    waited_s=round(ending.waited_s, 1),
+                    allowed_s=ending.allowed_s,
+                    message=ending.cause.obstacle,
+                    fix=ending.cause.fix,
+                    contention=self.platform.contention(began_s),
+                )
             )
         return ending.successor
 

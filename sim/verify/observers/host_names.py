@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from sim.backends.kubernetes.cluster import CLUSTER_DOMAIN
@@ -11,12 +11,11 @@ from sim.backends.kubernetes.resources import PODS, SERVICES, Object
 from sim.backends.probing.model import Answer, Edge, Reach
 from sim.manifests.discover.model import HostReference
 from sim.manifests.pods import Pods
-from sim.topology.object_id import ObjectId
 from sim.topology.policy.objects import Protocol
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.deployment.operators.absent import is_operators_host
-from sim.verify.events import operations as ops
+from sim.verify.events.isolation import HostName
 from sim.verify.observers.canary import PROBE_TIMEOUT_S, SECOND_TIMEOUT_S, probe_twice
 
 _BEST_FIRST = (Reach.CONNECTED, Reach.REFUSED, Reach.DROPPED, Reach.NO_ROUTE, Reach.PROBER_FAILED)
@@ -57,18 +56,22 @@ def try_host_names(
     for lookup in lookups:
         best = min((reached[edge] for edge in lookup.edges), key=_BEST_FIRST.index, default=None)
         host = lookup.host
+        running_targets = [target for target in host.targets if target.id in running]
         recorder.record(
-            ops.HOST_NAME,
-            str(host.workload.id),
-            outcome_of(best is Reach.CONNECTED),
+            HostName(
+                target=str(host.workload.id),
+                outcome=outcome_of(best is Reach.CONNECTED),
+                number=lookup.number,  # the name itself may be part of a Secret
+                variable=host.variable,
+                resolved=lookup.resolved,
+                reach=best.value if best else "",
+                udp=is_udp(host),
+                by_operator=not platform.cluster.capabilities.has_operators and is_operators_host(inventory_pods, host),
+                mesh=next(filter(None, map(platform.mesh, host.targets)), ""),
+                target_runs=bool(running_targets),
+                target_is_stand_in=any(map(platform.has_stand_in, running_targets)),
+            ),
             actor="prober",
-            number=lookup.number,  # the name itself may be part of a Secret
-            variable=host.variable,
-            resolved=lookup.resolved.value,
-            reach=best.value if best else "",
-            udp=is_udp(host),
-            by_operator=not platform.cluster.capabilities.has_operators and is_operators_host(inventory_pods, host),
-            **_describe_targets(platform, host, running),
         )
 
 
@@ -102,17 +105,6 @@ def _edges_to_try(pod: Object, host: HostReference, answer: Answer, cluster_addr
 def _probe_edges(prober: PodProber, lookups: Sequence[_Lookup]) -> dict[Edge, Reach]:
     edges = sorted({edge for lookup in lookups for edge in lookup.edges})
     return {edge: answer.reach for edge, answer in zip(edges, probe_twice(prober, edges), strict=True)}
-
-
-def _describe_targets(platform: Deployed, host: HostReference, running: Collection[ObjectId]) -> Object:
-    """What the history says of the workloads behind a host name."""
-    meshes = map(platform.mesh, host.targets)
-    running_targets = [target for target in host.targets if target.id in running]
-    return {
-        "mesh": next((mesh for mesh in meshes if mesh), ""),
-        "target_runs": bool(running_targets),
-        "target_is_stand_in": any(map(platform.has_stand_in, running_targets)),
-    }
 
 
 def _ports(host: HostReference) -> list[int]:

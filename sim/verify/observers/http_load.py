@@ -7,11 +7,10 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from http import HTTPStatus
 from pathlib import Path
-from typing import Any
 from urllib.parse import urlsplit
 
 from sim.actions.load.direct import DirectLoad
@@ -29,7 +28,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import Backend
-from sim.verify.events import operations as ops
+from sim.verify.events.load import HttpLoad, LoadFigures
 from sim.verify.observers.attempts import load_until_decided
 from sim.verify.observers.locust_pods import USERS, load_from_pods, locust_figures
 from sim.verify.options import LiveOptions
@@ -105,17 +104,17 @@ def load_service(platform: Deployed, recorder: Recorder, options: LiveOptions, o
     subject = str(target.service.id)
     backends = platform.view.backends(target.service, target.port)
     if not backends:
-        recorder.record(ops.HTTP_LOAD, subject, Outcome.FAILED, message="it has no endpoint")
+        recorder.record(HttpLoad(target=subject, outcome=Outcome.FAILED, message="it has no endpoint"))
         return
     if _has_stand_in(platform, target.service):
-        recorder.record(ops.HTTP_LOAD, subject, Outcome.FAILED, stand_in=True)
+        recorder.record(HttpLoad(target=subject, outcome=Outcome.FAILED, stand_in=True))
         return
     platform.say(f"sending requests to {target.service.id.name}")
     endpoints = [
         endpoint for backend in backends if (endpoint := platform.cluster.endpoint(backend.address, backend.port))
     ]
 
-    def load() -> dict[str, Any]:
+    def load() -> LoadFigures:
         if options.workers or not endpoints:
             origin = _origin_in_cluster(platform, target, backends[0])
             figures = load_from_pods(platform.cluster, origin, (target.host, target.path), options)
@@ -124,14 +123,14 @@ def load_service(platform: Deployed, recorder: Recorder, options: LiveOptions, o
         else:
             rate_per_s = objective.rate_per_s if objective and objective.rate_per_s else _RATE_PER_S
             figures = _load_at_fixed_rate(recorder, target, endpoints, options.seed, rate_per_s)
-        return figures | {"objective": asdict(objective) if objective else None}
+        return replace(figures, objective=objective)
 
     try:
-        detail = load_until_decided(platform, load, before_again=lambda: None)
+        measured = load_until_decided(platform, load, before_again=lambda: None)
     except RigError as error:
-        recorder.record(ops.HTTP_LOAD, subject, Outcome.FAILED, message=f"{error.what} {error.evidence}")
+        recorder.record(HttpLoad(target=subject, outcome=Outcome.FAILED, message=f"{error.what} {error.evidence}"))
         return
-    recorder.record(ops.HTTP_LOAD, subject, Outcome.OK, **detail)
+    recorder.record(HttpLoad(target=subject, outcome=Outcome.OK, load=measured))
 
 
 def _has_stand_in(platform: Deployed, service: Service) -> bool:
@@ -147,26 +146,27 @@ def _origin_in_cluster(platform: Deployed, target: Target, backend: Backend) -> 
 
 def _load_at_fixed_rate(
     recorder: Recorder, target: Target, endpoints: Sequence[Endpoint], seed: int, rate_per_s: float
-) -> dict[str, Any]:
+) -> LoadFigures:
     workers = [partial(_get, target, endpoints)] * _CONNECTIONS
     load = DirectLoad(workers, recorder.clock, random.Random(seed))  # noqa: S311 - reproducible, not secret
     load.play(Segment("warm-up", rate_per_s, _WARM_UP_S))
-    return steady_figures(load, rate_per_s) | {"how": f"{rate_per_s:g} GET requests a second to {len(endpoints)} pods"}
+    how = f"{rate_per_s:g} GET requests a second to {len(endpoints)} pods"
+    return replace(steady_figures(load, rate_per_s), how=how)
 
 
-def steady_figures(load: DirectLoad, rate_per_s: float) -> dict[str, Any]:
+def steady_figures(load: DirectLoad, rate_per_s: float) -> LoadFigures:
     """Measures the load at a steady rate, for as long as a 99th percentile needs. Raises RigError."""
     duration_s = max(_MEASUREMENT_DURATION_S, _MIN_SAMPLES / rate_per_s)
     report = load.play(Segment("measured", rate_per_s, duration_s))
-    return {
-        "offered_per_s": rate_per_s,
-        "cpu_share": report.cpu_share,
-        "duration_s": duration_s,
-        "acknowledged": report.good,
-        "failed": report.due - report.good,
-        "p99_s": report.latencies.quantile_s(0.99),
-        "message": max(report.errors, key=report.errors.__getitem__, default=""),
-    }
+    return LoadFigures(
+        offered_per_s=rate_per_s,
+        cpu_share=report.cpu_share,
+        duration_s=duration_s,
+        acknowledged=report.good,
+        failed=report.due - report.good,
+        p99_s=report.latencies.quantile_s(0.99),
+        message=max(report.errors, key=report.errors.__getitem__, default=""),
+    )
 
 
 def _get(target: Target, endpoints: Sequence[Endpoint], number: int) -> str:
@@ -177,7 +177,7 @@ def _get(target: Target, endpoints: Sequence[Endpoint], number: int) -> str:
     return "GET"
 
 
-def _load_with_locust(file: Path, host: str) -> dict[str, Any]:
+def _load_with_locust(file: Path, host: str) -> LoadFigures:
     """Runs Locust on this machine, and returns its figures. Raises RigError.
 
     It ends by itself even if this process is killed.

@@ -10,6 +10,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from itertools import groupby
+from typing import TypedDict
 
 from sim.backends.kubernetes.probing.http_clients import HttpAnswer, HttpClient, all_answers, answers_of
 from sim.backends.kubernetes.resources import Object, name_of, uid_of
@@ -19,7 +20,7 @@ from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
-from sim.verify.events import operations as ops
+from sim.verify.events.clients import FirstAnswer, Request, RouteTried
 from sim.verify.observers.availability import open_ports
 from sim.verify.observers.request_paths import Route, routes_of, unusable_urls
 from sim.verify.options import LiveOptions
@@ -46,10 +47,26 @@ def outcome_of_answer(answer: HttpAnswer) -> Outcome:
     return outcome_of(not answer.failure and answer.status < HTTPStatus.BAD_REQUEST)
 
 
-def described(route: Route, answer: HttpAnswer) -> Object:
-    """The keys that the history has for one answer."""
-    where = {"port": route.port.number, "path": route.path, "probe": route.probe}
-    return where | {"status": answer.status, "failure": answer.failure, "latency_s": round(answer.latency_s, 4)}
+class AnswerFields(TypedDict):
+    """The fields of the history's ``HttpAnswer``, for the constructors of the types that extend it."""
+
+    port: int
+    path: str
+    probe: bool
+    status: int
+    failure: str
+    latency_s: float
+
+
+def answer_fields(route: Route, answer: HttpAnswer) -> AnswerFields:
+    return AnswerFields(
+        port=route.port.number,
+        path=route.path,
+        probe=route.probe,
+        status=answer.status,
+        failure=answer.failure,
+        latency_s=round(answer.latency_s, 4),
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +91,9 @@ def find_routes(platform: Deployed, recorder: Recorder, options: LiveOptions) ->
     answers = _first_answers(platform, routes)
     for route, answer in answers.items():
         is_good = outcome_of_answer(answer) is Outcome.OK
-        recorder.record(ops.ROUTE, str(route.service.id), outcome_of(is_good), **described(route, answer))
+        recorder.record(
+            RouteTried(target=str(route.service.id), outcome=outcome_of(is_good), **answer_fields(route, answer))
+        )
     good = [route for route in routes if outcome_of_answer(answers[route]) is Outcome.OK]
     queueing = [route for group in _by_port(good) if _queues_requests(platform, group, answers) for route in group]
     return Routes(all=good, queueing=queueing)
@@ -234,8 +253,14 @@ def requesting(
             _, client_routes = plan[answer.client]
             route = client_routes[answer.request]
             outcome = outcome_of_answer(answer)
-            detail = described(route, answer) | {"kept_alive": answer.kept_alive, "retried": answer.retried}
-            recorder.record_at(answer.sent_s, ops.REQUEST, str(route.service.id), outcome, actor="client", **detail)
+            request = Request(
+                target=str(route.service.id),
+                outcome=outcome,
+                kept_alive=answer.kept_alive,
+                retried=answer.retried,
+                **answer_fields(route, answer),
+            )
+            recorder.record(request, at_s=answer.sent_s, actor="client")
             if outcome is not Outcome.FAILED:
                 requests.good[route] += 1
             requests.answered[route] += 1
@@ -303,8 +328,10 @@ def _record_first_answers(
     platform: Deployed, recorder: Recorder, pods: Sequence[tuple[Workload, Object]], routes: Sequence[Route]
 ) -> None:
     for workload, pod, route, answer in ask_pods(platform, pods, routes):
-        detail = described(route, answer) | {"pod": name_of(pod)}
-        recorder.record_at(answer.sent_s, ops.FIRST_ANSWER, str(workload.id), outcome_of_answer(answer), **detail)
+        first = FirstAnswer(
+            target=str(workload.id), outcome=outcome_of_answer(answer), pod=name_of(pod), **answer_fields(route, answer)
+        )
+        recorder.record(first, at_s=answer.sent_s)
 
 
 @contextmanager

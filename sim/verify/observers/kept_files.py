@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from dataclasses import asdict, dataclass, field
-from typing import Any
+from dataclasses import dataclass, field
+from functools import partial
 
 from sim.errors import RigError
 from sim.history import Observation, Outcome
@@ -13,8 +13,7 @@ from sim.servers.usage import Location
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.events import operations as ops
-from sim.verify.events.files import DIRECTORY, DataFiles
+from sim.verify.events.files import DIRECTORY, DataFiles, FilesCompared
 from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.file_kinds import AppFile
 from sim.verify.observers.file_snapshots import Snapshot, compare, data_in, successor_of, take_snapshots
@@ -73,11 +72,11 @@ class KeptFiles(TurnObserver):
             satisfied=lambda data: not any(files.lost and files.kind == DIRECTORY for files in data or ()),
             poll_s=1.0,
         )
-        detail: dict[str, Any] = {"when": turn.facts.when, "listed_s": self._listed_s}
+        compared = partial(FilesCompared, target=str(workload.id), when=turn.facts.when, listed_s=self._listed_s)
         if data is None or not (data or all(ended)):
-            turn.recorder.record(ops.FILES, str(workload.id), Outcome.FAILED, message=_NOT_LISTED, **detail)
+            turn.recorder.record(compared(outcome=Outcome.FAILED, message=_NOT_LISTED))
         elif data:
-            turn.recorder.record(ops.FILES, str(workload.id), Outcome.OK, data=list(map(asdict, data)), **detail)
+            turn.recorder.record(compared(outcome=Outcome.OK, data=tuple(data)))
 
     def _compare(
         self, old: Sequence[Snapshot], new: Sequence[AppContainer], stores: Collection[Location]

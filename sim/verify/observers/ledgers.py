@@ -15,7 +15,7 @@ from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.cluster.server_access import backends_of, login_to
-from sim.verify.events import operations as ops
+from sim.verify.events.servers import ControlRead, LedgerOpened, LedgerRead, WriteShared
 from sim.verify.observers.safeguards import why_spared
 
 _FIRST_WRITE_TIMEOUT_S = 30.0
@@ -83,12 +83,14 @@ def try_ledger(platform: Deployed, recorder: Recorder, server: Server, name: str
     """
     subject = str(server.workload.id)
     if why := why_not_written(platform, server):
-        recorder.record(ops.LEDGER, subject, Outcome.INDETERMINATE, kind=server.kind, message=why)
+        recorder.record(LedgerOpened(target=subject, outcome=Outcome.INDETERMINATE, kind=server.kind, message=why))
         return False
     pods = [backend.pod for backend in backends_of(platform, server)]
     with closing(open_ledger(platform, server, name, pods[0] if pods else "")) as store:
         refusal = first_write(platform, store)
-        recorder.record(ops.LEDGER, subject, outcome_of(not refusal), kind=server.kind, message=refusal)
+        recorder.record(
+            LedgerOpened(target=subject, outcome=outcome_of(not refusal), kind=server.kind, message=refusal)
+        )
         if refusal:
             return False
         entries = Entries(ledger_ops.CONTROL_WRITE, subject, _CONTROL, 1.0)
@@ -97,7 +99,7 @@ def try_ledger(platform: Deployed, recorder: Recorder, server: Server, name: str
         platform.replication.add_replicas(server, _replicas_of(platform, server, store, _CONTROL))
         with suppress(SimError):  # the inventory then shows no loss, and the drills are not trusted
             store.clear()
-        take_inventory(recorder, server, store, ledger_ops.CONTROL_INVENTORY)
+        take_inventory(recorder, server, store, ControlRead)
     return is_shared
 
 
@@ -151,13 +153,17 @@ def _has_control(platform: Deployed, recorder: Recorder, server: Server, name: s
                 poll_s=_RETRY_INTERVAL_S,
             )
         except SimError as error:
-            recorder.record(ops.SHARED, subject, Outcome.INDETERMINATE, message=f"{error.what} {error.evidence}")
+            recorder.record(
+                WriteShared(target=subject, outcome=Outcome.INDETERMINATE, message=f"{error.what} {error.evidence}")
+            )
             return False
-    recorder.record(ops.SHARED, subject, outcome_of(has_arrived))
+    recorder.record(WriteShared(target=subject, outcome=outcome_of(has_arrived)))
     return has_arrived
 
 
-def take_inventory(recorder: Recorder, server: Server, store: LedgerStore, op: str = ledger_ops.INVENTORY) -> None:
+def take_inventory(
+    recorder: Recorder, server: Server, store: LedgerStore, event_type: type[LedgerRead] = LedgerRead
+) -> None:
     """Records what the store has, and then empties it."""
     subject = str(server.workload.id)
     try:
@@ -172,10 +178,10 @@ def take_inventory(recorder: Recorder, server: Server, store: LedgerStore, op: s
     except SimError as error:
         message = f"{error.what} {error.evidence}"
         damaged = isinstance(error, Refused) and access_to(server).shows_damage(error)
-        recorder.record(op, subject, Outcome.FAILED, message=message, rig_error=not damaged)
+        recorder.record(event_type(target=subject, outcome=Outcome.FAILED, message=message, rig_error=not damaged))
         return
-    whole = [entry for entry, is_whole in entries.items() if is_whole is True]
-    broken = [entry for entry, is_whole in entries.items() if is_whole is False]
-    recorder.record(op, subject, Outcome.OK, whole=whole, broken=broken)
+    whole = tuple(entry for entry, is_whole in entries.items() if is_whole is True)
+    broken = tuple(entry for entry, is_whole in entries.items() if is_whole is False)
+    recorder.record(event_type(target=subject, outcome=Outcome.OK, whole=whole, broken=broken))
     with suppress(SimError):
         store.clear()

@@ -56,12 +56,12 @@ class LivenessWatch:
             self._passing = undecided
         return bool(self._passing)
 
-    def kept_passing(self) -> Mapping[str, Sequence[str]]:
+    def kept_passing(self) -> Mapping[str, tuple[str, ...]]:
         """By client, the containers for which the fault has ended early."""
         containers = defaultdict(list)
         for probe in self._passing:
             containers[str(probe.client)].append(probe.container)
-        return dict(containers)
+        return {client: tuple(names) for client, names in containers.items()}
 
     def _read_counters(self, probes: Iterable[Probe]) -> _Counts | None:
         """None if a kubelet does not answer."""

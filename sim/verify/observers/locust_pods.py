@@ -5,7 +5,6 @@ from __future__ import annotations
 import csv
 from collections.abc import Sequence
 from functools import partial
-from typing import Any
 
 from sim.backends.kubernetes.drilled import DrilledCluster
 from sim.backends.kubernetes.probing import own_pods
@@ -15,6 +14,7 @@ from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.support.waiting import wait_until
+from sim.verify.events.load import LoadFigures
 from sim.verify.options import LiveOptions
 
 USERS = 20
@@ -76,7 +76,7 @@ def _pod_manifest(
 
 def load_from_pods(
     cluster: DrilledCluster, origin: str, host_and_path: tuple[str, str], options: LiveOptions
-) -> dict[str, Any]:
+) -> LoadFigures:
     """Runs Locust's leader and workers as pods, which end by themselves, and returns the figures. Raises RigError.
 
     ``host_and_path``: the Host header and the path of the requests.
@@ -126,18 +126,18 @@ def _final_log(cluster: DrilledCluster, leader: Object) -> str:
     return cluster.api.request("GET", PODS.path(cluster.home, name_of(leader), "log")).text
 
 
-def locust_figures(stats: str, failures: str, how: str, stderr: str) -> dict[str, Any]:
+def locust_figures(stats: str, failures: str, how: str, stderr: str) -> LoadFigures:
     """The figures in Locust's two CSV files. Raises RigError with the end of its ``stderr`` if it sent nothing."""
     rows = list(csv.DictReader(stats.splitlines()))
     failure_rows = list(csv.DictReader(failures.splitlines()))
     total = next((row for row in rows if row.get("Name") == "Aggregated" and int(row["Request Count"])), None)
     if total is None:
         raise RigError("Locust sent no request.", evidence=stderr[-400:])
-    return {
-        "how": how,
-        "duration_s": int(total["Request Count"]) / (float(total["Requests/s"]) or 1.0),
-        "acknowledged": int(total["Request Count"]) - int(total["Failure Count"]),
-        "failed": int(total["Failure Count"]),
-        "p99_s": float(total["99%"]) / 1000,
-        "message": next((f"{row['Name']}: {row['Error']}" for row in failure_rows), ""),
-    }
+    return LoadFigures(
+        how=how,
+        duration_s=int(total["Request Count"]) / (float(total["Requests/s"]) or 1.0),
+        acknowledged=int(total["Request Count"]) - int(total["Failure Count"]),
+        failed=int(total["Failure Count"]),
+        p99_s=float(total["99%"]) / 1000,
+        message=next((f"{row['Name']}: {row['Error']}" for row in failure_rows), ""),
+    )

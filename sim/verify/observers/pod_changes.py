@@ -7,6 +7,7 @@ import threading
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
+from typing import TypedDict
 
 from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of, uid_of
@@ -15,8 +16,15 @@ from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import controller_of, is_ending, owner_of
-from sim.verify.events import operations as ops
-from sim.verify.events.pods import Change
+from sim.verify.events.pods import (
+    Change,
+    ContainerRestart,
+    ContainerStop,
+    LivenessFailure,
+    LivenessKill,
+    PodChange,
+    PodEnding,
+)
 
 _SIGKILL = 137
 _TIMESTAMP_TOLERANCE_S = 2.0
@@ -34,6 +42,18 @@ class _TrackedPod:
     workload: Workload
     pod: Object
     ending: Object = field(default_factory=dict)
+
+
+class _PodFields(TypedDict):
+    """What every change of one pod has."""
+
+    target: str
+    outcome: Outcome
+    pod: str
+
+
+def _pod_fields(workload: Workload, pod: str) -> _PodFields:
+    return _PodFields(target=str(workload.id), outcome=Outcome.OK, pod=pod)
 
 
 @dataclass(slots=True)
@@ -59,41 +79,46 @@ class PodChanges:
             workload = self._owners.get((namespace_of(pod), *owner_of(pod))) if self.recorder else None
             if workload is None:
                 return
+            of_pod = _pod_fields(workload, name_of(pod))
             if uid_of(pod) not in self._pods:
                 self._pods[uid_of(pod)] = _TrackedPod(workload, {"status": {}})
-                self._record(workload, name_of(pod), Change.CREATED, {})
+                self._record(PodChange(**of_pod, change=Change.CREATED))
             tracked = self._pods[uid_of(pod)]
-            for change, detail in self._changes(tracked, pod):
-                self._record(workload, name_of(pod), change, detail)
+            for change in self._changes(tracked, pod, of_pod):
+                self._record(change)
             tracked.pod = pod
             if event_type == "DELETED":
-                self._record(workload, name_of(pod), Change.GONE, {})
+                self._record(PodChange(**of_pod, change=Change.GONE))
                 del self._pods[uid_of(pod)]
 
-    def _changes(self, tracked: _TrackedPod, pod: Object) -> Iterator[tuple[Change, Object]]:
+    def _changes(self, tracked: _TrackedPod, pod: Object, of_pod: _PodFields) -> Iterator[PodChange]:
         """What has happened to the pod since it was last seen. Notes in ``tracked`` when it begins to end."""
         if is_ending(pod) and not tracked.ending:
             tracked.ending = pod["metadata"]
             has_pre_stop = any("preStop" in container.get("lifecycle", {}) for container in pod["spec"]["containers"])
-            yield Change.ENDING, {"pre_stop": has_pre_stop}
+            yield PodEnding(**of_pod, change=Change.ENDING, pre_stop=has_pre_stop)
         if not tracked.ending and has_condition(pod, "Ready") != has_condition(tracked.pod, "Ready"):
-            yield Change.READY if has_condition(pod, "Ready") else Change.UNREADY, {}
-        yield from self._container_changes(tracked, pod)
+            yield PodChange(**of_pod, change=Change.READY if has_condition(pod, "Ready") else Change.UNREADY)
+        yield from self._container_changes(tracked, pod, of_pod)
 
-    def _container_changes(self, tracked: _TrackedPod, pod: Object) -> Iterator[tuple[Change, Object]]:
+    def _container_changes(self, tracked: _TrackedPod, pod: Object, of_pod: _PodFields) -> Iterator[PodChange]:
         """The restarts of its containers, and how those that run the user's program have stopped."""
         before = _container_statuses(tracked.pod)
         for name, status in _container_statuses(pod).items():
             earlier = before.get(name, {"restartCount": 0, "state": {}})
             if status["restartCount"] > earlier["restartCount"]:
-                last = status.get("lastState", {}).get("terminated", {})
-                yield Change.RESTARTED, {"container": name, "exit_code": last.get("exitCode", 0)}
+                exit_code = status.get("lastState", {}).get("terminated", {}).get("exitCode", 0)
+                yield ContainerRestart(**of_pod, change=Change.RESTARTED, container=name, exit_code=exit_code)
             ended = status["state"].get("terminated")
             is_own = self.platform.provided.get(tracked.workload.id, {}).get(name) is not None
             if ended and tracked.ending and is_own and "running" in earlier["state"]:
-                grace_s = tracked.ending.get("deletionGracePeriodSeconds", 0)
-                detail = {"container": name, "exit_code": ended["exitCode"], "grace_s": grace_s}
-                yield Change.KILLED if _was_killed(ended, tracked.ending) else Change.STOPPED, detail
+                yield ContainerStop(
+                    **of_pod,
+                    change=Change.KILLED if _was_killed(ended, tracked.ending) else Change.STOPPED,
+                    container=name,
+                    exit_code=ended["exitCode"],
+                    grace_s=tracked.ending.get("deletionGracePeriodSeconds", 0),
+                )
 
     def _handle_event(self, event_type: str, event: Object) -> None:
         """Records a failed liveness probe, or the kill that follows it."""
@@ -103,17 +128,27 @@ class PodChanges:
         if event_type == "DELETED" or not (is_kill or message.startswith("Liveness probe failed")):
             return
         with self._lock:
-            if (tracked := self._pods.get(involved.get("uid", ""))) and not tracked.ending:
-                detail: Object = {"container": involved.get("fieldPath", "").partition("{")[2].removesuffix("}")}
-                if not is_kill:  # what an exec probe prints may hold secrets that sim has not read
-                    detail["timed_out"] = bool(_TIMED_OUT.search(message))
-                    detail["message"] = message.strip() if self.platform.cluster.capabilities.knows_all_secrets else ""
-                change = Change.LIVENESS_KILL if is_kill else Change.LIVENESS_FAILED
-                self._record(tracked.workload, involved["name"], change, detail)
+            tracked = self._pods.get(involved.get("uid", ""))
+            if tracked is None or tracked.ending:
+                return
+            of_pod = _pod_fields(tracked.workload, involved["name"])
+            container = involved.get("fieldPath", "").partition("{")[2].removesuffix("}")
+            if is_kill:
+                self._record(LivenessKill(**of_pod, change=Change.LIVENESS_KILL, container=container))
+                return
+            failure = LivenessFailure(
+                **of_pod,
+                change=Change.LIVENESS_FAILED,
+                container=container,
+                timed_out=bool(_TIMED_OUT.search(message)),
+                # What an exec probe prints may hold secrets that sim has not read.
+                message=message.strip() if self.platform.cluster.capabilities.knows_all_secrets else "",
+            )
+            self._record(failure)
 
-    def _record(self, workload: Workload, pod: str, change: Change, detail: Object) -> None:
+    def _record(self, change: PodChange) -> None:
         if recorder := self.recorder:
-            recorder.record(ops.POD, str(workload.id), Outcome.OK, pod=pod, change=change.value, **detail)
+            recorder.record(change)
 
 
 def _container_statuses(pod: Object) -> dict[str, Object]:

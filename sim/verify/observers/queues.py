@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import asdict
 from functools import partial
 from http import HTTPStatus
 
@@ -17,7 +16,7 @@ from sim.servers.container import text_of
 from sim.servers.web import http_get
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events import operations as ops
+from sim.verify.events.servers import QueueModel, QueuesRead
 
 _API_TIMEOUT_S = 30.0
 
@@ -34,10 +33,12 @@ def read_queues(platform: Deployed, recorder: Recorder, server: Server) -> Seque
     try:
         user_queues = _list_queues(platform, server, queues)
     except SimError as error:
-        recorder.record(ops.QUEUES, subject, Outcome.INDETERMINATE, message=f"{error.what} {error.evidence}")
+        recorder.record(
+            QueuesRead(target=subject, outcome=Outcome.INDETERMINATE, message=f"{error.what} {error.evidence}")
+        )
         return ()
     pods = platform.view.wanted(server.workload)
-    recorder.record(ops.QUEUES, subject, Outcome.OK, pods=pods, queues=list(map(asdict, user_queues)))
+    recorder.record(QueuesRead(target=subject, outcome=Outcome.OK, pods=pods, queues=tuple(user_queues)))
     return user_queues
 
 
@@ -103,4 +104,4 @@ def imitate_queues(platform: Deployed, recorder: Recorder, server: Server) -> No
             platform.note(f"The drills of {server.workload.id} use a quorum queue, unlike yours: {error.what}")
             return
     platform.replication.queue_types[server.workload.id] = model.type
-    recorder.record(ops.QUEUE_MODEL, str(server.workload.id), Outcome.OK, queue=model.label, type=model.type)
+    recorder.record(QueueModel(target=str(server.workload.id), outcome=Outcome.OK, queue=model.label, type=model.type))

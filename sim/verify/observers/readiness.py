@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from http import HTTPStatus
 
@@ -20,8 +20,8 @@ from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import is_ending
-from sim.verify.events import operations as ops
-from sim.verify.observers.http_requests import ask_pods, ask_services, described, outcome_of_answer
+from sim.verify.events.clients import CutOffPath, ReadinessTried
+from sim.verify.observers.http_requests import answer_fields, ask_pods, ask_services, outcome_of_answer
 from sim.verify.observers.request_paths import Route
 
 _MARGIN_S = 3.0
@@ -55,30 +55,38 @@ class ReadinessWatch:
         """Records what becomes of each program. It waits only for one whose probe fails while a real path works."""
         for program in programs:
             if self._probed(program) and self._real_routes(program) and self._pods(program):
-                outcome, detail = self._outcome(program)
-                self.recorder.record(ops.READINESS, str(program.id), outcome, **detail)
+                self.recorder.record(self._try(program))
 
-    def _outcome(self, program: Workload) -> tuple[Outcome, Object]:
+    def _try(self, program: Workload) -> ReadinessTried:
+        harmless = ReadinessTried(target=str(program.id), outcome=Outcome.OK)
         suspects = [container for container in self._probed(program) if not self._probe_succeeds(program, container)]
         if suspects and not self._working_routes(program):
-            return Outcome.OK, {"needs_it": True}
+            return replace(harmless, needs_it=True)
         failing = [container for container in suspects if self._probe_fails(program, container)]
         if not failing:
-            return Outcome.OK, {}
+            return harmless
         container = min(failing, key=lambda container: tolerated_s(container, READINESS))
-        detail: Object = {"container": container.name, "acts_after_s": tolerated_s(container, READINESS)}
-        if not self._await(lambda: not self.platform.view.ready_pods(program), detail["acts_after_s"]):
-            return Outcome.INDETERMINATE, detail
+        undecided = ReadinessTried(
+            target=str(program.id),
+            outcome=Outcome.INDETERMINATE,
+            container=container.name,
+            acts_after_s=tolerated_s(container, READINESS),
+        )
+        if not self._await(lambda: not self.platform.view.ready_pods(program), undecided.acts_after_s):
+            return undecided
         working = self._working_routes(program)
         if not working:
-            return Outcome.OK, {"needs_it": True}
+            return replace(harmless, needs_it=True)
         cut_off = self._await_failures_of_services(working)
-        detail |= {
-            "cut_off": [described(route, answer) | {"is_named": route.is_named} for route, answer in cut_off],
-            "probe_status": min((answer.status for answer in self._ask_probe(program, container)), default=0),
-            "pods": len(self._pods(program)),
-        }
-        return (Outcome.FAILED if cut_off else Outcome.INDETERMINATE), detail
+        return replace(
+            undecided,
+            outcome=Outcome.FAILED if cut_off else Outcome.INDETERMINATE,
+            cut_off=tuple(
+                CutOffPath(is_named=route.is_named, **answer_fields(route, answer)) for route, answer in cut_off
+            ),
+            probe_status=min((answer.status for answer in self._ask_probe(program, container)), default=0),
+            pods=len(self._pods(program)),
+        )
 
     def _probed(self, program: Workload) -> list[Container]:
         """Its real containers whose readiness probe could depend on another workload."""

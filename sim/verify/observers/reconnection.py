@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field, replace
 
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused
@@ -17,9 +17,10 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.cluster.view import is_ready, is_running, run_of
-from sim.verify.events import operations as ops
+from sim.verify.events.clients import Stuck, WorksAgain
+from sim.verify.events.common import HttpAnswer
 from sim.verify.observers.duties import Absent
-from sim.verify.observers.http_requests import ask_pods, described, outcome_of_answer
+from sim.verify.observers.http_requests import answer_fields, ask_pods, outcome_of_answer
 from sim.verify.observers.request_paths import Route
 from sim.verify.observers.workers import Workers
 
@@ -36,11 +37,11 @@ _POLL_S = 1.0
 
 @dataclass(frozen=True, slots=True)
 class _FailingPod:
-    """A pod that does not work. ``answer`` is empty for one that is only not Ready, or ``absent`` from a server."""
+    """A pod that does not work. ``answer`` is None for one that is only not Ready, or ``absent`` from a server."""
 
     workload: Workload
     pod: Object
-    answer: Object
+    answer: HttpAnswer | None
     absent: Absent | None = None
 
 
@@ -87,7 +88,7 @@ class Reconnecting:
         for program in programs:
             works = program.id not in failing and self.platform.view.is_complete(program)
             if works and any(route.leads_to(program) for route in routes):
-                recorder.record(ops.WORKS, str(program.id), Outcome.OK)
+                recorder.record(WorksAgain(target=str(program.id), outcome=Outcome.OK))
 
     def _failing_pods(self, programs: Sequence[Workload], routes: Sequence[Route]) -> _FailingByProgram:
         """The running pods that have stopped being Ready, that fail a request, or that a server misses."""
@@ -97,14 +98,14 @@ class Reconnecting:
         pods = [(program, pod) for program, pod in running if is_ready(pod) or run_of(pod) in self._were_ready]
         absent = self.workers.find_absent(programs) if self.workers else {}
         by_uid = {
-            uid_of(pod): _FailingPod(program, pod, {}, absent.get(uid_of(pod)))
+            uid_of(pod): _FailingPod(program, pod, None, absent.get(uid_of(pod)))
             for program, pod in pods
             if not is_ready(pod) or uid_of(pod) in absent
         }
         # In reverse, so that a pod's first failed request is the one that stays.
         for workload, pod, route, answer in reversed(ask_pods(self.platform, pods, routes)):
             if outcome_of_answer(answer) is Outcome.FAILED:
-                by_uid[uid_of(pod)] = _FailingPod(workload, pod, described(route, answer))
+                by_uid[uid_of(pod)] = _FailingPod(workload, pod, HttpAnswer(**answer_fields(route, answer)))
         return _by_program(by_uid.values())
 
     def _await_recovery(self, failing: _FailingByProgram, routes: Sequence[Route]) -> list[Sequence[_FailingPod]]:
@@ -137,7 +138,7 @@ class Reconnecting:
 
     def _patience(self, failures: Sequence[_FailingPod]) -> float:
         """The factor by which contention stretches the wait. A program that sends an error is not short of CPU."""
-        if all(failure.answer.get("status") for failure in failures):
+        if all(failure.answer and failure.answer.status for failure in failures):
             return 1.0
         return self.platform.patience()
 
@@ -159,13 +160,13 @@ class Reconnecting:
 
         Nothing is restarted in the user's cluster, where sim touches only the pods that its plan names.
         """
-        details = {failures[0].workload.id: self._described(failures) for failures in stuck}
+        events = {failures[0].workload.id: self._describe(failures, after_s) for failures in stuck}
         restartable = [failures for failures in stuck if may_restart(self.platform, failures[0].workload)]
         restarted = {failures[0].workload.id for failures in restartable}
         healed = self._restart(restartable, routes)
-        for program_id, detail in details.items():
-            outcome = outcome_of(program_id in healed) if program_id in restarted else Outcome.INDETERMINATE
-            recorder.record(ops.STUCK, str(program_id), outcome, after_s=round(after_s, 1), **detail)
+        for program_id, event in events.items():
+            outcome = outcome_of(program_id in healed) if program_id in restarted else event.outcome
+            recorder.record(replace(event, outcome=outcome))
             self.stuck.add(program_id)
 
     def _restart(self, stuck: Sequence[Sequence[_FailingPod]], routes: Sequence[Route]) -> set[ObjectId]:
@@ -175,17 +176,22 @@ class Reconnecting:
         still_stuck = self._await_recovery(self._failing_pods(ready, routes), routes)
         return {program.id for program in ready} - {failures[0].workload.id for failures in still_stuck}
 
-    def _described(self, failing: Sequence[_FailingPod]) -> Object:
-        workload, pod, absent = failing[0].workload, failing[0].pod, failing[0].absent
-        return {
-            "absence": asdict(absent.absence) if absent else None,
-            "pods": len(failing),
-            "wanted": self.platform.view.wanted(workload),
-            "ready": all(is_ready(failure.pod) for failure in failing),
-            "pod": name_of(pod),
-            "answer": failing[0].answer,
-            "log": self.platform.log(workload, name_of(pod), workload.containers[0].name),
-        }
+    def _describe(self, failing: Sequence[_FailingPod], after_s: float) -> Stuck:
+        """One program's failing pods, before a restart takes their logs away."""
+        first = failing[0]
+        workload = first.workload
+        return Stuck(
+            target=str(workload.id),
+            outcome=Outcome.INDETERMINATE,
+            after_s=round(after_s, 1),
+            absence=first.absent.absence if first.absent else None,
+            pods=len(failing),
+            wanted=self.platform.view.wanted(workload),
+            ready=all(is_ready(failure.pod) for failure in failing),
+            pod=name_of(first.pod),
+            answer=first.answer,
+            log=self.platform.log(workload, name_of(first.pod), workload.containers[0].name),
+        )
 
 
 def replace_pods(platform: Deployed, programs: Sequence[Workload], pods: Sequence[Object]) -> list[Workload]:

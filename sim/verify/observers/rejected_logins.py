@@ -20,7 +20,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.deployment.operators.absent import has_made_up_values
-from sim.verify.events import operations as ops
+from sim.verify.events.connections import LoginRejected
 from sim.verify.observers.server_data import recent_log, usage_of
 from sim.verify.observers.sessions import ClientPod, Links, ask_each, client_pods, pods_of
 
@@ -163,16 +163,17 @@ class RejectedLogins:
     def _record(self, recorder: Recorder, suspect: _Suspect, moments_s: Sequence[float]) -> None:
         program, pod = suspect.client.program, name_of(suspect.client.pod)
         recorder.record(
-            ops.LOGIN_REJECTED,
-            str(program.id),
-            Outcome.FAILED,
-            server=str(suspect.server.workload.id),
-            count=len(moments_s),
-            during_s=round(moments_s[-1] - moments_s[0], 1),
-            pod=pod,
-            has_session=suspect.has_session,
-            log=self.platform.log(program, pod, program.containers[0].name),
-            doubt=_doubt(self.platform, program, suspect.server),
+            LoginRejected(
+                target=str(program.id),
+                outcome=Outcome.FAILED,
+                server=str(suspect.server.workload.id),
+                count=len(moments_s),
+                during_s=round(moments_s[-1] - moments_s[0], 1),
+                pod=pod,
+                has_session=suspect.has_session,
+                log=self.platform.log(program, pod, program.containers[0].name),
+                doubt=_doubt(self.platform, program, suspect.server),
+            )
         )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from functools import partial
 
 from sim.backends.effects import Effect
@@ -12,7 +12,7 @@ from sim.history import Outcome
 from sim.manifests.discover.model import Server
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events import operations as ops
+from sim.verify.events.connections import ContentsRead
 from sim.verify.observers.server_data import contents_of
 from sim.verify.observers.sessions import ask_each, servers_to_ask
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
@@ -31,7 +31,7 @@ class ServerContents(TurnObserver):
 
     def record(self, recorder: Recorder, servers: Sequence[Server]) -> None:
         for server_id, contents in ask_each(servers, partial(contents_of, self.platform)).items():
-            recorder.record(ops.CONTENTS, str(server_id), Outcome.OK, contents=asdict(contents))
+            recorder.record(ContentsRead(target=str(server_id), outcome=Outcome.OK, contents=contents))
 
 
 def watch_contents(platform: Deployed, recorder: Recorder) -> ServerContents:

@@ -8,7 +8,7 @@ from sim.manifests.discover.model import Server
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.server_access import login_to
-from sim.verify.events import operations as ops
+from sim.verify.events.servers import Settings
 
 
 def record_settings(platform: Deployed, recorder: Recorder, server: Server) -> None:
@@ -18,8 +18,8 @@ def record_settings(platform: Deployed, recorder: Recorder, server: Server) -> N
     if store.ledger is None or (read := store.ledger.access.settings) is None:
         return
     try:
-        recorder.record(ops.SETTINGS, subject, Outcome.OK, settings=dict(read(login_to(platform, server))))
+        recorder.record(Settings(target=subject, outcome=Outcome.OK, settings=dict(read(login_to(platform, server)))))
     except SimError as error:
         configured = dict(store.tuning.configured(server.container)) if store.tuning else {}
         message = f"{error.what} {error.evidence}"
-        recorder.record(ops.SETTINGS, subject, Outcome.INDETERMINATE, settings=configured, message=message)
+        recorder.record(Settings(target=subject, outcome=Outcome.INDETERMINATE, settings=configured, message=message))

@@ -7,7 +7,6 @@ import secrets
 from collections.abc import Collection, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
-from typing import Any
 
 from sim.errors import SimError
 from sim.history import Outcome, only
@@ -20,6 +19,7 @@ from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
+from sim.verify.events.servers import WriteCounts, WrittenThrough
 from sim.verify.observers.ledgers import access_to, open_ledger
 
 _LEDGER = "service"
@@ -123,21 +123,23 @@ def _record_service(
 
     In the user's cluster the pods' roles have to do: an administrator's write to a replica would stay there.
     """
+    may_write = platform.cluster.capabilities.may_change_workloads
     recorder.record(
-        ops.WRITTEN_THROUGH,
-        str(written.service.id),
-        Outcome.OK,
-        server=str(server.workload.id),
-        clients=written.clients,
-        primaries=pods.primaries,
-        replicas=pods.replicas,
-        log=log,
-        **(_count_writes(platform, server, written) if platform.cluster.capabilities.may_change_workloads else {}),
+        WrittenThrough(
+            target=str(written.service.id),
+            outcome=Outcome.OK,
+            server=str(server.workload.id),
+            clients=tuple(written.clients),
+            primaries=tuple(pods.primaries),
+            replicas=tuple(pods.replicas),
+            log=log,
+            writes=_count_writes(platform, server, written) if may_write else None,
+        )
     )
 
 
-def _count_writes(platform: Deployed, server: Server, written: Written) -> dict[str, Any]:
-    """Writes through the Service, and counts the outcomes. ``astray``: acknowledged, but not by the primary."""
+def _count_writes(platform: Deployed, server: Server, written: Written) -> WriteCounts:
+    """Writes through the Service, and counts the outcomes."""
     results = _write_on_new_connections(platform, server, written)
     acknowledged = {result.id for result in results if result.outcome is Outcome.OK}
     astray: set[str] = set()
@@ -145,8 +147,13 @@ def _count_writes(platform: Deployed, server: Server, written: Written) -> dict[
         astray = acknowledged - store.inventory().keys()
         store.clear()
     refused = [result.message for result in results if result.outcome is Outcome.FAILED]
-    counts = {"sent": len(results), "acknowledged": len(acknowledged), "refused": len(refused), "astray": len(astray)}
-    return {**counts, "message": refused[0] if refused else ""}
+    return WriteCounts(
+        sent=len(results),
+        acknowledged=len(acknowledged),
+        refused=len(refused),
+        astray=len(astray),
+        message=refused[0] if refused else "",
+    )
 
 
 def _write_on_new_connections(platform: Deployed, server: Server, written: Written) -> list[OperationResult]:

@@ -18,7 +18,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import is_ending, is_running, run_of
-from sim.verify.events import operations as ops
+from sim.verify.events.connections import Reconnected
 from sim.verify.observers.connections import Connections
 from sim.verify.observers.duties import Absent, Duty, count_pods, is_active
 from sim.verify.observers.polling import find_pollers
@@ -123,7 +123,7 @@ class Workers(TurnObserver):
         for duty in duties:
             if duty.is_reconnected and not self._missing(duty):
                 server = str(duty.servers[0].workload.id)
-                turn.recorder.record(ops.RECONNECTED, str(duty.program.id), Outcome.OK, server=server)
+                turn.recorder.record(Reconnected(target=str(duty.program.id), outcome=Outcome.OK, server=server))
 
     def _has_exited(self, duty: Duty) -> bool:
         earlier = dict(run_of(link.client.pod) for link in duty.before)

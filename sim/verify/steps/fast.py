@@ -7,9 +7,8 @@ import random
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any
 
 from sim.actions.load.direct import DirectLoad
 from sim.actions.load.writing import Entries, writing
@@ -17,7 +16,7 @@ from sim.backends.kubernetes.drilled import Activity
 from sim.checks import operations as ledger_ops
 from sim.checks.statistics.histogram import Latencies
 from sim.errors import Refused, SimError
-from sim.history import History, Outcome, only
+from sim.history import History, Outcome
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.ledger_store import LedgerStore
 from sim.support.objectives import ANY, Objective, keys_for, objective_of
@@ -29,6 +28,8 @@ from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.start_record import restarts_of
 from sim.verify.drills.shapes import program_of
 from sim.verify.events import operations as ops
+from sim.verify.events.load import LoadFigures, Rate, ServerLoad
+from sim.verify.events.servers import Write
 from sim.verify.observers.attempts import load_until_decided
 from sim.verify.observers.http_load import load_service, steady_figures, target_of
 from sim.verify.observers.ledgers import first_write, open_ledger, why_not_written
@@ -95,7 +96,7 @@ class _Measured:
     server: Server
     objective: Objective | None
     restarts: int
-    burst: dict[str, Any]
+    burst: LoadFigures
 
 
 def _measure_servers(
@@ -113,11 +114,11 @@ def _measure_servers(
         subject = str(server.workload.id)
         settings = (rate_settings(server), objective)
         if server.workload.id not in running:
-            recorder.record(ops.RATE, subject, Outcome.FAILED, message="it does not run")
+            recorder.record(Rate(target=subject, outcome=Outcome.FAILED, message="it does not run"))
         elif obstacle := why_not_written(platform, server):
-            recorder.record(ops.RATE, subject, Outcome.INDETERMINATE, message=obstacle)
+            recorder.record(Rate(target=subject, outcome=Outcome.INDETERMINATE, message=obstacle))
         elif settings in first_with:
-            recorder.record(ops.RATE, subject, Outcome.OK, same_as=first_with[settings])
+            recorder.record(Rate(target=subject, outcome=Outcome.OK, same_as=first_with[settings]))
         elif measured := _burst(platform, recorder, server, objective):
             first_with[settings] = subject
             if objective and not objective.rate_per_s:
@@ -147,35 +148,35 @@ def _burst(platform: Deployed, recorder: Recorder, server: Server, objective: Ob
     platform.say(f"writing to {server.workload.name}")
     with closing(open_ledger(platform, server, _LEDGER, direct=True)) as store:
         if refusal := first_write(platform, store):
-            recorder.record(ops.RATE, subject, Outcome.FAILED, message=refusal)
+            recorder.record(Rate(target=subject, outcome=Outcome.FAILED, message=refusal))
             return None
     restarts = restarts_of(platform.view.pods(server.workload))
     burst = _measure_until_decided(platform, server, partial(_burst_figures, platform, recorder, server))
     return _Measured(server, objective, restarts, burst)
 
 
-def _measure_until_decided(platform: Deployed, server: Server, load: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+def _measure_until_decided(platform: Deployed, server: Server, load: Callable[[], LoadFigures]) -> LoadFigures:
     """Repeats the load while contention leaves it undecided, on an empty ledger: it writes the same entries."""
     return load_until_decided(platform, load, before_again=partial(_empty_ledgers, platform, [server]))
 
 
-def _burst_figures(platform: Deployed, recorder: Recorder, server: Server) -> dict[str, Any]:
+def _burst_figures(platform: Deployed, recorder: Recorder, server: Server) -> LoadFigures:
     aside = replace(recorder, history=History())
     entries = Entries(ledger_ops.WRITE, str(server.workload.id), _LEDGER, _UNBOUNDED_PER_S, _WRITERS)
     with writing(aside, entries, lambda: open_ledger(platform, server, _LEDGER, direct=True)) as progress:
         recorder.clock.sleep_s(_WARM_UP_S + _MEASUREMENT_DURATION_S)
     from_s = progress.began_s - recorder.origin_s + _WARM_UP_S
     # With those that were under way at the end: the slowest would otherwise be left out.
-    writes = [write for write in only(aside.history, ledger_ops.WRITE) if write.t_s >= from_s]
-    good = [write for write in writes if write.outcome is Outcome.OK]
-    return {
-        "connections": _WRITERS,
-        "duration_s": round(max([from_s + _MEASUREMENT_DURATION_S, *(write.t_s for write in writes)]) - from_s, 3),
-        "acknowledged": len(good),
-        "failed": len(writes) - len(good),
-        "p99_s": Latencies(write.detail["latency_s"] for write in good).quantile_s(0.99),
-        "message": next((write.detail["message"] for write in writes if "message" in write.detail), progress.failure),
-    }
+    writes = [write for write in Write.all_in(aside.history) if write.t_s >= from_s]
+    good = [write for write in writes if write.is_ok]
+    return LoadFigures(
+        connections=_WRITERS,
+        duration_s=round(max([from_s + _MEASUREMENT_DURATION_S, *(write.t_s for write in writes)]) - from_s, 3),
+        acknowledged=len(good),
+        failed=len(writes) - len(good),
+        p99_s=Latencies(write.latency_s for write in good).quantile_s(0.99),
+        message=next((write.message for write in writes if write.message), progress.failure),
+    )
 
 
 def _finish(platform: Deployed, recorder: Recorder, together: Sequence[_Measured]) -> None:
@@ -189,16 +190,14 @@ def _finish(platform: Deployed, recorder: Recorder, together: Sequence[_Measured
             steady = _measure_until_decided(
                 platform, server, partial(_steady, platform, server, measured.objective, workloads)
             )
-        recorder.record(
-            ops.RATE,
-            str(server.workload.id),
-            Outcome.OK,
+        load = ServerLoad(
             kind=server.kind,
             restarts=restarts_of(platform.view.pods(server.workload)) - measured.restarts,
-            fidelity=platform.fidelity(server.workload).value,
+            fidelity=platform.fidelity(server.workload),
             steady=steady,
-            **measured.burst,
+            **vars(measured.burst),
         )
+        recorder.record(Rate(target=str(server.workload.id), outcome=Outcome.OK, load=load))
 
     if any(measured.objective for measured in together):
         platform.say(f"writing at a steady rate to {listed(workload.name for workload in workloads)}")
@@ -218,7 +217,7 @@ def _empty_ledgers(platform: Deployed, servers: Sequence[Server]) -> None:
             store.clear()
 
 
-def _steady(platform: Deployed, server: Server, objective: Objective, loaded: Sequence[Workload]) -> dict[str, Any]:
+def _steady(platform: Deployed, server: Server, objective: Objective, loaded: Sequence[Workload]) -> LoadFigures:
     """The figures of writes at a steady rate.
 
     The loop is open: a write's time counts from when it was due, so a server that falls behind shows it.
@@ -234,10 +233,10 @@ def _steady(platform: Deployed, server: Server, objective: Objective, loaded: Se
         writers = [partial(_write, store) for store in stores]
         load = DirectLoad(writers, platform.recorder.clock, random.Random(0))  # noqa: S311
         figures = steady_figures(load, rate_per_s)
-    how = f"{rate_per_s:g} a second for {figures['duration_s']:.0f} s, on {_STEADY_WRITERS} connections"
+    how = f"{rate_per_s:g} a second for {figures.duration_s:.0f} s, on {_STEADY_WRITERS} connections"
     if len(loaded) > 1:
         how += f", beside {counted(len(loaded) - 1, 'other server')} under the same load"
-    return figures | {"how": how, "objective": asdict(objective)}
+    return replace(figures, how=how, objective=objective)
 
 
 def _write(store: LedgerStore, number: int) -> str:

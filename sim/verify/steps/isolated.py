@@ -25,6 +25,7 @@ from sim.verify.cluster.view import View, has_ended, is_ending, is_ready
 from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
+from sim.verify.events.isolation import NothingToProbe, Parts, Probe
 from sim.verify.observers.buckets import try_buckets
 from sim.verify.observers.canary import PROBE_TIMEOUT_S, REJECTED, canary_pods, probe_twice, try_canary
 from sim.verify.observers.host_names import try_host_names
@@ -54,7 +55,7 @@ def _probe_network(context: Verification, platform: Deployed, recorder: Recorder
     if not has_outsider:
         recorder.leave_out("connections from other namespaces", "sim's pods run in one of the platform's namespaces")
     platform.say("probing between the pods")
-    recorder.record(ops.PARTS, "", Outcome.OK, parts=parts_of(context))
+    recorder.record(Parts(target="", outcome=Outcome.OK, parts=parts_of(context)))
     stranger, canary = canary_pods(platform)
     pods = {str(workload.id): pod for workload in platform.workloads if (pod := probed_pod(platform.view, workload))}
     sources = _sources(platform, recorder, pods, scope)
@@ -64,7 +65,7 @@ def _probe_network(context: Verification, platform: Deployed, recorder: Recorder
     with probing as prober:
         closed_as = try_canary(platform, recorder, prober, stranger, canary)
         if scope and not scope.probes_connections:
-            recorder.record(ops.NOTHING_TO_PROBE, "", Outcome.OK)  # the earlier run's probes still hold
+            recorder.record(NothingToProbe(target="", outcome=Outcome.OK))  # the earlier run's probes still hold
         else:
             outsider = {ops.STRANGER: stranger} if has_outsider else {}
             _probe_all(platform, recorder, prober, _Ends(sources | outsider, pods), rejects=closed_as in REJECTED)
@@ -123,6 +124,15 @@ def probed_pod(view: View, workload: Workload) -> Object | None:
     return max(placed, key=is_ready, default=None)
 
 
+@dataclass(frozen=True, slots=True)
+class _Ruling:
+    """What the policies say of a connection. ``Probe`` explains the fields."""
+
+    allowed: bool
+    admitted_by: tuple[str, ...] = ()
+    denied: tuple[str, ...] = ()
+
+
 class _Policies:
     """What the API server's policies say of these pods."""
 
@@ -148,19 +158,15 @@ class _Policies:
     def allows(self, edge: Edge) -> bool:
         return self._together.decide(edge.source, edge.target, edge.protocol, edge.port).allowed
 
-    def said_of(self, edge: Edge) -> dict[str, object]:
-        """What the policies say of a connection, as details of its probe.
-
-        ``admitted_by``: every policy that lets it in. ``denied``: the directions in which it is not allowed.
-        """
+    def said_of(self, edge: Edge) -> _Ruling:
         ends = (edge.source, edge.target, edge.protocol, edge.port)
         decision = self._together.decide(*ends)
         if not decision.allowed:
             refusing = {"egress": decision.egress, "ingress": decision.ingress}
-            return {"allowed": False, "denied": [side for side, ruling in refusing.items() if not ruling.allowed]}
+            return _Ruling(allowed=False, denied=tuple(side for side, ruling in refusing.items() if not ruling.allowed))
         isolating = (name for name in decision.ingress.isolated_by if name in self._alone)
         admitting = [name for name in isolating if self._alone[name].decide(*ends).ingress.rule]
-        return {"allowed": True, "admitted_by": admitting}
+        return _Ruling(allowed=True, admitted_by=tuple(admitting))
 
 
 def _probe_all(platform: Deployed, recorder: Recorder, prober: PodProber, ends: _Ends, *, rejects: bool) -> None:
@@ -172,7 +178,7 @@ def _probe_all(platform: Deployed, recorder: Recorder, prober: PodProber, ends: 
     policies = _Policies(platform, list(pods.values()))
     edges = _edges(platform, ends.sources, pods)
     if not edges and _all_listeners_have_a_pod(platform, pods):
-        recorder.record(ops.NOTHING_TO_PROBE, "", Outcome.OK)
+        recorder.record(NothingToProbe(target="", outcome=Outcome.OK))
     answers = _answers(prober, list(edges), policies)
     from_inside = _answers_from_inside(prober, edges if rejects else (), ends)
     open_ports = _open_ports(answers) | _open_ports(from_inside)
@@ -182,8 +188,18 @@ def _probe_all(platform: Deployed, recorder: Recorder, prober: PodProber, ends: 
             if (edge.target, edge.port) not in open_ports:
                 continue  # nothing listens there, so nothing tells whose refusal it is
             reach = Reach.DROPPED
-        detail = {"source": source, "port": edge.port, "reach": reach.value, **policies.said_of(edge)}
-        recorder.record(ops.PROBE, target, outcome_of(reach is not Reach.PROBER_FAILED), actor="prober", **detail)
+        ruling = policies.said_of(edge)
+        probe = Probe(
+            target=target,
+            outcome=outcome_of(reach is not Reach.PROBER_FAILED),
+            source=source,
+            port=edge.port,
+            reach=reach,
+            allowed=ruling.allowed,
+            admitted_by=ruling.admitted_by,
+            denied=ruling.denied,
+        )
+        recorder.record(probe, actor="prober")
 
 
 def _edges(platform: Deployed, sources: Collection[str], pods: Mapping[str, Object]) -> dict[Edge, tuple[str, str]]:

@@ -8,7 +8,6 @@ from dataclasses import replace
 from functools import partial
 
 from sim.backends.kubernetes.drilled import Activity, Work
-from sim.backends.kubernetes.resources import Object
 from sim.history import Outcome, only
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import node_bound_volume
@@ -40,6 +39,7 @@ from sim.verify.drills.side_by_side import SideBySide
 from sim.verify.drills.survey import Survey
 from sim.verify.drills.table import chosen_drills, permissions_of
 from sim.verify.events import operations as ops
+from sim.verify.events.drills import DrillSubject
 from sim.verify.observers import safeguards
 from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.observers.availability import answering_port
@@ -195,25 +195,24 @@ def _record_plan(
             continue
         port = answering_port(platform, workload)
         platform.recorder.of(ops.SURVIVES).record(
-            ops.SUBJECT,
-            str(workload.id),
-            outcome_of(workload.id in running),
-            wanted=platform.view.wanted(workload),
-            no_drill=workload.id not in aimed_at,
-            fidelity=platform.fidelity(workload).value,
-            service=port[0].id.name if port else "",
-            real_server=bool(platform.servers_in(workload)),
-            mesh=platform.mesh(workload),
-            node_bound=node_bound_volume(platform.inventory, workload),
-            **_representation(workload, planned, represented),
+            DrillSubject(
+                target=str(workload.id),
+                outcome=outcome_of(workload.id in running),
+                wanted=platform.view.wanted(workload),
+                no_drill=workload.id not in aimed_at,
+                fidelity=platform.fidelity(workload),
+                service=port[0].id.name if port else "",
+                real_server=bool(platform.servers_in(workload)),
+                mesh=platform.mesh(workload),
+                node_bound=node_bound_volume(platform.inventory, workload),
+                same_as=str(represented.get(workload.id, "")),
+                own_drills=_drills_of(workload, planned) if workload.id in represented else (),
+            )
         )
 
 
-def _representation(workload: Workload, planned: Sequence[Planned], represented: Representatives) -> Object:
-    """The details that say who stands for this workload, and in which drills it is hit all the same."""
-    if workload.id not in represented:
-        return {}
-    own_drills = [
+def _drills_of(workload: Workload, planned: Sequence[Planned]) -> tuple[str, ...]:
+    """The names of the drills that hit this workload."""
+    return tuple(
         entry.drill.name for entry in planned if any(target.workload.id == workload.id for target in entry.targets)
-    ]
-    return {"same_as": str(represented[workload.id]), "own_drills": own_drills}
+    )

@@ -9,7 +9,7 @@ from sim.manifests.discover.dependencies import reachable
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.recorder import outcome_of
-from sim.verify.events import operations as ops
+from sim.verify.events.upgrade import ServiceGap
 from sim.verify.observers.clients import needs_of
 from sim.verify.upgrade import services
 from sim.verify.upgrade.transition import Transition
@@ -29,13 +29,14 @@ class Downtime:
                 continue
             needed = {need for workload in _serving(gap) for need in reachable(str(workload.id), graph)}
             self.transition.recorder.record(
-                ops.SERVICE_GAP,
-                str(gap.new.id),
-                outcome_of(gap.since_s is None),
-                without_endpoint_s=round(gap.longest_s, 2),
-                ports=[old_port.number for old_port, _ in gap.ports],
-                expected=self._why_expected(gap, needed),
-                contention=contention,
+                ServiceGap(
+                    target=str(gap.new.id),
+                    outcome=outcome_of(gap.since_s is None),
+                    without_endpoint_s=round(gap.longest_s, 2),
+                    ports=tuple(old_port.number for old_port, _ in gap.ports),
+                    expected=self._why_expected(gap, needed),
+                    contention=contention,
+                )
             )
 
     def _is_worth_recording(self, gap: services.Gap, ready: Collection[ObjectId]) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from functools import partial
 
 from sim.actions.load.writing import Entries, writing
@@ -28,6 +28,7 @@ from sim.verify.deployment.operators.adapting import adapt_to_operators
 from sim.verify.deployment.operators.preparation import install_operators
 from sim.verify.drills.upgrade import DRILL
 from sim.verify.events import operations as ops
+from sim.verify.events.upgrade import UpgradeBegan, Upgraded
 from sim.verify.observers.http_requests import Routes, find_routes, requesting
 from sim.verify.observers.journeys.observer import Journeys, tried_journeys
 from sim.verify.observers.turn_observer import Disturbance
@@ -152,7 +153,7 @@ class _UpgradeDrill:
         with journeys.during(turn), self._load(servers, routes) as gaps:
             journeys.before_fault(turn)
             began_s = clock.now_s()
-            self.transition.recorder.record(ops.UPGRADE_BEGAN, "", Outcome.OK)
+            self.transition.recorder.record(UpgradeBegan(target="", outcome=Outcome.OK))
             causes = self._apply(awaited)
             poll(lambda: all(gap.since_s is None for gap in gaps), clock, deadline_s=_ENDPOINTS_TIMEOUT_S)
         self.transition.read_secrets()
@@ -192,11 +193,14 @@ class _UpgradeDrill:
         existed = any(earlier.id == workload.id for earlier in transition.before.workloads)
         is_broken = existed and workload.id not in ran and not runs_again
         if is_broken and transition.update.changes(workload.id):
-            detail = {
-                "fidelity": transition.after.fidelity(workload).value,
-                "not_shown": "its old version was not running",
-            }
-            transition.recorder.record(ops.UPGRADED, str(workload.id), Outcome.INDETERMINATE, **detail)
+            transition.recorder.record(
+                Upgraded(
+                    target=str(workload.id),
+                    outcome=Outcome.INDETERMINATE,
+                    fidelity=transition.after.fidelity(workload),
+                    not_shown="its old version was not running",
+                )
+            )
         return not is_broken and str(workload.id) not in self.never_start
 
     def _apply(self, awaited: Sequence[Workload]) -> dict[ObjectId, Cause]:
@@ -226,12 +230,16 @@ class _UpgradeDrill:
             return
         if cause is not None and after.view.is_complete(workload) and cause.reason == "NoPod":
             cause = Cause("NotListening", "its pods are Ready, but it does not listen, or its rollout does not end")
-        detail: Object = after.described(workload, cause) if cause else {}
-        if cause and (missing := find_missing_key(after.cluster.api, workload, self.new.inventory)):
-            detail["missing"] = asdict(missing)
-        detail |= {"fidelity": after.fidelity(workload).value, "not_shown": self._why_not_shown(workload)}
         self.transition.recorder.record(
-            ops.UPGRADED, str(workload.id), outcome_of(cause is None), replaced=replaced, **detail
+            Upgraded(
+                target=str(workload.id),
+                outcome=outcome_of(cause is None),
+                replaced=replaced,
+                cause=after.describe_failure(workload, cause) if cause else None,
+                missing=find_missing_key(after.cluster.api, workload, self.new.inventory) if cause else None,
+                fidelity=after.fidelity(workload),
+                not_shown=self._why_not_shown(workload),
+            )
         )
 
     def _why_not_shown(self, workload: Workload) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 
 from sim.errors import RigError
 from sim.history import Outcome
@@ -14,7 +14,7 @@ from sim.servers.usage import Role
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
-from sim.verify.events.files import MountAfterUpgrade
+from sim.verify.events.files import FilesUpgraded, MountAfterUpgrade
 from sim.verify.observers.file_kinds import is_within
 from sim.verify.observers.file_snapshots import Snapshot, compare, successor_of, take_snapshots
 from sim.verify.observers.kept_files import journey_stores
@@ -54,7 +54,7 @@ def record_files(after: Deployed, recorder: Recorder, noted: Sequence[OldFiles],
             continue
         subject, new = str(old.successor.id), _snapshots(after, containers)
         if not (old.snapshots and new):
-            recorder.record(ops.UPGRADED_FILES, subject, Outcome.FAILED, message="they could not be listed")
+            recorder.record(FilesUpgraded(target=subject, outcome=Outcome.FAILED, message="they could not be listed"))
             continue
         stores = journey_stores(recorder.observations(ops.UPGRADE), old.successor)
         pairs = [(snapshot, _successor(snapshot, new)) for snapshot in old.snapshots]
@@ -62,9 +62,7 @@ def record_files(after: Deployed, recorder: Recorder, noted: Sequence[OldFiles],
         data = dict.fromkeys(
             files for pair in pairs for files in compare(*pair, stores) if files.mount_path in old.paths
         )
-        recorder.record(
-            ops.UPGRADED_FILES, subject, Outcome.OK, mounts=list(map(asdict, mounts)), data=list(map(asdict, data))
-        )
+        recorder.record(FilesUpgraded(target=subject, outcome=Outcome.OK, mounts=tuple(mounts), data=tuple(data)))
 
 
 def _of_first_pod(platform: Deployed, workload: Workload) -> list[AppContainer]:

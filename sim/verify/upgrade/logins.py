@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass, replace
-from typing import Any
 
 from sim.errors import Refused, SimError
 from sim.history import Outcome
@@ -18,6 +17,7 @@ from sim.verify.checks.accepted.accounts import client_accounts
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
+from sim.verify.events.upgrade import Login
 from sim.verify.observers.ledgers import open_ledger
 
 _LEDGER = "login"
@@ -98,19 +98,18 @@ def log_in(platform: Deployed, server: Server, account: Account, *, insists: boo
     return poll(attempt, clock, deadline_s=_SILENT_SERVER_TIMEOUT_S, satisfied=is_settled, poll_s=1.0)
 
 
+def untried_login(subject: ObjectId, phase: str, account_name: str) -> Login:
+    """The event of a login that has no answer yet."""
+    return Login(target=str(subject), outcome=Outcome.INDETERMINATE, phase=phase, account=account_name, message="")
+
+
 def try_accounts(
-    platform: Deployed,
-    recorder: Recorder,
-    server: Server,
-    tries: Collection[tuple[str, Account, Mapping[str, Any]]],
-    *,
-    subject: ObjectId,
-    phase: str,
+    platform: Deployed, recorder: Recorder, server: Server, tries: Collection[tuple[Account, Login]]
 ) -> None:
-    """Records each of ``tries`` under its name and with its details. Equal accounts share one login."""
+    """Logs in with each account, and records its event with the answer. Equal accounts share one login."""
     answers: dict[object, tuple[Outcome, str]] = {}
-    for name, account, detail in tries:
+    for account, login in tries:
         if account.texts not in answers:
-            answers[account.texts] = log_in(platform, server, account, insists=phase == ops.AFTER)
+            answers[account.texts] = log_in(platform, server, account, insists=login.phase == ops.AFTER)
         outcome, message = answers[account.texts]
-        recorder.record(ops.LOGIN, str(subject), outcome, phase=phase, account=name, message=message, **detail)
+        recorder.record(replace(login, outcome=outcome, message=message))

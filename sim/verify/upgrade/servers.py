@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
-from functools import partial
 from typing import TypeVar
 
 from sim.errors import SimError
@@ -21,9 +20,10 @@ from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
 from sim.verify.events.servers import Write
+from sim.verify.events.upgrade import DataRead, KeptData
 from sim.verify.observers.ledgers import try_ledger, why_not_written
 from sim.verify.upgrade import data
-from sim.verify.upgrade.logins import accounts_in_use, accounts_of, try_accounts
+from sim.verify.upgrade.logins import accounts_in_use, accounts_of, try_accounts, untried_login
 from sim.verify.upgrade.transition import Transition
 
 _MAX_PARALLEL_TASKS = 16
@@ -107,7 +107,7 @@ class UpgradedServers:
 
     def _record_not_read(self, succession: Succession, why: str) -> None:
         self.transition.recorder.record(
-            ops.DATA_READ, str(succession.new.workload.id), Outcome.INDETERMINATE, message=why
+            DataRead(target=str(succession.new.workload.id), outcome=Outcome.INDETERMINATE, message=why)
         )
 
     def check(self, servers: Sequence[Succession], ready: Collection[ObjectId]) -> None:
@@ -140,40 +140,41 @@ class UpgradedServers:
         tries = []
         for name, account in accounts_in_use(old_accounts, new_accounts, replaced):
             has_changed = name not in old_accounts or old_accounts[name].texts != account.texts
-            detail = {
-                "replaced": subject in replaced,
-                "in_use": account.client in replaced,
-                "is_stale": account.is_stale,
-                "is_new": account.client is None and has_changed,
-            }
-            tries.append((name, account, detail))
-        try_accounts(transition.after, transition.recorder, succession.new, tries, subject=subject, phase=ops.AFTER)
+            login = replace(
+                untried_login(subject, ops.AFTER, name),
+                replaced=subject in replaced,
+                in_use=account.client in replaced,
+                is_stale=account.is_stale,
+                is_new=account.client is None and has_changed,
+            )
+            tries.append((account, login))
+        try_accounts(transition.after, transition.recorder, succession.new, tries)
 
     def _read_back(self, succession: Succession) -> None:
         """Records which test writes the new version has."""
         transition = self.transition
         workload = succession.new.workload
-        record = partial(transition.recorder.record, ops.DATA_READ, str(workload.id))
         writes = Write.all_in(transition.recorder.observations(ops.UPGRADE))
         acknowledged = {write.id for write in writes if write.target == str(workload.id) and write.is_ok}
         try:
             whole = data.read_back(transition.after, succession, acknowledged)
         except SimError as error:
-            record(Outcome.FAILED, message=f"{error.what} {error.evidence}")
+            message = f"{error.what} {error.evidence}"
+            transition.recorder.record(DataRead(target=str(workload.id), outcome=Outcome.FAILED, message=message))
             return
-        record(
-            Outcome.OK,
-            whole=whole,
+        kept = KeptData(
+            whole=tuple(whole),
             moved=data_move(succession),
-            fidelity=transition.after.fidelity(workload).value,
+            fidelity=transition.after.fidelity(workload),
             recreated=workload.id in transition.update.recreated,
         )
+        transition.recorder.record(DataRead(target=str(workload.id), outcome=Outcome.OK, data=kept))
 
 
 def _try_all_accounts(platform: Deployed, recorder: Recorder, server: Server, *, subject: ObjectId, phase: str) -> None:
     accounts = accounts_of(server, platform.inventory)
-    tries = [(name, account, dict[str, object]()) for name, account in accounts.items()]
-    try_accounts(platform, recorder, server, tries, subject=subject, phase=phase)
+    tries = [(account, untried_login(subject, phase, name)) for name, account in accounts.items()]
+    try_accounts(platform, recorder, server, tries)
 
 
 def _run_in_parallel(work: Callable[[_T], object], items: Sequence[_T]) -> None:

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 
-from sim.backends.kubernetes.resources import Object, name_of
+from sim.backends.kubernetes.resources import name_of
 from sim.clock import Clock
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -16,8 +16,8 @@ from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
-from sim.verify.events import operations as ops
-from sim.verify.observers.http_requests import ask_pods, described
+from sim.verify.events.upgrade import Answers, FailingAnswer
+from sim.verify.observers.http_requests import answer_fields, ask_pods
 from sim.verify.observers.request_paths import Route
 
 _SAMPLE_INTERVAL_S = 0.1
@@ -116,10 +116,14 @@ def await_answers(new: Deployed, recorder: Recorder, routes: Sequence[Route], wo
     began_s = clock.now_s()
     failing = _await_recovery(new, clock, asked, kept)
     for workload in asked:
-        if detail := dict(failing.get(workload.id, {})):
-            detail["log"] = new.log(workload, detail["pod"], workload.containers[0].name)
-            detail |= {"after_s": round(clock.now_s() - began_s, 1), "contention": new.contention(began_s)}
-        recorder.record(ops.ANSWERS, str(workload.id), outcome_of(not detail), **detail)
+        if answer := failing.get(workload.id):
+            answer = replace(
+                answer,
+                log=new.log(workload, answer.pod, workload.containers[0].name),
+                after_s=round(clock.now_s() - began_s, 1),
+                contention=new.contention(began_s),
+            )
+        recorder.record(Answers(target=str(workload.id), outcome=outcome_of(answer is None), failing=answer))
 
 
 def _kept_routes(routes: Sequence[Route], new: Inventory) -> list[Route]:
@@ -136,7 +140,7 @@ def _kept_routes(routes: Sequence[Route], new: Inventory) -> list[Route]:
 
 def _await_recovery(
     new: Deployed, clock: Clock, workloads: Sequence[Workload], routes: Sequence[Route]
-) -> Mapping[ObjectId, Object]:
+) -> Mapping[ObjectId, FailingAnswer]:
     """Asks the failing workloads again until time is up. Returns a failed answer of each that still fails."""
     failing = _failed_answers(new, workloads, routes)
     if failing:
@@ -150,10 +154,12 @@ def _await_recovery(
     return failing
 
 
-def _failed_answers(new: Deployed, workloads: Sequence[Workload], routes: Sequence[Route]) -> Mapping[ObjectId, Object]:
+def _failed_answers(
+    new: Deployed, workloads: Sequence[Workload], routes: Sequence[Route]
+) -> Mapping[ObjectId, FailingAnswer]:
     pods = [(workload, pod) for workload in workloads for pod in new.view.ready_pods(workload)]
     return {
-        workload.id: described(route, answer) | {"pod": name_of(pod)}
+        workload.id: FailingAnswer(pod=name_of(pod), log="", after_s=0.0, **answer_fields(route, answer))
         for workload, pod, route, answer in ask_pods(new, pods, routes)
         if answer.failure or answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR
     }

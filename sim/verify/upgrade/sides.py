@@ -18,6 +18,7 @@ from sim.verify.checks.judge import Evidence, judge_step
 from sim.verify.checks.predicted.upgrade import upgrade_results
 from sim.verify.context import Verification
 from sim.verify.events import operations as ops
+from sim.verify.events.upgrade import UpgradeLeftOut
 from sim.verify.sources import Sources
 from sim.verify.steps.results import results_of
 from sim.verify.upgrade.release import as_released, generated_keys
@@ -168,5 +169,7 @@ def _from_outside(side: Verification, other: Verification) -> Objects:
 
 def _with_drill_left_out(evidence: Evidence, why: str) -> Evidence:
     at_s = max((observation.t_s for observation in evidence.observations), default=0.0)
-    left_out = Observation(at_s, ops.UPGRADE, "rig", ops.UPGRADE_LEFT_OUT, "", Outcome.OK, {"why": why})
+    event = UpgradeLeftOut(target="", outcome=Outcome.OK, why=why)
+    detail = event.to_detail(redact=lambda text: text)  # it has no free text
+    left_out = Observation(at_s, ops.UPGRADE, "rig", event.op, event.target, event.outcome, detail)
     return replace(evidence, observations=(*evidence.observations, left_out))

@@ -24,7 +24,7 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import CONTROLLERS, is_ending
 from sim.verify.deployment.applying import create_namespaces
 from sim.verify.deployment.start_record import closed_port
-from sim.verify.events import operations as ops
+from sim.verify.events import upgrade as events
 
 _INVALID = "422"
 _SERVER_SIDE_MANAGER = "sim-server-side"
@@ -137,20 +137,21 @@ class Update:
             )
         if self.tries_server_side_apply and old_object and not fields and not is_made_anew(wanted):
             self._try_server_side_apply(object_id, old_object, wanted)
-        record = partial(self.recorder.record, ops.UPDATE, str(object_id), immutable=fields)
+        answered = partial(events.Update, target=str(object_id), immutable=tuple(fields))
         try:
             if old_object is not None and is_made_anew(wanted) and object_id.kind not in HOLD_DATA:
                 self._delete(object_id, old_object, wait=True)
             self._applied[object_id] = self._patch(object_id, old_object, wanted) or self._create(wanted)
         except Refused as error:
-            record(Outcome.FAILED, code=error.code, message=_QUOTED_VALUE.sub("Invalid value", error.evidence))
+            message = _QUOTED_VALUE.sub("Invalid value", error.evidence)
+            self.recorder.record(answered(outcome=Outcome.FAILED, code=error.code, message=message))
             if old_object is not None and error.code == _INVALID and self._recreate(object_id, old_object, wanted):
                 self.recreated.add(object_id)
             else:
                 self.stuck.add(object_id)
         else:
             as_written = fields == immutable_changes(object_id.kind, old_object, wanted) if old_object else False
-            record(Outcome.OK, as_written=as_written)
+            self.recorder.record(answered(outcome=Outcome.OK, as_written=as_written))
 
     def _try_server_side_apply(self, object_id: ObjectId, old_object: Object, wanted: Object) -> None:
         """Records whether the API server would accept the change from a tool such as Flux. The spec stays as it is.
@@ -165,13 +166,15 @@ class Update:
             self.new.cluster.api.patch(*self._address(object_id, wanted), {"metadata": {"managedFields": only_manager}})
         except Refused:
             return
-        record = partial(self.recorder.record, ops.SERVER_SIDE_UPDATE, str(object_id))
         try:
             applier.apply(wanted, dry_run=True)
         except Refused as error:
-            record(Outcome.FAILED, message=_QUOTED_VALUE.sub("Invalid value", error.evidence))
+            message = _QUOTED_VALUE.sub("Invalid value", error.evidence)
+            self.recorder.record(
+                events.ServerSideUpdate(target=str(object_id), outcome=Outcome.FAILED, message=message)
+            )
         else:
-            record(Outcome.OK)
+            self.recorder.record(events.ServerSideUpdate(target=str(object_id), outcome=Outcome.OK))
 
     def _patch(self, object_id: ObjectId, old_object: Object | None, wanted: Object) -> Object | None:
         """Patches the object, and returns it. None if the cluster has no such object."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Workload
@@ -15,16 +16,25 @@ _NOT_FOUND = re.compile(
 )
 
 
-def made_by_operators(inventory: Inventory, workload: Workload, message: str) -> dict[str, object]:
+@dataclass(frozen=True, slots=True)
+class MadeByOperators:
+    """What a workload lacks without its operators. ``Start`` explains the fields."""
+
+    operators_object: str = ""
+    operators_hosts: tuple[str, ...] = ()
+    has_made_up_values: bool = False
+
+
+def made_by_operators(inventory: Inventory, workload: Workload, message: str) -> MadeByOperators:
     """For a workload that did not start: the missing object that Kubernetes' ``message`` names, and its variables."""
     pods = Pods(inventory.objects, inventory.workloads, inventory.beyond)
     missing = (name for name in _NOT_FOUND.findall(message) if pods.named_by_operator(workload.namespace, name))
     hosts = (host for host in inventory.hosts if host.workload.id == workload.id and is_operators_host(pods, host))
-    return {
-        "operators_object": next(missing, ""),
-        "operators_hosts": [host.variable for host in hosts],
-        "has_made_up_values": has_made_up_values(inventory, workload),
-    }
+    return MadeByOperators(
+        operators_object=next(missing, ""),
+        operators_hosts=tuple(host.variable for host in hosts),
+        has_made_up_values=has_made_up_values(inventory, workload),
+    )
 
 
 def has_made_up_values(inventory: Inventory, workload: Workload) -> bool:

@@ -21,7 +21,7 @@ from sim.verify.cluster.not_ready import Cause, cause_of
 from sim.verify.context import Verification
 from sim.verify.deployment.image_supply import obtain_late
 from sim.verify.deployment.operators.owned import Owned, owned_among
-from sim.verify.events import operations as ops
+from sim.verify.events.start import NotOperated
 
 _POLL_S = 0.5
 _SETTLING_PERIOD_S = 3.0
@@ -169,15 +169,16 @@ class Operands:
         pods = Workload(resource, len(owned.all_pods), {}, (), {}, ())
         of_pod = f"{cause.reason}: {cause.message}" if cause.pod else ""
         platform.recorder.record(
-            ops.NOT_OPERATED,
-            str(resource),
-            Outcome.FAILED,
-            message=of_pod if owned.all_pods else "no pod has it or one of its controllers as an owner",
-            evidence=owned.status,
-            log=platform.log(pods, cause.pod, cause.container, previous=cause.previous),
+            NotOperated(
+                target=str(resource),
+                outcome=Outcome.FAILED,
+                message=of_pod if owned.all_pods else "no pod has it or one of its controllers as an owner",
+                evidence=owned.status,
+                log=platform.log(pods, cause.pod, cause.container, previous=cause.previous),
+            )
         )
 
 
 def record_not_operated(platform: Deployed, resource: ObjectId, why: str) -> None:
     """For a resource whose operator, or an image of whose pods, is not available."""
-    platform.recorder.record(ops.NOT_OPERATED, str(resource), Outcome.INDETERMINATE, message=why)
+    platform.recorder.record(NotOperated(target=str(resource), outcome=Outcome.INDETERMINATE, message=why))

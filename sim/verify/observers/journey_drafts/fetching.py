@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import closing, suppress
-from dataclasses import asdict, replace
+from dataclasses import replace
 from functools import cache
 from typing import Any
 
@@ -14,9 +14,8 @@ from sim.history import Outcome
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events import operations as ops
 from sim.verify.events.clients import RouteTried
-from sim.verify.events.journey_drafts import Draft, DraftRequest
+from sim.verify.events.journey_drafts import Draft, DraftRequest, JourneyDrafted
 from sim.verify.observers.http_requests import reachable_routes
 from sim.verify.observers.journey_drafts.site import Site
 from sim.verify.observers.request_paths import Route
@@ -91,7 +90,9 @@ def _record(recorder: Recorder, route: Route, draft: Draft) -> None:
     if route.host != _service_host(route):
         draft = _with_host(draft, route.host)
     redactor = Redactor.of(recorder.inventories, recorder.secrets)
-    recorder.record(ops.JOURNEY_DRAFT, str(route.service.id), Outcome.OK, draft=_redact(asdict(draft), redactor.text))
+    recorder.record(
+        JourneyDrafted(target=str(route.service.id), outcome=Outcome.OK, draft=_redact(draft, redactor.text))
+    )
 
 
 def _with_host(draft: Draft, host: str) -> Draft:
@@ -106,8 +107,10 @@ def _with_host(draft: Draft, host: str) -> Draft:
 
 def _redact(value: Any, redact: Callable[[str], str]) -> Any:
     """A document's example, or a link, may hold one of the manifests' secrets."""
+    if isinstance(value, Draft | DraftRequest):
+        return replace(value, **{name: _redact(inner, redact) for name, inner in vars(value).items()})
     if isinstance(value, dict):
         return {_redact(key, redact): _redact(inner, redact) for key, inner in value.items()}
     if isinstance(value, list | tuple):
-        return [_redact(inner, redact) for inner in value]
+        return tuple(_redact(inner, redact) for inner in value)
     return redact(value.encode(errors="replace").decode()) if isinstance(value, str) else value

@@ -8,9 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Any, TypeVar
-
-import msgspec
+from typing import TypeVar
 
 from sim.backends.kubernetes.probing.http_sender import HttpSender
 from sim.backends.kubernetes.shared.consent import Consent
@@ -22,8 +20,7 @@ from sim.support.wording import listed
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events import operations as ops
-from sim.verify.events.journeys import Idleness, journey_target
+from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried, journey_target
 from sim.verify.observers.journeys.backlog import BacklogBuilder
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import secrets_of, values_from_secrets
@@ -106,15 +103,18 @@ class Journeys(TurnObserver):
 
     def _try(self, recorder: Recorder, journey: Journey) -> _Running | None:
         platform = self.platform
-        record = partial(recorder.record, ops.JOURNEY, journey_target(journey.name), request=str(journey.write))
+        failed = JourneyTried(target=journey_target(journey.name), outcome=Outcome.FAILED, request=str(journey.write))
         try:
             path = path_of(journey, platform.inventory)
         except BadInput as error:
-            record(Outcome.FAILED, message=error.what, evidence=error.evidence, fix="Correct its URL in sim.toml.")
+            fix = "Correct its URL in sim.toml."
+            recorder.record(replace(failed, message=error.what, evidence=error.evidence, fix=fix))
             return None
-        record = partial(record, **_described(path))
+        failed = _with_path(failed, path)
+        undecided = replace(failed, outcome=Outcome.INDETERMINATE)
         if left_out := self._why_left_out(path):
-            record(Outcome.INDETERMINATE, message=left_out.why, fix=left_out.fix, evidence="\n".join(left_out.evidence))
+            evidence = "\n".join(left_out.evidence)
+            recorder.record(replace(undecided, message=left_out.why, evidence=evidence, fix=left_out.fix))
             return None
         sender = self.resources.enter_context(closing(HttpSender(platform.relay)))
         site = ClusterSite(platform, path, sender, self._interrupted)
@@ -127,11 +127,13 @@ class Journeys(TurnObserver):
             platform.cluster.raise_if_stopped()
             if stand_ins := self._stand_ins_among(path.workloads):
                 message = f"{error.what}, and a stand-in runs for {stand_ins}"
-                record(Outcome.INDETERMINATE, message=message, evidence=error.evidence, fix=_FOR_A_STAND_IN)
+                recorder.record(replace(undecided, message=message, evidence=error.evidence, fix=_FOR_A_STAND_IN))
             else:
-                record(Outcome.FAILED, message=error.what, evidence=error.evidence, fix=error.next_step)
+                recorder.record(replace(failed, message=error.what, evidence=error.evidence, fix=error.next_step))
             return None
-        record(Outcome.OK, **msgspec.to_builtins({"queues": baseline.queues, "stores": baseline.stores}))
+        recorder.record(
+            replace(failed, outcome=Outcome.OK, queues=tuple(baseline.queues), stores=tuple(baseline.stores))
+        )
         writer.rate_per_s = baseline.rate_per_s
         settler = Settler(writer, baseline)
         settler.accept_first_writes()
@@ -212,23 +214,32 @@ class Journeys(TurnObserver):
         settler, baseline = running.settler, running.settler.baseline
         hit = sorted(str(workload.id) for workload in turn.targets)
         target = journey_target(running.path.journey.name)
-        record = partial(turn.recorder.record, ops.JOURNEY_COUNT, target, hit=hit, when=turn.facts.when)
+        count = JourneyCounted(target=target, outcome=Outcome.INDETERMINATE, hit=tuple(hit), when=turn.facts.when)
         if unrecovered := running.path.workloads.intersection(down):
             settler.forget()
-            record(
-                Outcome.INDETERMINATE, message=f"{listed(workload.name for workload in unrecovered)} did not recover"
-            )
+            message = f"{listed(workload.name for workload in unrecovered)} did not recover"
+            turn.recorder.record(replace(count, message=message))
             return
         try:
-            record = partial(record, refusal=running.resumption.why_refused(turn))
+            count = replace(count, refusal=running.resumption.why_refused(turn))
             settled = settler.count(turn.recorder)
         except SimError as error:
             self.platform.cluster.raise_if_stopped()
             settler.forget()
-            record(Outcome.FAILED, message="; ".join(filter(None, (error.what, error.next_step))))
+            message = "; ".join(filter(None, (error.what, error.next_step)))
+            turn.recorder.record(replace(count, outcome=Outcome.FAILED, message=message))
             return
-        record(
-            Outcome.OK, idleness=running.idleness, message=running.backlog_count_failure, **msgspec.to_builtins(settled)
+        turn.recorder.record(
+            replace(
+                count,
+                outcome=Outcome.OK,
+                tallies=tuple(settled.tallies),
+                unfinished=tuple(settled.unfinished),
+                is_flowing=settled.is_flowing,
+                waited_s=settled.waited_s,
+                idleness=running.idleness,
+                message=running.backlog_count_failure,
+            )
         )
         if settled.waited_s > baseline.latency_s + _SLOW_DRAIN_S and not settler.given_up:
             running.writer.rate_per_s = max(running.writer.rate_per_s / 2, baseline.rate_per_s / 4)
@@ -253,13 +264,14 @@ def tried_journeys(
         yield observer
 
 
-def _described(path: JourneyPath) -> dict[str, Any]:
-    return {
-        "entries": sorted(map(str, path.entries)),
-        "workers": sorted(map(str, path.workers)),
-        "path": sorted(map(str, path.workloads)),
-        "allows_repeats": path.journey.allows_repeats,
-    }
+def _with_path(tried: JourneyTried, path: JourneyPath) -> JourneyTried:
+    return replace(
+        tried,
+        entries=tuple(sorted(map(str, path.entries))),
+        workers=tuple(sorted(map(str, path.workers))),
+        path=tuple(sorted(map(str, path.workloads))),
+        allows_repeats=path.journey.allows_repeats,
+    )
 
 
 def _caches(platform: Deployed) -> set[str]:

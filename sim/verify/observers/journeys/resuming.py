@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 
 from sim.backends.kubernetes.resources import name_of
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
-from sim.verify.events.clients import RefusedWrite
+from sim.verify.events.clients import RefusedWrite, Stuck
 from sim.verify.observers.clients import needs_of
 from sim.verify.observers.journeys.site import ClusterSite
 from sim.verify.observers.journeys.writer import Writer
@@ -69,16 +69,17 @@ class Resumption:
         if not self.writer.write_until_acknowledged(recorder, _AFTER_RESTART_TIMEOUT_S):
             return False
         recorder.record(
-            ops.STUCK,
-            str(program.id),
-            Outcome.OK,
-            after_s=round(after_s, 1),
-            pods=len(pods),
-            wanted=platform.view.wanted(program),
-            ready=True,
-            pod=name_of(pods[0]),
-            answer={},
-            refused_write=asdict(refusal),
-            log=log,
+            Stuck(
+                target=str(program.id),
+                outcome=Outcome.OK,
+                after_s=round(after_s, 1),
+                pods=len(pods),
+                wanted=platform.view.wanted(program),
+                ready=True,
+                pod=name_of(pods[0]),
+                answer=None,
+                refused_write=refusal,
+                log=log,
+            )
         )
         return True

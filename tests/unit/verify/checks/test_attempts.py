@@ -8,18 +8,20 @@ from functools import partial
 
 import pytest
 
-from sim.history import ATTEMPT_MARK, Observation, only
+from sim.history import ATTEMPT_MARK, Observation, Outcome, only
 from sim.result import Result
 from sim.support.contention import Contention, Period
+from sim.support.objectives import Objective
 from sim.verdict import Status
 from sim.verify.checks.fast import judge_fast
 from sim.verify.checks.survives.attempts import judge_all_attempts, last_attempts
 from sim.verify.checks.survives.dropped_requests import judge_dropped
 from sim.verify.events import operations as ops
+from sim.verify.events.load import HttpLoad, LoadFigures
 from sim.verify.observers.attempts import DrillAttempts, load_until_decided
 from tests.unit.samples.contention import BUSY_WORDS
 from tests.unit.samples.verify_cluster_sample import Sample
-from tests.unit.samples.verify_live_sample import seen
+from tests.unit.samples.verify_live_sample import seen, subject
 from tests.unit.verify.checks.test_clients import SERVICE, SHOP, WEB, pod, request, turn
 
 _QUIET, _BUSY = 0.0, 0.5
@@ -139,13 +141,14 @@ def test_an_attempt_that_is_interrupted_decides_nothing() -> None:
 def test_a_load_test_is_repeated_until_an_attempt_decides(attempts: list[tuple[float, float]], status: Status) -> None:
     platform, left, emptied = _Rollouts([]).platform, list(attempts), []
 
-    def load() -> dict:
+    def load() -> LoadFigures:
         p99_s, platform.meter.share = left.pop(0)
-        figures = {"duration_s": 10, "acknowledged": 900, "failed": 0, "p99_s": p99_s, "message": "", "how": "load"}
-        return figures | {"objective": {"p99_ms": 50, "rate_per_s": 90, "error_share": 0.01}}
+        objective = Objective(p99_ms=50, rate_per_s=90)
+        return LoadFigures(duration_s=10, acknowledged=900, failed=0, p99_s=p99_s, message="", objective=objective)
 
     figures = load_until_decided(platform, load, before_again=lambda: emptied.append(True))
-    (result,) = judge_fast([seen(ops.HTTP_LOAD, SERVICE, **figures)], SHOP)
+    platform.recorder.record(HttpLoad(target=subject(SERVICE), outcome=Outcome.OK, load=figures))
+    (result,) = judge_fast(list(platform.recorder.history), SHOP)
     assert (result.status, left) == (status, [])
     assert sum(line.startswith("attempt ") for line in result.evidence) == len(emptied) == len(attempts) - 1
 

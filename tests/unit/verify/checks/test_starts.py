@@ -17,6 +17,7 @@ from sim.verify.cluster.not_ready import cause_of
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.events import operations as ops
+from sim.verify.events.start import NotOperated
 from sim.verify.report.causes_text import CausesText
 from tests.unit.samples.verify_live_sample import (
     Object,
@@ -199,5 +200,5 @@ def test_a_volume_is_a_cause_only_while_the_pod_still_waits_and_no_other_ends() 
 
 def test_a_secret_in_a_log_never_reaches_the_history() -> None:
     recorder = Recorder(History(), SystemClock(), 0.0, {"hunter22"})
-    recorder.record(ops.START, "web", Outcome.FAILED, log="password hunter22 refused")
+    recorder.record(NotOperated(target="web", outcome=Outcome.FAILED, message="", log="password hunter22 refused"))
     assert [each.detail["log"] for each in recorder.history] == ["password [redacted] refused"]

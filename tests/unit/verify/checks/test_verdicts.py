@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import asdict, replace
 from typing import Any
 
 import pytest
@@ -239,7 +239,7 @@ def test_what_an_operator_would_create_is_not_missed(prefix: str, outcome: str) 
     inventory, message = inventory_of(web, _OPERATED), f'secret "{prefix}-app" not found'
     by_operator = is_operators_host(Pods(inventory.objects, inventory.workloads), inventory.hosts[0])
     tried = host_name(web, "name not found", "", by_operator=by_operator)
-    absent: Object = made_by_operators(inventory, inventory.workloads[0], message)
+    absent = asdict(made_by_operators(inventory, inventory.workloads[0], message))
     stuck = start(web, ok=False, reason="CreateContainerConfigError", message=message, **absent)
     assert said(judge_needs([CANARY, tried], inventory), "host-unreachable") == [outcome]
     assert said(judge_starts([stuck], inventory), "does-not-start") == [outcome]

@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 
 from sim.backends.kubernetes.resources import JOBS, PODS, Resource
-from sim.history import Outcome
 from sim.verify.checks.survives.cold_start import judge_cold_start
 from sim.verify.drills import cold_start
 from sim.verify.drills.drill import Attempt
@@ -17,7 +16,7 @@ from sim.verify.drills.survey import Survey
 from sim.verify.events import operations as ops
 from sim.verify.observers.clients import needs_of
 from tests.unit.samples.verify_cluster_sample import Sample, pod_of
-from tests.unit.samples.verify_live_sample import Object, deployment, env, known, outcomes, service, subject
+from tests.unit.samples.verify_live_sample import Object, deployment, env, known, outcomes, seen, service
 
 _PVC = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
 DB = deployment("db", "mysql:8.0", pod=_PVC, volumeMounts=[{"name": "data", "mountPath": "/var/lib/mysql"}])
@@ -54,7 +53,7 @@ def test_programs_and_jobs_start_before_their_server_and_a_failed_job_gets_a_con
     sample = Scaling(shared=False, waits=waits)
     platform = sample.run(DB, WEB, JOB, service("db", 3306))
     platform.applied = {known(JOB): JOB}
-    platform.recorder.of(ops.STARTS).record(ops.START, subject(JOB), Outcome.OK)
+    platform.recorder.history.append(seen(ops.START, JOB, part=ops.STARTS))
     survey = Survey(platform.view, platform.inventory, platform.real_servers(), (), None, needs_of(platform))
     (planned,) = plan([cold_start.DRILL], survey, platform.running())
     attempt = Attempt(platform, platform.recorder.of("cold start"), planned.targets, lambda: None)

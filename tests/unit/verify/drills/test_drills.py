@@ -262,7 +262,7 @@ def test_a_pod_is_quoted_only_if_its_secrets_can_be_redacted(workload: Object, r
     crashed = [{"name": "main", "ready": False, "restartCount": 1, "state": ended}]
     sample.put(PODS, pod_of(workload, 0, conditions=[], containerStatuses=crashed))
     (web,) = platform.workloads
-    described = str(platform.described(web, platform.cause(web)))
+    described = str(platform.describe_failure(web, platform.cause(web)))
     assert (described.count("hunter22"), WITHHELD in described) == (2 * is_quoted, not is_quoted)
 
 

@@ -19,6 +19,7 @@ from sim.verify.deployment.placement import fits_on_any_node
 from sim.verify.drills.groups import Grouping, group_name
 from sim.verify.drills.restart_limit import RestartLimit
 from sim.verify.drills.side_by_side import SideBySide
+from sim.verify.events.clients import WorksAgain
 from sim.verify.report.time_spent import Phase
 from tests.unit.samples.verify_cluster_sample import Sample, Time, pod_of
 from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, known, service
@@ -155,7 +156,7 @@ def test_groups_run_at_the_same_time_and_each_sees_and_marks_its_own():
     def drill(group, _after_turn):
         both.wait()
         for workload in group.workloads:
-            group.recorder.record("seen", workload.name, Outcome.OK)
+            group.recorder.record(WorksAgain(target=workload.name, outcome=Outcome.OK))
 
     history = _run_side_by_side(drill).recorder.history
     assert {seen.target: seen.detail["drill_group"] for seen in history} == {"blog": 1, "web": 2, "neighbour": 2}

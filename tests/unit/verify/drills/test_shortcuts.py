@@ -18,8 +18,8 @@ from sim.verify.drills.drill import Attempt, Target
 from sim.verify.drills.holding import hold
 from sim.verify.drills.loads import Loads
 from sim.verify.drills.restarts import prompting_kubelets
-from sim.verify.events import operations as ops
-from sim.verify.events.drills import Held
+from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.drills import Held, TurnEnd
 from tests.unit.samples.verify_cluster_sample import Sample, pod_of
 from tests.unit.samples.verify_live_sample import deployment
 
@@ -50,7 +50,9 @@ def _hold(page_after, *, takes_shortcuts=True):
     targets = [Target(store, (), clients=(web,))]
     attempt = Attempt(platform, platform.recorder, targets, lambda: None, takes_shortcuts=takes_shortcuts)
     hold(attempt, lambda _: nullcontext("it hung"))
-    platform.recorder.record(ops.TURN, "", Outcome.OK, began_s=0, fault_s=1, hit=[str(store.id)], facts={"when": ""})
+    platform.recorder.record(
+        TurnEnd(target="", outcome=Outcome.OK, began_s=0, fault_s=1, hit=(str(store.id),), facts=DrillFacts(""))
+    )
     return platform
 
 

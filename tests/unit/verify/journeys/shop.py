@@ -5,11 +5,10 @@ from __future__ import annotations
 import json
 from collections import Counter
 from contextlib import nullcontext
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
-
-import msgspec
 
 from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.errors import SimError
@@ -20,7 +19,7 @@ from sim.support.journey_parsing import parse_journeys
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
-from sim.verify.events.journeys import DataPlace
+from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyTried
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.journeys.settling import Settler
@@ -130,15 +129,17 @@ class Drilled:
         self.settler = Settler(self.writer, self.baseline)
         self.settler.accept_first_writes()
         self.recorder.record(
-            ops.JOURNEY,
-            "Journey order",
-            Outcome.OK,
-            request=str(journey.write),
-            entries=[WEB],
-            workers=list(workers),
-            path=[STORE, WEB, *workers],
-            allows_repeats=journey.allows_repeats,
-            **msgspec.to_builtins({"queues": self.baseline.queues, "stores": self.baseline.stores}),
+            JourneyTried(
+                target="Journey order",
+                outcome=Outcome.OK,
+                request=str(journey.write),
+                entries=(WEB,),
+                workers=workers,
+                path=(STORE, WEB, *workers),
+                allows_repeats=journey.allows_repeats,
+                queues=self.baseline.queues,
+                stores=self.baseline.stores,
+            )
         )
 
     def drill(
@@ -154,14 +155,15 @@ class Drilled:
             self.writer.write(recorder)
             shop.sleep_s(1 / self.baseline.rate_per_s)
         refusal = "" if self.writer.write_until_acknowledged(recorder, 60.0) else self.writer.session.last_failure
+        counted = partial(
+            JourneyCounted, target="Journey order", hit=hit, when="its pod was deleted", idleness=idleness
+        )
         try:
-            outcome, detail = Outcome.OK, msgspec.to_builtins(self.settler.count(recorder))
-            detail |= {"refusal": refusal, "message": message}
+            settled = asdict(self.settler.count(recorder))
+            recorder.record(counted(outcome=Outcome.OK, refusal=refusal, message=message, **settled))
         except SimError as error:
             self.settler.forget()
-            outcome, detail = Outcome.FAILED, {"message": error.what}
-        detail["idleness"] = idleness
-        recorder.record(ops.JOURNEY_COUNT, "Journey order", outcome, hit=hit, when="its pod was deleted", **detail)
+            recorder.record(counted(outcome=Outcome.FAILED, message=error.what))
 
     def results(self) -> list[Result]:
         return list(judge_journeys(list(self.recorder.history), INVENTORY))

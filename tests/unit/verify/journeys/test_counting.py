@@ -9,6 +9,8 @@ from sim.facts import Problem
 from sim.history import Observation, Outcome
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.events import operations as ops
+from sim.verify.events.drills import JobState
+from sim.verify.events.journeys import JourneyCounted
 from tests.unit.verify.journeys.shop import INVENTORY, JOBS, ORDERS, READ, STORE, WEB, WORKER, Drilled, Shop
 
 _WAYS = pytest.mark.parametrize("settings", [{"read": READ}, {}], ids=["by its read", "where they come to rest"])
@@ -164,7 +166,7 @@ def test_a_journey_without_its_login_says_what_came_back():
 def test_a_loss_after_sim_has_run_the_jobs_again_is_not_checked():
     drilled = Drilled(Shop())
     job = {"run": "early", "state": "", "backoff_limit": 0, "in_place": False, "helm_hook": False}
-    drilled.recorder.of("cold start").record(ops.JOB, "Job shop/migrate", Outcome.OK, **job)
+    drilled.recorder.of("cold start").record(JobState(target="Job shop/migrate", outcome=Outcome.OK, **job))
     drilled.drill("cold start", [STORE, WEB], lambda shop: shop.orders.clear())
     assert [(result.status, result.beyond_fidelity) for result in drilled.results()] == [("UNKNOWN", True)]
 
@@ -173,7 +175,9 @@ def test_no_evidence_is_no_pass():
     assert list(judge_journeys([], INVENTORY)) == []
     drilled = Drilled(Shop())
     assert drilled.not_passed() == [("journey-not-tested", "web", "UNKNOWN")]
-    drilled.recorder.of("rollout").record(ops.JOURNEY_COUNT, "Journey order", Outcome.OK, hit=[WEB], when="")
+    drilled.recorder.of("rollout").record(
+        JourneyCounted(target="Journey order", outcome=Outcome.OK, hit=(WEB,), when="")
+    )
     assert [(result.status, result.beyond_fidelity) for result in drilled.results()] == [("UNKNOWN", False)]
 
 

@@ -19,7 +19,7 @@ from sim.verify.events import operations as ops
 from sim.verify.options import LiveOptions
 from sim.verify.steps.survives import notes_on_shapes, still_running
 from tests.unit.samples.verify_cluster_sample import Sample, pod_of
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, subject
+from tests.unit.samples.verify_live_sample import deployment, inventory_of, seen
 
 WEB = deployment("web")
 
@@ -43,7 +43,7 @@ def _runner(platform, running, clients):
 def test_a_workload_that_has_started_gets_time_to_be_ready_again(start, returns, running, waits):
     sample = Sample(shared=False)
     platform = sample.run(WEB)
-    platform.recorder.of(ops.STARTS).record(ops.START, subject(WEB), start)
+    platform.recorder.history.append(seen(ops.START, WEB, ok=start is Outcome.OK, part=ops.STARTS))
     sample.put(PODS, pod_of(WEB, 0, conditions=[{"type": "Ready", "status": "False"}]))
     if returns:
         sample.time.then = lambda: sample.put(PODS, pod_of(WEB, 0))
