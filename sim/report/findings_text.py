@@ -15,7 +15,7 @@ from sim.support.wording import some
 
 _COLOURS = {
     **dict.fromkeys(("fail", "critical", "error"), "red"),
-    **dict.fromkeys(("warning", "unknown"), "yellow"),
+    **dict.fromkeys(("warning", "unknown", "untested"), "yellow"),
     **dict.fromkeys(("pass", "better"), "green"),
     **dict.fromkeys(("beyond", "accepted", "note"), "cyan"),
 }

@@ -15,7 +15,9 @@ _MEASURED_ON = {Fidelity.SAME_SOFTWARE: "sim's build of the software", Fidelity.
 _FIRST = (
     *("build-failed", "manifest-refused", "writes-lost", "data-not-persistent", "bucket-open", "bucket-public"),
     "files-lost",
-    *("does-not-start", "deny-all-voided", "host-unreachable", "host-blocked", "server-password-weak"),
+    *("does-not-start", "journey-fails", "container-crashes", "pod-fails", "url-fails", "route-fails"),
+    *("route-not-served", "requests-fail", "probe-fails", "warning-persists"),
+    *("deny-all-voided", "host-unreachable", "host-blocked", "server-password-weak"),
     "single-point-of-failure",
 )
 """The rules that lead their severity: nothing can be deployed, data is at risk, the platform does not work."""

@@ -21,6 +21,7 @@ LABELS = {
     },
     "note": "NOTE",
     "beyond": "NOT CHECKED",
+    "untested": "NOT TESTED",
     "skipped": "NOT RUN",
 }
 

@@ -111,7 +111,7 @@ def _run(options: VerifyOptions, plan: Plan, progress: Progress) -> _Finished:
             tracks_inputs=not plan.kind_advice,
             fix=options.fix,
         )
-        report = verify(context, request, telling_news())
+        report = verify(context, request, telling_news(is_comparing=baseline is not None))
         return _Finished(report, folder, write.write_report(report, folder), context.state.kept_cluster)
 
 

@@ -56,9 +56,9 @@ def showing_progress() -> Iterator[Callable[[str], None]]:
         yield progress
 
 
-def telling_news() -> Callable[[Report], None]:
+def telling_news(*, is_comparing: bool) -> Callable[[Report], None]:
     """The function that prints new findings: on standard error, so that ``--json`` stays one document."""
-    news = News(text_columns())
+    news = News(text_columns(), is_comparing=is_comparing)
 
     def tell(so_far: Report) -> None:
         if text := news.text(so_far):

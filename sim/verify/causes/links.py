@@ -29,6 +29,14 @@ def _name(result: Result) -> Iterable[str]:
     return [namespaced_name(result.subject)]
 
 
+def _faulted(result: Result) -> Iterable[str]:
+    return result.facts.faulted
+
+
+def _subject_in_drill(result: Result) -> Iterable[str]:
+    return [f"{result.subject} {drill}" for drill in result.facts.drills]
+
+
 def _variable(result: Result) -> Iterable[str]:
     """The variable, by its pod and by its value: another step may report it at the ConfigMap that has it."""
     variable, host = result.facts.variable, result.facts.host
@@ -74,6 +82,10 @@ def _lost_all_pods_in_a_drain(facts: Facts) -> bool:
     return facts.problem is Problem.ALL_PODS_DOWN and DRAINED in facts.drills
 
 
+def _stayed_down_without_data(facts: Facts) -> bool:
+    return facts.problem is Problem.NO_PVC and bool(facts.reason)
+
+
 def _is_about_readiness(facts: Facts) -> bool:
     return facts.probe == "readinessProbe"
 
@@ -104,6 +116,7 @@ class Link:
 
     That two findings have one subject is no reason, so the effect must meet the condition ``when``, and the cause
     ``cause_when``. With ``quoted_name``, that name of the cause must also occur in what the effect quotes.
+    With ``keeps_key``, a release has reported the effect as a cause of its own, whose key must go on accepting it.
     """
 
     effects: str
@@ -113,6 +126,7 @@ class Link:
     quoted_name: Callable[[Facts], str] | None = None
     about: About = _subject
     cause_about: About | None = None
+    keeps_key: bool = False
 
     def is_named_by(self, effect: Result, cause: Result) -> bool:
         """Whether the effect quotes the name that this link asks for, if it asks for one."""
@@ -202,5 +216,20 @@ LINKS = (
     Link("service-interrupted", "no-failover traffic-before-ready", _has(Problem.DOWN_WITH_A_POD_LEFT)),
     Link("requests-dropped", "sigterm-ignored"),
     Link("traffic-before-ready", "documented-probes", cause_when=_is_about_readiness),
+    Link(
+        "does-not-recover service-interrupted",
+        "writes-lost",
+        cause_when=_stayed_down_without_data,
+        about=_subject_in_drill,
+        keeps_key=True,
+    ),
+    Link(
+        "does-not-reconnect",
+        "writes-lost data-not-persistent",
+        _has(Problem.STORED_DATA_LOST),
+        about=_faulted,
+        cause_about=_subject,
+        keeps_key=True,
+    ),
 )
 """The first that fits counts."""

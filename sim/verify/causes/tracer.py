@@ -35,17 +35,24 @@ class Tracer:
 
     def root(self, failure: Result) -> Result:
         """The failure at the beginning of its chain of causes; itself, if it follows from no other."""
-        chain = [failure]
-        while (cause := next(self._causes(chain[-1]), None)) and cause not in chain:
-            chain.append(cause)
-        return chain[-1]
+        return self._root(failure, released_only=False)
 
     def edit(self, failure: Result) -> Edit:
         return edit_of(self.root(failure), self._servers)
 
-    def _causes(self, effect: Result) -> Iterator[Result]:
+    def released_edit(self, failure: Result) -> Edit:
+        """The edit that releases without the links marked ``keeps_key`` have traced it to."""
+        return edit_of(self._root(failure, released_only=True), self._servers)
+
+    def _root(self, failure: Result, *, released_only: bool) -> Result:
+        chain = [failure]
+        while (cause := next(self._causes(chain[-1], released_only=released_only), None)) and cause not in chain:
+            chain.append(cause)
+        return chain[-1]
+
+    def _causes(self, effect: Result, *, released_only: bool) -> Iterator[Result]:
         for link, causes in self._links_by_effect.get(effect.rule.name, ()):
-            if not link.when(effect.facts):
+            if not link.when(effect.facts) or (released_only and link.keeps_key):
                 continue
             for thing in link.about(effect):
                 for cause in causes.get(thing, ()):

@@ -19,8 +19,8 @@ FILE = "sim-accepted.yaml"
 _EXAMPLE = (
     "a list of entries such as '- {rule: data-not-persistent, subject: Deployment shop/redis, reason: only a cache}'"
 )
-CauseOf = Callable[[Result], str]
-"""A failure → the key of its cause."""
+CauseOf = Callable[[Result], tuple[str, ...]]
+"""A failure → the keys of its cause: today's, and that of earlier releases."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +41,7 @@ class Acceptance:
     def covers(self, result: Result, cause_of: CauseOf) -> bool:
         if result.status is not Status.FAIL:
             return False
-        is_named = cause_of(result) == self.cause if self.cause else result.rule.name == self.rule
+        is_named = self.cause in cause_of(result) if self.cause else result.rule.name == self.rule
         return is_named and _matches(result.subject, self.subject) and _matches(result.aspect, self.aspect)
 
     def expired(self, today: date) -> bool:
@@ -103,7 +103,7 @@ def _date_fault(text: str) -> str | None:
 
 
 def with_acceptances(
-    results: Iterable[Result], entries: Sequence[Acceptance], today: date, cause_of: CauseOf = lambda _: ""
+    results: Iterable[Result], entries: Sequence[Acceptance], today: date, cause_of: CauseOf = lambda _: ()
 ) -> tuple[Result, ...]:
     """The results, with the reason in each failure that an entry covers today."""
 
@@ -120,7 +120,7 @@ def notes_on(
     today: date,
     *,
     all_steps: bool,
-    cause_of: CauseOf = lambda _: "",
+    cause_of: CauseOf = lambda _: (),
 ) -> list[str]:
     """A note for each entry that has expired or accepts nothing.
 

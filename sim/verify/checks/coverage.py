@@ -5,17 +5,19 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from itertools import chain
 
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import is_supplied
 from sim.result import Origin, Result, Step
 from sim.verify.checks.basis import applications_in
-from sim.verify.checks.outcome import Application, Coverage, no_evidence
+from sim.verify.checks.outcome import Application, Basis, Coverage, JourneyWrites, no_evidence
 from sim.verify.checks.starts.doubts import failed_on_guesses
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
 from sim.verify.checks.survives.same_shape import stood_for
+from sim.verify.checks.survives.written import writes_by_entry
 from sim.verify.events import operations as ops
 from sim.verify.events.clients import Depends
 from sim.verify.events.start import ImageUnavailable, Start
@@ -36,6 +38,13 @@ class Covered:
     options: tuple[str, ...] = ()
     stood_for: bool = False
     application: Application | None = None
+    start_failed: bool = False
+    writes: tuple[JourneyWrites, ...] = ()
+
+    @property
+    def did_not_start(self) -> bool:
+        """Whether its start failed. What an earlier release has stored says so only of an application."""
+        return self.start_failed or (self.application is not None and self.application.basis is Basis.NOT_STARTED)
 
 
 def coverage_of(observations: Sequence[Observation], inventory: Inventory) -> Coverage | None:
@@ -56,6 +65,9 @@ def summed(covered: Mapping[str, Covered]) -> Coverage:
         same_servers=sum(workload.stood_for for workload in workloads),
         applications=applications,
         tested_applications=sum(application.basis.is_work for application in applications) if applications else None,
+        not_started=tuple(subject for subject in sorted(covered) if covered[subject].did_not_start),
+        unready_programs=sum(workload.own_program and workload.did_not_start for workload in workloads),
+        writes=tuple(chain.from_iterable(covered[subject].writes for subject in sorted(covered))),
     )
 
 
@@ -71,6 +83,8 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
     workloads = {str(workload.id) for workload in inventory.workloads if workload.id.kind != "CronJob"} | programs
     options = _options_for_images(observations)
     applications = applications_in(observations, inventory)
+    not_started = {start.target for start in Start.all_in(observations) if start.cause}
+    writes = writes_by_entry(observations)
     return {
         subject: Covered(
             is_workload=subject in workloads,
@@ -81,8 +95,10 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
             stood_for=subject in represented,
             options=() if subject in programs else options.get(subject, ()),
             application=applications.get(subject),
+            start_failed=subject in not_started,
+            writes=tuple(writes.get(subject, ())),
         )
-        for subject in sorted(workloads | servers | options.keys())
+        for subject in sorted(workloads | servers | options.keys() | writes.keys())
         if not is_supplied(subject)
     }
 

@@ -37,6 +37,17 @@ class Application:
 
 
 @dataclass(frozen=True, slots=True)
+class JourneyWrites:
+    """Of a journey's acknowledged writes through its ``entries``: those ``counted`` after a drill, and still there."""
+
+    journey: str
+    entries: tuple[str, ...]
+    sent: int
+    counted: int
+    survived: int
+
+
+@dataclass(frozen=True, slots=True)
 class Coverage:
     """Of the ``workloads``, those that ran their ``own_programs`` and no stand-in, and those of them ``disrupted``.
 
@@ -53,10 +64,15 @@ class Coverage:
     same_servers: int = 0
     applications: tuple[Application, ...] = ()
     tested_applications: int | None = None
+    not_started: tuple[str, ...] = ()
+    """The workloads that did not become Ready, and the Jobs that did not complete."""
+    unready_programs: int = 0
+    """How many of those are among the ``own_programs``."""
+    writes: tuple[JourneyWrites, ...] = ()
 
     def __str__(self) -> str:
         ran = "workload ran its" if self.workloads == 1 else "workloads ran their"
-        text = f"{self.own_programs} of {self.workloads} {ran} own application"
+        text = f"{self.own_programs - self.unready_programs} of {self.workloads} {ran} own application"
         if self.options:
             text += f" ({' or '.join(self.options)} would run more)"
         if self.stateful_servers:

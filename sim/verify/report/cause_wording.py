@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
 from sim.facts import Problem, Use
@@ -63,12 +64,12 @@ def _problem_in_words(edit: Edit, edited: Alike) -> str:
     if all(result.facts.problem is Problem.ALL_PODS_DOWN for result in edited.results):
         return f"All pods are down at once: {edit.target}"
     if edit.target and edit.kind in _TITLES:
-        return _TITLES[edit.kind].format(edit.target)
+        return re.sub(r"^the ", "The ", _TITLES[edit.kind].format(edit.target))
     return edited.first.rule.title
 
 
 def _storage_title(software: str, edited: Alike) -> str:
-    server = f"{software} server".strip()
+    server = f"{software.removeprefix('the ')} server".strip()
     count = len({result.subject for result in edited.results})
     is_on_empty_dir = all(result.facts.volume_type == "emptyDir" for result in edited.results)
     where = "on emptyDir" if is_on_empty_dir else "without a PVC"

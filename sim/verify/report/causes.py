@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sim.report.groups import Alike, alike, precedence, short_name
 from sim.result import Place, Result, Rule, Severity, Step
@@ -13,6 +12,7 @@ from sim.support.wording import some
 from sim.verdict import Status
 from sim.verify.causes import edits
 from sim.verify.causes.edits import Edit
+from sim.verify.causes.parts import parts_of
 from sim.verify.causes.tracer import Tracer
 from sim.verify.report.cause_wording import fix_of, is_edit_of_one_object, title_of
 from sim.verify.report.model import Report
@@ -47,11 +47,19 @@ class Cause:
     """The command that measures its worst measured consequence again."""
     rule: str = ""
     """The name of the rule that knows best what to edit."""
+    shares_key: bool = False
+    """Other applications have a cause with the same key."""
 
     @property
     def consequences(self) -> list[Alike]:
         """Its results by rule, worst first. Measured ones are apart from predicted ones."""
         return alike(self.results, lambda result: (result.rule.name, result.was_measured))
+
+    @property
+    def needs_its_quotes(self) -> bool:
+        """Whether only the log or event that its worst finding quotes tells what to change."""
+        worst = self.results[0]
+        return worst.was_measured and bool(worst.facts.quotes) and self.rule == worst.rule.name
 
     @property
     def where(self) -> str:
@@ -72,19 +80,31 @@ def expected_causes(report: Report) -> list[Cause]:
     return _causes(report, report.expected)
 
 
+def causes_by_key(report: Report, findings: Sequence[Result]) -> list[Cause]:
+    """One cause for each key of these findings, even where that is divided among applications."""
+    tracer = _tracer(report)
+    repeats = report.repeat_commands()
+    return sorted((_cause(failures, tracer, repeats) for failures in _by_key(findings, tracer)), key=_rank)
+
+
 def _causes(report: Report, findings: Sequence[Result]) -> list[Cause]:
     tracer = _tracer(report)
-    failures_by_cause: dict[str, list[Result]] = defaultdict(list)
-    for failure in findings:
-        failures_by_cause[tracer.edit(failure).key].append(failure)
     repeats = report.repeat_commands()
-    return sorted((_cause(failures, tracer, repeats) for failures in failures_by_cause.values()), key=_rank)
+    causes = []
+    for failures in _by_key(findings, tracer):
+        parts = parts_of(failures, tracer)
+        causes += [replace(_cause(part, tracer, repeats), shares_key=len(parts) > 1) for part in parts]
+    return sorted(causes, key=_rank)
 
 
-def cause_keys(report: Report) -> Callable[[Result], str]:
-    """A failure of that report → the key of its cause."""
+def _by_key(findings: Sequence[Result], tracer: Tracer) -> list[Sequence[Result]]:
+    return [group.results for group in alike(findings, lambda failure: tracer.edit(failure).key)]
+
+
+def cause_keys(report: Report) -> Callable[[Result], tuple[str, str]]:
+    """A failure of that report → the key of its cause, and the key that earlier releases gave it."""
     tracer = _tracer(report)
-    return lambda failure: tracer.edit(failure).key
+    return lambda failure: (tracer.edit(failure).key, tracer.released_edit(failure).key)
 
 
 def known_fixes(report: Report) -> Callable[[Result], str]:

@@ -1,48 +1,69 @@
-"""Causes and fixes on the terminal."""
+"""Causes, gaps and fixes on the terminal."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 
 from sim.report.findings_text import FindingsText, styled
 from sim.report.groups import Alike, carried_from, whose
 from sim.report.labels import LABELS
 from sim.report.printable import printable
-from sim.result import Result, Severity
+from sim.result import Result
+from sim.verify.checks.telling_lines import telling_lines
 from sim.verify.report.causes import Cause, advice_of, causes_of, summary_of
 from sim.verify.report.fixes import Fix, FixState
+from sim.verify.report.gaps import Gap, Topic, gaps_of, topic_of
+from sim.verify.report.last_screen import Detail, in_order
 from sim.verify.report.model import Report
-from sim.verify.report.words import COST, fix_details
+from sim.verify.report.words import COST, chief_evidence, fix_details, with_subject
 
 _EVIDENCE_LINES = 2
 _FIX_WORDS = {FixState.PROVED: "pass", FixState.WITHDRAWN: "warning"}
 
 
 class CausesText(FindingsText):
-    """Each method adds lines about a cause or a fix."""
+    """Each method adds lines about a cause, a gap or a fix."""
 
     def title(self, cause: Cause) -> None:
         self.add(cause.title, styled(LABELS[cause.severity], cause.severity) + "  ", "  ")
 
-    def worst_consequence(self, cause: Cause, *, with_evidence: bool = False) -> None:
-        """Adds the worst consequence in one sentence, and its evidence if that is wanted or the fix refers to it."""
+    def worst_consequence(self, cause: Cause) -> None:
+        """Adds the worst consequence in one sentence."""
         worst = cause.consequences[0]
-        first = worst.first
         summary = summary_of(worst, with_subject=len(cause.subjects) > 1)
         if carried := carried_from(*worst.results):
             summary += f" ({carried})"
-        self.add(summary, "  Measured: " if first.was_measured else "  ", "    ")
-        fix_refers_to_evidence = first.was_measured and bool(first.facts.quotes) and cause.rule == first.rule.name
-        if with_evidence or fix_refers_to_evidence:
-            self.chief_evidence(first, _EVIDENCE_LINES)
+        self.add(summary, "  Measured: " if worst.first.was_measured else "  ", "    ")
 
-    def chief_evidence(self, result: Result, count: int) -> None:
-        """Adds its first lines. For a pod that is not Ready: the event, and the end of the log, which says why."""
-        lines = result.evidence[:count]
-        if result.facts.reason:
-            lines = (*result.evidence[:1], *result.evidence[1:][-_EVIDENCE_LINES:])
-        for line in lines:
+    def chief_evidence(self, result: Result) -> None:
+        for line in chief_evidence(result, _EVIDENCE_LINES):
             self.evidence(line)
+
+    def telling_line(self, result: Result) -> None:
+        """Adds the one line that says most about a failure."""
+        for line in telling_lines("\n".join(result.facts.quotes or result.evidence), 1):
+            self.evidence(line)
+
+    def untested(self, gap: Gap, detail: Detail) -> None:
+        """Adds a gap in that detail. With ``everything``, each of its results."""
+        self.add(gap.title, styled(LABELS[gap.word], gap.word) + "  ", "  ")
+        if detail is Detail.TITLE:
+            return
+        results = gap.group.results
+        first = results[0]
+        self.explain(gap.group.rule.name, beside_place=True, only_if_free=True)
+        if self._everything:
+            for result in results:
+                self._row(Alike([result]))
+        else:
+            message = with_subject(first) if len(gap.names) > 1 else first.message
+            self.add(f"{message} (and {len(results) - 1} more)" if results[1:] else message, "  ", "    ")
+            if detail >= Detail.EVIDENCE:
+                self.chief_evidence(first)
+            elif detail >= Detail.QUOTE:
+                self.telling_line(first)
+        if detail >= Detail.FIX and first.mend:
+            self.add(first.mend, f"  {styled('Try:', 'pass')} ", "    ")
 
     def evidence(self, line: str) -> None:
         self.add(line, "    | ", "    |   ", dim=True)
@@ -82,23 +103,53 @@ class CausesText(FindingsText):
 
 
 class News:
-    """Announces a cause when it is first found, and again when it gets worse or is first measured."""
+    """Announces a cause when it is first found, gets worse or is first measured, and each failed start or journey.
 
-    def __init__(self, columns: int) -> None:
+    ``is_comparing``: only the old side will tell which findings count, so it announces just the starts and journeys.
+    """
+
+    def __init__(self, columns: int, *, is_comparing: bool = False) -> None:
         self._columns = columns
-        self._announced: set[tuple[str, Severity, bool]] = set()
+        self._is_comparing = is_comparing
+        self._announced: set[Hashable] = set()
 
     def text(self, so_far: Report) -> str:
         """The lines about what is new since the last call; empty if nothing is."""
         text = CausesText(self._columns, everything=False)
-        for cause in causes_of(so_far):
-            state = (cause.key, cause.severity, cause.is_measured)
-            if state in self._announced:
-                continue
-            self._announced.add(state)
-            text.title(cause)
-            if cause.where and not cause.is_hygiene:
-                text.place(cause.where)
-            if cause.is_measured or cause.severity.is_error:
-                text.worst_consequence(cause)
+        for entry in in_order(causes_of(so_far), gaps_of(so_far)):
+            if isinstance(entry, Cause):
+                self._add_cause(text, entry)
+            elif entry.topic <= Topic.JOURNEY and self._is_new(map(_state, _failed(entry.group.results))):
+                text.untested(entry, Detail.EVIDENCE)
         return str(text)
+
+    def _add_cause(self, text: CausesText, cause: Cause) -> None:
+        stopped = [_state(result) for result in cause.results if topic_of(result) <= Topic.JOURNEY]
+        if self._is_comparing and not stopped:
+            return
+        state = (cause.key, cause.severity, cause.is_measured)
+        is_new_for_a_workload = self._is_new((*state, subject) for subject in cause.subjects)
+        if not self._is_new([state, *stopped]) and not (cause.shares_key and is_new_for_a_workload):
+            return
+        text.title(cause)
+        if cause.where and not cause.is_hygiene:
+            text.place(cause.where)
+        if cause.is_measured or cause.severity.is_error:
+            text.worst_consequence(cause)
+            if cause.needs_its_quotes:
+                text.chief_evidence(cause.results[0])
+
+    def _is_new(self, states: Iterable[Hashable]) -> bool:
+        """Whether one of the states has not been announced. From now on all have."""
+        new = set(states) - self._announced
+        self._announced |= new
+        return bool(new)
+
+
+def _failed(results: Iterable[Result]) -> Iterable[Result]:
+    """Without those that were merely not checked, such as a journey that has met no drill yet."""
+    return (result for result in results if not result.beyond_fidelity or result.evidence)
+
+
+def _state(result: Result) -> Hashable:
+    return result.key, result.status

@@ -15,7 +15,7 @@ from sim.report.groups import Alike
 from sim.result import Result, Step, StepRun
 from sim.verdict import Status
 from sim.verify.earlier_releases import with_facts
-from sim.verify.report.causes import Cause, cause_keys, causes_of, expected_causes, summary_of
+from sim.verify.report.causes import Cause, cause_keys, causes_by_key, causes_of, summary_of
 from sim.verify.report.model import Against, Report
 from sim.verify.report.summary import StepLine, step_lines, verdict_sentence
 
@@ -45,7 +45,7 @@ def render_json(report: Report, folder: Path) -> str:
         "steps": [_step(line) for line in step_lines(report)],
         "against": _comparison(report.against) if report.against else None,
         "since": asdict(report.since) if report.since else None,
-        "causes": [_cause(cause) for cause in _all_causes(report)],
+        "causes": _all_causes(report),
         "fixes": [asdict(fix) for fix in report.fixes],
         "results": _results_with_causes(report),
         "replacements": [asdict(replacement) for replacement in report.replacements],
@@ -77,11 +77,16 @@ def _comparison(against: Against) -> dict[str, Any]:
     }
 
 
-def _all_causes(report: Report) -> list[Cause]:
-    """Each key once. Where a note shares one with a failure, only ``results`` has the note."""
-    causes = causes_of(report)
+def _all_causes(report: Report) -> list[dict[str, Any]]:
+    """Each key once, with its ``parts`` if it is divided. Only ``results`` has a note that shares a failure's key."""
+    causes = causes_by_key(report, report.failures)
     keys = {cause.key for cause in causes}
-    return [*causes, *(cause for cause in expected_causes(report) if cause.key not in keys)]
+    causes += [cause for cause in causes_by_key(report, report.expected) if cause.key not in keys]
+    entries = {cause.key: _cause(cause) for cause in causes}
+    for part in causes_of(report):
+        if part.shares_key:
+            entries[part.key].setdefault("parts", []).append(_cause(part))
+    return list(entries.values())
 
 
 def _cause(cause: Cause) -> dict[str, Any]:
@@ -118,7 +123,7 @@ def _results_with_causes(report: Report) -> list[dict[str, Any]]:
     return [
         {
             **_result(result),
-            "cause": cause_of(result) if result.status is Status.FAIL else None,
+            "cause": cause_of(result)[0] if result.status is Status.FAIL else None,
             "repeat": repeats.get(result.key),
         }
         for result in report.results

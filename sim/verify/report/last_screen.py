@@ -1,4 +1,4 @@
-"""Chooses how much of each cause the last screen tells, where it cannot tell everything."""
+"""Chooses how much of each cause and gap the last screen tells, where it cannot tell everything."""
 
 from __future__ import annotations
 
@@ -6,55 +6,87 @@ from collections.abc import Callable, Mapping, Sequence
 from enum import IntEnum
 
 from sim.verify.report.causes import Cause
+from sim.verify.report.gaps import Gap, Topic
 
 _MAX_WARNINGS = 6
 
 
 class Detail(IntEnum):
-    """How much is told of a cause. Each includes those before it."""
+    """How much is told of a cause or a gap. Each includes those before it."""
 
     TITLE = 1
     PLACE = 2
-    FIX = 3
+    """For a gap, its message."""
+    QUOTE = 3
+    """The most telling line of a log or an event, if it has one."""
+    FIX = 4
     """Its worst consequence, and the fix."""
-    REPEAT = 4
+    EVIDENCE = 5
+    REPEAT = 6
 
 
+Entry = Cause | Gap
 Details = Mapping[int, Detail]
-"""By the position of a cause in the ranking. One that is left out is only counted."""
+"""By the position of an entry. One that is left out is only counted."""
 
 
-def details_that_fit(causes: Sequence[Cause], fits: Callable[[Details], bool]) -> Details:
+def in_order(causes: Sequence[Cause], gaps: Sequence[Gap]) -> list[Entry]:
+    """The critical causes and errors, then the gaps, and then the warnings."""
+    errors = [cause for cause in causes if cause.severity.is_error]
+    return [*errors, *gaps, *causes[len(errors) :]]
+
+
+def details_that_fit(entries: Sequence[Entry], fits: Callable[[Details], bool], *, warnings_fail: bool) -> Details:
     """Adds details in the order of their importance, for as long as the screen ``fits`` them.
 
-    Every critical cause and every error is named before a warning or a long command takes any room.
+    Every critical cause, error and gap is named before a warning or a long command takes any room.
     """
-    failing = [rank for rank, cause in enumerate(causes) if cause.severity.is_error]
-    warnings = list(range(len(failing), len(causes)))[:_MAX_WARNINGS]
+    causes = {rank: entry for rank, entry in enumerate(entries) if isinstance(entry, Cause)}
+    gaps = {rank: entry for rank, entry in enumerate(entries) if isinstance(entry, Gap)}
+    failing = [rank for rank, cause in causes.items() if cause.severity.is_error]
+    warnings = list(causes)[len(failing) :][:_MAX_WARNINGS]
+    if not failing and (warnings_fail or not gaps):
+        failing = warnings[:1]
+    urgent = [rank for rank, gap in gaps.items() if gap.topic < Topic.OTHER]
+    explained = [*failing, *(rank for rank, gap in gaps.items() if gap.topic is not Topic.AFTER_FAILED_START)]
+    worst = explained[:1]
     screen = _Screen(fits)
-    if not failing:
-        screen.add(Detail.TITLE, warnings[:1])
-        screen.add(Detail.FIX, warnings[:1])
-        for detail in Detail:
-            screen.add(detail, warnings)
-        return screen.details
-    worst = failing[:1]
-    if not screen.add(Detail.TITLE, failing):
+    if not screen.add(Detail.TITLE, [*failing, *gaps]):
         # Some have to be left out anyway, so the room goes to what the user needs for the first fix.
-        screen.details = {worst[0]: Detail.PLACE}
+        screen.details = dict.fromkeys(worst, Detail.PLACE)
         screen.add(Detail.FIX, worst)
-        screen.add(Detail.TITLE, failing)
+        screen.add(Detail.TITLE, [*urgent[:1], *failing, *gaps])
         return screen.details
-    screen.add(Detail.PLACE, worst)
-    screen.add(Detail.FIX, worst)
-    screen.add(Detail.PLACE, failing)
-    screen.add(Detail.TITLE, [rank for rank in warnings if causes[rank].is_measured])
-    screen.add(Detail.REPEAT, worst)
-    screen.add(Detail.FIX, failing)
-    screen.add(Detail.TITLE, warnings)
-    screen.add(Detail.REPEAT, failing)
-    screen.add(Detail.PLACE, warnings)
+    wishes = (
+        (Detail.PLACE, worst),
+        (Detail.FIX, worst),
+        (Detail.PLACE, [*urgent, *explained]),
+        (Detail.QUOTE, [*failing, *urgent]),
+        (Detail.FIX, [*(rank for rank in failing if causes[rank].shares_key), *urgent]),
+        (Detail.EVIDENCE, worst),
+        (Detail.TITLE, [rank for rank in warnings if causes[rank].is_measured]),
+        (Detail.REPEAT, [rank for rank in worst if rank not in warnings]),
+        (Detail.FIX, explained),
+        (Detail.TITLE, warnings),
+        (Detail.REPEAT, [rank for rank in explained if rank not in warnings]),
+        *((detail, warnings) for detail in Detail),
+    )
+    for detail, ranks in wishes:
+        screen.add(detail, ranks)
     return screen.details
+
+
+def has_essentials(entries: Sequence[Entry], details: Details) -> bool:
+    """Whether each error and gap is named, and the first and those of single applications have their fixes."""
+
+    def needed(rank: int, entry: Entry) -> int:
+        if isinstance(entry, Gap):
+            return Detail.FIX if rank == 0 or entry.topic < Topic.OTHER else Detail.TITLE
+        if not entry.severity.is_error:
+            return 0
+        return Detail.FIX if rank == 0 or entry.shares_key else Detail.TITLE
+
+    return all(details.get(rank, 0) >= needed(rank, entry) for rank, entry in enumerate(entries))
 
 
 class _Screen:

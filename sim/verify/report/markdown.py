@@ -14,9 +14,10 @@ from sim.support.wording import some
 from sim.verify.report.causes import Cause, advice_of, causes_of, expected_causes, summary_of
 from sim.verify.report.differences import difference_rows, what_differs
 from sim.verify.report.fixes import Fix
+from sim.verify.report.gaps import Gap, gaps_of
 from sim.verify.report.model import Report
-from sim.verify.report.summary import step_lines, verdict_sentence
-from sim.verify.report.words import fix_details, replacement_rows, single_points
+from sim.verify.report.summary import journey_advice, step_lines, verdict_sentence
+from sim.verify.report.words import chief_evidence, fix_details, replacement_rows, single_points
 
 MAX_CHARACTERS = 60_000
 """GitHub refuses a comment of more than 65,536."""
@@ -46,7 +47,6 @@ def _blocks(report: Report) -> Iterator[str]:
     yield from _steps(report)
     yield from _applications(report)
     yield from _differences(report)
-    yield from _section("Unknown", report.undecided)
     yield from _section("Better", report.better)
     if not report.against:
         yield from _section("Accepted", report.accepted)
@@ -72,13 +72,24 @@ def _verdict(report: Report) -> Iterator[str]:
     yield f"{_text(verdict_sentence(report))}  \n{', '.join(map(_code, report.paths))}: {_text(report.scope)}"
     if report.since:
         yield _text(report.carried_note)
+    if advice := journey_advice(report):
+        yield f"Next: {advice}."
 
 
 def _causes(report: Report) -> Iterator[str]:
+    """The causes, with the gaps between the errors and the warnings."""
     causes = causes_of(report)
-    if causes:
+    gaps = gaps_of(report)
+    leading = [cause for cause in causes if cause.severity.is_error or not gaps]
+    if leading:
         yield "### Worse" if report.against else "### What to change"
-        yield from (_cause(cause) for cause in causes if not cause.is_hygiene)
+        yield from (_cause(cause) for cause in leading if not cause.is_hygiene)
+    if gaps:
+        yield "### Not tested"
+        yield from map(_gap, gaps)
+    if warnings := causes[len(leading) :]:
+        yield "### Worse: warnings" if report.against else "### Warnings"
+        yield from (_cause(cause) for cause in warnings if not cause.is_hygiene)
     if hygiene := [cause for cause in causes if cause.is_hygiene]:
         yield "**Hygiene warnings**"
         yield "\n".join(map(_in_one_line, hygiene))
@@ -91,7 +102,7 @@ def _cause(cause: Cause) -> str:
         first = consequence.first
         how = "Measured" if first.was_measured else "Found"
         lines.append(f"- {how} ({_code(first.rule.name)}): {_text(summary_of(consequence))}")
-        lines += [f"  - {_code(line)}" for line in first.evidence[:_EVIDENCE_LINES]]
+        lines += _evidence(first)
     if len(cause.subjects) > 1:
         names = list(dict.fromkeys(map(short_name, cause.subjects)))
         lines.append(f"- Concerns {_text(some(names, 12))}")
@@ -101,6 +112,22 @@ def _cause(cause: Cause) -> str:
         lines.append(f"\nRepeat: {_code(cause.repeat)}")
     lines.append(f"\nExplain: {_code(docs_command(cause.rule))}")
     return "\n".join(lines)
+
+
+def _gap(gap: Gap) -> str:
+    rows = gap.group.rows
+    lines = [f"**{LABELS[gap.word]}: {_text(gap.title)}** ({_code(docs_command(gap.group.rule.name))})", ""]
+    for row in rows[:_MAX_ROWS]:
+        lines.append("- " + ": ".join(filter(None, (_where(row), _text(row.first.message)))))
+        lines += _evidence(row.first)
+    if len(rows) > _MAX_ROWS:
+        lines.append(f"- and {len(rows) - _MAX_ROWS} more")
+    fixes = dict.fromkeys(row.first.mend for row in rows[:_MAX_ROWS])
+    return "\n".join([*lines, *(f"\nTry: {_text(fix)}" for fix in fixes if fix)])
+
+
+def _evidence(result: Result) -> list[str]:
+    return [f"  - {_code(line)}" for line in chief_evidence(result, _EVIDENCE_LINES)]
 
 
 def _in_one_line(cause: Cause) -> str:

@@ -113,6 +113,10 @@ class Report:
         return self.coverage.applications if self.coverage else ()
 
     @property
+    def not_started(self) -> Sequence[str]:
+        return self.coverage.not_started if self.coverage else ()
+
+    @property
     def results(self) -> list[Result]:
         return [result for run in self.steps for result in run.results]
 

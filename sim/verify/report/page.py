@@ -17,8 +17,9 @@ from sim.verify.report.charts.run_timeline import run_timeline
 from sim.verify.report.differences import difference_rows, what_differs
 from sim.verify.report.figures import Figures
 from sim.verify.report.fixes import PATCH_FILE, Fix
+from sim.verify.report.gaps import gaps_of
 from sim.verify.report.model import Report
-from sim.verify.report.summary import step_lines, verdict_sentence
+from sim.verify.report.summary import journey_advice, step_lines, verdict_sentence
 from sim.verify.report.words import replacement_rows, single_points
 
 
@@ -55,7 +56,8 @@ def render_page(report: Report) -> str:
         is_partial=any(result.carried_from for result in report.results),
         ran={run.step.value for run in report.steps},
         differences=difference_rows(report.failures),
-        undecided=grouped(report.undecided),
+        gaps=gaps_of(report),
+        journey_advice=journey_advice(report),
         better=grouped(report.better),
         accepted=grouped(report.accepted),
         beyond=grouped(report.unchecked_results),
@@ -75,5 +77,10 @@ def _is_folded(cause: Cause) -> bool:
 
 
 def _acceptance_entry(cause: Cause) -> str:
-    """The entry for ``sim-accepted.yaml`` that accepts the cause with all its consequences."""
-    return f"- cause: {json.dumps(cause.key, ensure_ascii=False)}\n  reason: why this is acceptable"
+    """The lines for ``sim-accepted.yaml`` that accept the cause with all its consequences, and no other."""
+    key = f"- cause: {json.dumps(cause.key, ensure_ascii=False)}"
+    reason = "  reason: why this is acceptable"
+    if not cause.shares_key:
+        return f"{key}\n{reason}"
+    subjects = (json.dumps(subject, ensure_ascii=False) for subject in cause.subjects)
+    return "\n".join(f"{key}\n  subject: {subject}\n{reason}" for subject in subjects)

@@ -7,18 +7,21 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from sim.result import Result, Severity, Step, StepRun
-from sim.support.wording import counted
+from sim.support.wording import counted, some
 from sim.verdict import Status
 from sim.verify.checks.against import Changes
-from sim.verify.checks.outcome import Basis, step_status
-from sim.verify.report.causes import cause_keys
-from sim.verify.report.model import Report
+from sim.verify.checks.outcome import Basis, JourneyWrites, step_status
+from sim.verify.report.causes import causes_of, expected_causes
+from sim.verify.report.gaps import in_both_versions
+from sim.verify.report.journey_drafts import DRAFTS_FILE
+from sim.verify.report.model import Against, Report
 from sim.verify.report.pictures.workloads import short_names
 from sim.verify.report.supplied import supplied_sentence
 
 NOT_RUN = "not run"
 _MAX_NAMES_LENGTH = 24
-_CauseOf = Callable[[Result], str]
+_MAX_NOT_STARTED = 6
+_CauseOf = Callable[[Result], int]
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,33 +36,78 @@ class StepLine:
 
 def verdict_sentence(report: Report) -> str:
     """What was found, and how much of the platform the live steps have seen."""
-    if report.against:
-        findings = _changes_sentence(report.against.name, report.against.changes, cause_keys(report))
-    else:
-        findings = _findings_sentence(report)
+    findings = _changes_sentence(report, report.against) if report.against else _findings_sentence(report)
     if report.coverage is None:
         return findings
-    return f"{findings} {report.coverage}.{_not_tested(report)} {supplied_sentence(report.supplied)}".rstrip()
+    sentences = (
+        findings,
+        f"{report.coverage}.",
+        _not_tested(report),
+        _writes_sentence(report, report.coverage.writes),
+        supplied_sentence(report.supplied),
+    )
+    return " ".join(filter(None, sentences))
 
 
 def _not_tested(report: Report) -> str:
-    """Names the applications that have shown no work, or counts them. One that did not start may have a finding."""
-    names = short_names(application.subject for application in report.applications)
+    """Names the workloads that did not start or that fail in both versions, and the applications without work."""
     parts = []
-    phrases = {basis: f"only {basis}" for basis in (Basis.REDIRECTED, Basis.STARTED)}
-    if report.supply_draft:
-        phrases[Basis.NOT_STARTED] = "did not start"
-    for basis, phrase in phrases.items():
-        if own := [names[application.subject] for application in report.applications if application.basis is basis]:
-            who = ", ".join(own) if len(", ".join(own)) <= _MAX_NAMES_LENGTH else counted(len(own), "application")
-            parts.append(f"{who} {phrase}")
-    return f" Not tested: {'; '.join(parts)}." if parts else ""
+    if report.not_started:
+        parts.append(f"{some(_names(report.not_started, report), _MAX_NOT_STARTED)} did not start")
+    for basis in (Basis.REDIRECTED, Basis.STARTED):
+        idle = [application.subject for application in report.applications if application.basis is basis]
+        if idle:
+            parts.append(f"{_named_or_counted(idle, report)} only {basis}")
+    failing = {result.subject for result in in_both_versions(report) if result.status is Status.FAIL}
+    if names := _names(sorted(failing.difference(report.not_started)), report):
+        parts.append(f"what fails in both versions of {some(names)}")
+    return f"Not tested: {'; '.join(parts)}." if parts else ""
+
+
+def _writes_sentence(report: Report, journeys: Sequence[JourneyWrites]) -> str:
+    """Says how many writes through the applications have survived, or that there were none."""
+    if counted_writes := sum(journey.counted for journey in journeys):
+        survived = sum(journey.survived for journey in journeys)
+        entries = set[str]().union(*(journey.entries for journey in journeys if journey.counted))
+        who = _named_or_counted(sorted(entries), report)
+        return f"{survived} of {counted(counted_writes, 'write')} through {who} survived."
+    subjects = [application.subject for application in report.applications]
+    who = _names(subjects, report)[0] if len(subjects) == 1 else "an application"
+    if any(journey.sent for journey in journeys):
+        return f"No write through {who} was tested in a drill."
+    if any(application.basis is Basis.WRITES for application in report.applications):
+        return ""  # carried over from a release that stored no totals
+    return f"No write was sent through {who}."
+
+
+def journey_advice(report: Report) -> str:
+    """Says how to get writes through the applications tested; empty if they were, or if step 5 had none to drill."""
+    coverage = report.coverage
+    if coverage is None or report.interrupted or all(run.step is not Step.SURVIVES for run in report.steps):
+        return ""
+    if not report.applications or any(application.basis is Basis.WRITES for application in report.applications):
+        return ""
+    if coverage.writes:
+        return "get the journey in sim.toml to work (sim docs journeys)"
+    if report.journey_drafts:
+        return f"add the report's {DRAFTS_FILE} to sim.toml (sim docs journeys)"
+    return "add a journey to sim.toml, to test writes (sim docs journeys)"
+
+
+def _names(subjects: Sequence[str], report: Report) -> list[str]:
+    names = short_names({*subjects, *(application.subject for application in report.applications)})
+    return [names[subject] for subject in subjects]
+
+
+def _named_or_counted(applications: Sequence[str], report: Report) -> str:
+    names = ", ".join(_names(applications, report))
+    return names if len(names) <= _MAX_NAMES_LENGTH else counted(len(applications), "application")
 
 
 def step_lines(report: Report) -> list[StepLine]:
     """A line for each of the six steps, also for those that did not run."""
     runs = {run.step: run for run in report.steps}
-    cause_of = cause_keys(report)
+    cause_of = _cause_numbers(report)
     lines = []
     for step in Step:
         if step in runs:
@@ -80,18 +128,30 @@ def _severity_count(count: int, severity: Severity) -> str:
     return f"{count} critical" if severity is Severity.CRITICAL else counted(count, severity)
 
 
-def _changes_sentence(old_side: str, changes: Changes, cause_of: _CauseOf) -> str:
-    worse = len(set(map(cause_of, changes.worse)))
+def _changes_sentence(report: Report, against: Against) -> str:
+    changes = against.changes
+    worse = len(causes_of(report))
     parts = [f"{worse} worse" if worse else "Nothing worse"]
     parts += _nonzero({"better": len(changes.better), "UNKNOWN": len(changes.undecided)})
-    return f"{', '.join(parts)} against {old_side}; {counted(changes.unchanged, 'finding')} unchanged."
+    unchanged = counted(changes.unchanged, "finding")
+    if unknown := sum(result.status is Status.UNKNOWN for result in in_both_versions(report)):
+        unchanged += f" and {unknown} UNKNOWN"
+    return f"{', '.join(parts)} against {against.name}; {unchanged} unchanged."
+
+
+def _cause_numbers(report: Report) -> _CauseOf:
+    """A failure or a note of the report → the position of its cause, since several causes may have one key."""
+    numbers = {}
+    for number, cause in enumerate((*causes_of(report), *expected_causes(report))):
+        numbers.update(dict.fromkeys(map(id, cause.results), number))
+    return lambda finding: numbers[id(finding)]
 
 
 def _findings_sentence(report: Report) -> str:
     results = report.results
     if report.status is Status.FAIL:
         results = [*report.failures, *report.expected, *report.undecided]
-    text = _tally(results, cause_keys(report))
+    text = _tally(results, _cause_numbers(report))
     possible_steps = len(Step) if report.topology else len(Step) - 1
     if len(report.steps) < possible_steps:
         text += f" in {len(report.steps)} of the {len(Step)} steps"
@@ -106,9 +166,11 @@ def _step_line(report: Report, run: StepRun, cause_of: _CauseOf) -> StepLine:
         text = _tally(run.results, cause_of)
     if carried := sum(bool(result.carried_from) for result in run.results):
         text += f"; {carried} carried over"
+    if untested := _results_of_step(run.step, in_both_versions(report)):
+        text += f"; {len(untested)} not tested in either version"
     if status is None:
         word = "beyond"
-    elif status is Status.PASS and _results_of_step(run.step, report.failures):
+    elif status is Status.PASS and (untested or _results_of_step(run.step, report.failures)):
         word = "warning"
     else:
         word = status.lower()
@@ -148,7 +210,7 @@ def _causes_by_severity(results: Sequence[Result], cause_of: _CauseOf) -> Counte
     findings = [result for result in results if result.status is Status.FAIL and not result.accepted]
     failures = [finding for finding in findings if finding.severity is not Severity.NOTE]
     of_notes = {cause_of(finding) for finding in findings if finding.severity is Severity.NOTE}
-    worst_of_cause: dict[str, Severity] = {}
+    worst_of_cause: dict[int, Severity] = {}
     for failure in sorted(failures, key=lambda failure: failure.severity.rank):
         worst_of_cause.setdefault(cause_of(failure), failure.severity)
     return Counter(worst_of_cause.values()) + Counter({Severity.NOTE: len(of_notes)})

@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 import shlex
-from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 
 from sim.report.groups import grouped
-from sim.support.wording import counted
 from sim.verdict import Status
 from sim.verify.report.causes import Cause, causes_of, expected_causes
 from sim.verify.report.fixes import PATCH_FILE
-from sim.verify.report.last_screen import Detail, Details, details_that_fit
+from sim.verify.report.gaps import Gap, Topic, gaps_of, topic_of
+from sim.verify.report.last_screen import Detail, Details, Entry, details_that_fit, has_essentials, in_order
 from sim.verify.report.model import Report
-from sim.verify.report.summary import by_severity
+from sim.verify.report.summary import journey_advice
 from sim.verify.report.terminal_section import Section
 
 _SCREEN_LINES = 23
@@ -37,7 +36,8 @@ class View:
         fixes.fixes(report.fixes)
         fixes.supply_draft(report)
         if self._everything:
-            return _joined(self._all_findings(report, causes), fixes, self._end(report, causes, page, table=True))
+            end = self._end(report, causes, page, with_scope=True)
+            return _joined(self._all_findings(report, causes), fixes, self._steps(report, table=True), end)
         screen = self._complete_screen(report, causes, page) or self._shortened_screen(report, causes, page)
         return _joined(fixes, *screen)
 
@@ -53,9 +53,17 @@ class View:
     def _all_findings(self, report: Report, causes: Sequence[Cause]) -> Section:
         section = self._section()
         repeats = report.repeat_commands()
-        for cause in (*causes, *expected_causes(report)):
-            section.add_full_cause(cause, repeats)
+        for cause in causes:
+            if cause.severity.is_error:
+                section.add_full_cause(cause, repeats)
         section.groups(report.undecided, "unknown")
+        for gap in gaps_of(report):
+            if gap.word == "untested":
+                section.untested(gap, Detail.REPEAT)
+                section.blank_line()
+        for cause in (*causes, *expected_causes(report)):
+            if not cause.severity.is_error:
+                section.add_full_cause(cause, repeats)
         section.groups(report.better, "better")
         if not report.against:
             section.groups(report.accepted, "accepted")
@@ -66,69 +74,98 @@ class View:
         return section
 
     def _complete_screen(self, report: Report, causes: Sequence[Cause], page: Path) -> Sequence[Section] | None:
-        """The fullest screen that tells everything about each cause and each UNKNOWN; None if none fits."""
+        """The fullest screen that tells everything about each cause and each gap; None if none fits."""
         if len(causes) > _MAX_CAUSES_IN_FULL:
             return None
-        in_full = dict.fromkeys(range(len(causes)), Detail.REPEAT)
-        listed = self._causes(report, causes, in_full, with_evidence=True)
+        entries = in_order(causes, gaps_of(report))
+        listed = self._entries(report, entries, dict.fromkeys(range(len(entries)), Detail.REPEAT), with_evidence=True)
         others = self._section()
-        others.groups(report.undecided, "unknown")
         others.groups(report.better, "better")
         circumstances = self._section()
         circumstances.circumstances(report)
-        with_table = self._end(report, causes, page, table=True)
-        without_table = self._end(report, causes, page, table=False)
+        first = (listed, self._space(entries), others)
+        with_table = (self._steps(report, table=True), self._end(report, causes, page, with_scope=True))
+        without_table = (self._steps(report, table=False), self._end(report, causes, page))
         screens = (
-            (listed, others, circumstances, with_table),
-            (listed, others, circumstances, without_table),
-            (listed, others, with_table),
-            (listed, others, without_table),
+            (*first, circumstances, *with_table),
+            (*first, circumstances, *without_table),
+            (*first, *with_table),
+            (*first, *without_table),
         )
         return next(filter(_fit_on_screen, screens), None)
 
     def _shortened_screen(self, report: Report, causes: Sequence[Cause], page: Path) -> Sequence[Section]:
-        """As much of the causes as fits beside the verdict, and beside the reason for an UNKNOWN or a PASS."""
+        """As much of the causes and gaps as fits beside the verdict, and beside the reason for a PASS."""
+        entries = in_order(causes, gaps_of(report))
         reason = self._section()
-        if report.status is Status.UNKNOWN:
-            reason.first_unknown(grouped(report.undecided))
-        elif report.status is Status.PASS:
+        if report.status is Status.PASS:
             reason.listing("Better", [f"{group.title} ({len(group.results)})" for group in grouped(report.better)])
             reason.measurements(report)
-        end = self._end(report, causes, page, table=False)
+        end = self._end(report, causes, page)
 
-        def screen(details: Details) -> Sequence[Section]:
-            return self._causes(report, causes, details), reason, end
+        def screen(details: Details, *between: Section) -> Sequence[Section]:
+            return self._entries(report, entries, details), *between, end
 
-        return screen(details_that_fit(causes, lambda details: _fit_on_screen(screen(details))))
+        def fitting(*between: Section) -> Details:
+            return details_that_fit(
+                entries,
+                lambda details: _fit_on_screen(screen(details, *between)),
+                warnings_fail=report.status is Status.FAIL,
+            )
 
-    def _causes(
-        self, report: Report, causes: Sequence[Cause], details: Details, *, with_evidence: bool = False
-    ) -> Section:
-        """Each cause in its chosen detail, and a count of those that are left out."""
+        usual = (self._space(entries), reason, self._steps(report, table=False))
+        details = fitting(*usual)
+        return screen(details, *usual) if has_essentials(entries, details) else screen(fitting())
+
+    def _space(self, entries: Sequence[Entry]) -> Section:
+        """The empty line after the entries, if there are any."""
         section = self._section()
-        for rank, detail in sorted(details.items()):
-            cause = causes[rank]
-            is_minor = cause.is_hygiene and not (report.strict or report.against)
-            section.cause(cause, Detail.TITLE if is_minor else detail, is_first=rank == 0, with_evidence=with_evidence)
-        if hidden := Counter(cause.severity for rank, cause in enumerate(causes) if rank not in details):
-            count = counted(hidden.total(), "more cause" if details else "cause")
-            section.add(f"{count}: {', '.join(by_severity(hidden))}", dim=True)
-        section.gap()
+        if entries:
+            section.blank_line()
         return section
 
-    def _end(self, report: Report, causes: Sequence[Cause], page: Path, *, table: bool) -> Section:
-        """The steps, the verdict, the path of the page and the command to run next."""
+    def _entries(
+        self, report: Report, entries: Sequence[Entry], details: Details, *, with_evidence: bool = False
+    ) -> Section:
+        """Each cause and gap in its chosen detail, and those that are left out."""
+        section = self._section()
+        for rank, detail in sorted(details.items()):
+            entry = entries[rank]
+            if isinstance(entry, Gap):
+                section.untested(entry, detail)
+                continue
+            is_minor = entry.is_hygiene and not (report.strict or report.against)
+            section.cause(entry, Detail.TITLE if is_minor else detail, is_first=rank == 0, with_evidence=with_evidence)
+        section.left_out([entry for rank, entry in enumerate(entries) if rank not in details], are_all=not details)
+        return section
+
+    def _steps(self, report: Report, *, table: bool) -> Section:
         section = self._section()
         if table:
             section.steps_as_table(report)
         else:
             section.steps_in_one_line(report)
-        section.verdict(report, with_scope=table)
+        return section
+
+    def _end(self, report: Report, causes: Sequence[Cause], page: Path, *, with_scope: bool = False) -> Section:
+        """The verdict, the path of the page and what to do next."""
+        section = self._section()
+        section.verdict(report, with_scope=with_scope)
         section.outcome_of_fixes(report, causes)
         section.add_unwrapped("Report:", str(page))
-        if command := self._next_command(report, causes, page.parent):
-            section.add_unwrapped("Next:", command)
+        for label, step in zip(("Next:", "     "), self._next_steps(report, causes, page.parent), strict=False):
+            section.add_unwrapped(label, step)
         return section
+
+    def _next_steps(self, report: Report, causes: Sequence[Cause], folder: Path) -> list[str]:
+        """The way to a journey if no write was tested, after the command for whatever is more urgent."""
+        command = self._next_command(report, causes, folder)
+        journey = journey_advice(report)
+        if not (command and journey):
+            return list(filter(None, (command, journey)))
+        failures = (failure for failure in report.failures if failure.severity.is_error)
+        is_urgent = any(topic_of(result) is not Topic.JOURNEY for result in (*failures, *report.undecided))
+        return [command, f"then {journey}"] if is_urgent or report.fixes else [journey]
 
     def _next_command(self, report: Report, causes: Sequence[Cause], folder: Path) -> str:
         """The command that applies the patch, writes one, or prints everything; empty if none of them is of use."""

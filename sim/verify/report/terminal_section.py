@@ -5,14 +5,15 @@ from __future__ import annotations
 import math
 from collections import Counter, defaultdict
 from collections.abc import Sequence
+from itertools import chain
 
 import click
 
 from sim.report.findings_text import styled
-from sim.report.groups import Alike, Group, alike, carried_from, grouped, short_name
+from sim.report.groups import Alike, alike, carried_from, grouped, short_name
 from sim.report.labels import LABELS, with_place
 from sim.report.printable import printable
-from sim.result import Origin, Result, Step
+from sim.result import Result, Step
 from sim.support.wording import counted, some
 from sim.verdict import Status
 from sim.verify.checks.outcome import Application
@@ -20,10 +21,11 @@ from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.report.causes import Cause, advice_of
 from sim.verify.report.causes_text import CausesText
 from sim.verify.report.fixes import Fix
-from sim.verify.report.last_screen import Detail
+from sim.verify.report.gaps import Gap
+from sim.verify.report.last_screen import Detail, Entry
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import short_names
-from sim.verify.report.summary import NOT_RUN, step_lines, verdict_sentence
+from sim.verify.report.summary import NOT_RUN, by_severity, step_lines, verdict_sentence
 from sim.verify.report.time_spent import note_on_groups, totals_of
 from sim.verify.report.words import replacement_rows, single_points
 
@@ -39,10 +41,8 @@ class Section(CausesText):
         """The rows that it takes on the terminal, which breaks a long path or command."""
         return sum(max(1, math.ceil(len(click.unstyle(line)) / self._columns)) for line in self._lines)
 
-    def gap(self) -> None:
-        """Adds an empty line, unless the section is empty."""
-        if self._lines:
-            self._lines.append("")
+    def blank_line(self) -> None:
+        self._lines.append("")
 
     def cause(self, cause: Cause, detail: Detail, *, is_first: bool, with_evidence: bool) -> None:
         """Adds a cause in that detail. The first one names its page in the manual even if that takes a line."""
@@ -50,8 +50,14 @@ class Section(CausesText):
         if detail >= Detail.PLACE and cause.where:
             self.place(cause.where)
         self.explain(cause.rule, beside_place=True, only_if_free=not is_first)
+        title_says_it = cause.needs_its_quotes and cause.rule == NOT_STARTED.name
+        if detail >= (Detail.EVIDENCE if title_says_it else Detail.FIX):
+            self.worst_consequence(cause)
+        if detail >= Detail.EVIDENCE and (with_evidence or cause.needs_its_quotes):
+            self.chief_evidence(cause.results[0])
+        elif detail >= Detail.QUOTE and cause.needs_its_quotes:
+            self.telling_line(cause.results[0])
         if detail >= Detail.FIX:
-            self.worst_consequence(cause, with_evidence=with_evidence)
             self.fix(advice_of(cause)[0])
         if detail >= Detail.REPEAT:
             self.repeat(cause.repeat)
@@ -65,21 +71,17 @@ class Section(CausesText):
         for group in grouped(results):
             self.group(group, word)
 
-    def first_unknown(self, groups: Sequence[Group]) -> None:
-        """Adds the first UNKNOWN result, and counts the others."""
-        if not groups:
-            return
-        group = groups[0]
-        first = group.results[0]
-        self.add(group.title, styled(LABELS["unknown"], "unknown") + "  ", "  ")
-        self.add(": ".join(text for text in (first.subject, first.message) if text), "  ", "    ")
-        self.chief_evidence(first, 1)
-        if first.mend:
-            self.add(first.mend, f"  {styled('Try:', 'pass')} ", "    ")
-        self.explain(group.rule.name)
-        if more := sum(len(group.results) for group in groups) - 1:
-            self.add(f"and {more} more UNKNOWN", dim=True)
-        self.gap()
+    def left_out(self, entries: Sequence[Entry], *, are_all: bool) -> None:
+        """Adds the workloads of the gaps that have no room, and counts such causes."""
+        gaps = [entry for entry in entries if isinstance(entry, Gap)]
+        for word in dict.fromkeys(gap.word for gap in gaps):
+            own = [gap for gap in gaps if gap.word == word]
+            names = chain.from_iterable(gap.names or [gap.group.rule.name] for gap in own)
+            count = sum(len(gap.group.results) for gap in own)
+            self.add(f"{count} more: {some(list(dict.fromkeys(names)))}", styled(LABELS[word], word) + "  ", "  ")
+        if severities := Counter(entry.severity for entry in entries if isinstance(entry, Cause)):
+            causes = counted(severities.total(), "cause" if are_all else "more cause")
+            self.add(f"{causes}: {', '.join(by_severity(severities))}", dim=True)
 
     def circumstances(self, report: Report) -> None:
         """Adds what was not checked, what step 6 measured, and which images were replaced."""
@@ -90,14 +92,10 @@ class Section(CausesText):
         self.listing("Supplied", [f"{row.title}: {row.text}" for row in report.supplied])
 
     def supply_draft(self, report: Report) -> None:
-        """Adds the workloads that did not start with sim's guesses, and the lines that replace those, unwrapped."""
+        """Adds the lines that replace the guesses with which a workload did not start, unwrapped."""
         if not report.supply_draft:
             return
-        starts = (result for result in report.unchecked_results if result.rule.name == NOT_STARTED.name)
-        for result in (result for result in starts if result.origin is Origin.SIM):
-            self.add(f"{result.subject}: {result.message}", following="  ")
-            self.evidence(result.evidence[-1] if result.evidence else "")
-        self._lines += [click.style("To settle that, complete in sim.toml", bold=True)]
+        self._lines += [click.style("To replace what sim has guessed, complete in sim.toml", bold=True)]
         self._lines += [*map(printable, report.supply_draft.splitlines()), ""]
 
     def applications(self, report: Report) -> None:
@@ -135,7 +133,7 @@ class Section(CausesText):
             if line.duration_s >= 1:
                 text += f" ({line.duration_s:.0f} s)"
             self.add(text, f"{line.step.number} {line.step.question:<16}{outcome}  ", dim=line.word == "skipped")
-        self.gap()
+        self.blank_line()
         if names := single_points(report):
             self.add(f"Single points of failure: {some(names, 6)}", following="  ")
 

@@ -119,7 +119,7 @@ def report_of(*history) -> Report:
 
 def test_every_format_says_which_applications_showed_no_work() -> None:
     report = report_of(*started(WEB, WORKER, CLOCK), get("/", 302), connected(WORKER))
-    assert verdict_sentence(report).endswith(" Not tested: web only redirected; clock only started.")
+    assert " Not tested: web only redirected; clock only started." in verdict_sentence(report)
     everything = View(200, everything=True).text(report, Path("index.html"))
     assert all("it logged in to redis" in text for text in (everything, render_markdown(report), render_page(report)))
     coverage = json.loads(render_json(report, Path()))["coverage"]

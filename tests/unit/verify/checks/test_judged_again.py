@@ -83,7 +83,7 @@ def test_the_folder_is_judged_to_the_same_document_and_exit_code(options: tuple[
         "recorded_verdict": recorded["verdict"],
         "differences": [],
     }
-    assert "2 of 2 workloads ran their own application" in " ".join(_judge().stdout.split())
+    assert "1 of 2 workloads ran their own application" in " ".join(_judge().stdout.split())
 
 
 def test_accepted_findings_and_the_old_side_are_kept() -> None:
