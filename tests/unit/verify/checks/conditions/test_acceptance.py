@@ -1,0 +1,38 @@
+"""An entry of sim-accepted.yaml accepts what it names, and nothing else."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import date
+
+import pytest
+
+from sim.verdict import Status
+from sim.verify.checks.acceptance import parse_acceptances, with_acceptances
+from sim.verify.checks.survives.durability import WRITES_LOST
+
+_TODAY = date(2030, 1, 31)
+_LOST = WRITES_LOST.failed("Deployment shop/db", "lost", aspect="pod killed")
+
+
+@pytest.mark.parametrize(
+    ("entry", "is_accepted"),
+    [
+        ("rule: writes-lost", True),
+        ("rule: files-lost", False),
+        ("cause: no-pvc", True),
+        ("cause: writes-lost", False),
+        ("rule: writes-lost, subject: '*/db'", True),
+        ("rule: writes-lost, subject: '*/web'", False),
+        ("rule: writes-lost, aspect: pod killed", True),
+        ("rule: writes-lost, aspect: pod deleted", False),
+        ("rule: writes-lost, until: '2030-01-31'", True),
+        ("rule: writes-lost, until: '2030-01-30'", False),
+    ],
+)
+def test_every_key_of_an_entry_must_match_and_only_a_failure_is_accepted(entry, is_accepted):
+    entries = parse_acceptances(f"- {{reason: a cache, {entry}}}", "sim-accepted.yaml")
+    results = [_LOST, replace(_LOST, status=Status.UNKNOWN)]
+    failure, unknown = with_acceptances(results, entries, _TODAY, cause_of=lambda _: "no-pvc")
+    assert bool(failure.accepted) == is_accepted
+    assert not unknown.accepted
