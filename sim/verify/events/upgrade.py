@@ -117,6 +117,15 @@ class Login(Event):
 
 
 @dataclass(frozen=True, kw_only=True)
+class StartChange(Record):
+    """A command or script that the new pods run at their start, and the old ones did not."""
+
+    what: str
+    deletes: bool
+    """It has a new command that deletes directories or data."""
+
+
+@dataclass(frozen=True, kw_only=True)
 class KeptData(Record):
     whole: tuple[str, ...]
     """The test writes that are intact."""
@@ -125,6 +134,7 @@ class KeptData(Record):
     fidelity: Fidelity
     recreated: bool
     """Its update was rejected, so sim deleted it and created it again."""
+    start_changes: tuple[StartChange, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -142,6 +152,8 @@ class FailingAnswer(HttpAnswer, Timed):
     pod: str
     log: str
     after_s: float
+    works_when_fresh: bool | None = None
+    """Whether the new version has answered that path on an empty cluster; None if it was not asked."""
 
 
 @dataclass(frozen=True, kw_only=True)

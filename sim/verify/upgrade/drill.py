@@ -28,6 +28,7 @@ from sim.verify.deployment.operators.adapting import adapt_to_operators
 from sim.verify.deployment.operators.preparation import install_operators
 from sim.verify.drills.upgrade import DRILL
 from sim.verify.events import operations as ops
+from sim.verify.events.clients import RouteTried
 from sim.verify.events.upgrade import UpgradeBegan, Upgraded
 from sim.verify.observers.http_requests import Routes, find_routes, requesting
 from sim.verify.observers.journeys.observer import Journeys, tried_journeys
@@ -46,10 +47,13 @@ _BASELINE_TIMEOUT_S = 60.0
 _ENDPOINTS_TIMEOUT_S = 15.0
 
 
-def upgrade_over_old_data(old: Verification, new: Verification, released: Inventory, *, is_proof: bool) -> None:
+def upgrade_over_old_data(
+    old: Verification, new: Verification, released: Inventory, *, is_proof: bool, when_fresh: Sequence[RouteTried] = ()
+) -> None:
     """Applies the new side on the old side's cluster, after its steps, and records what happens.
 
     ``released``: the new side, see :func:`.release.as_released`. ``is_proof``: see :class:`.sides.Upgrade`.
+    ``when_fresh``: how the new side has answered on an empty cluster.
     """
     fresh = new.once(deployed)
     # A copy forgets the roles and queue types that the other drills have read, which the new side need not share.
@@ -79,7 +83,7 @@ def upgrade_over_old_data(old: Verification, new: Verification, released: Invent
     )
     transition = Transition(before, after, update, recorder, new.state.secrets)
     servers = UpgradedServers(transition, writes_to_every_server=is_proof)
-    drill = _UpgradeDrill(old, new, transition, servers, never_start=not_started | rejected)
+    drill = _UpgradeDrill(old, new, transition, servers, never_start=not_started | rejected, when_fresh=when_fresh)
     drill.run(touched_servers(old.inventory, released))
 
 
@@ -102,6 +106,7 @@ class _UpgradeDrill:
     transition: Transition
     servers: UpgradedServers
     never_start: Collection[str]
+    when_fresh: Sequence[RouteTried] = ()
 
     def run(self, touched: Collection[ObjectId]) -> None:
         """Writes to the old version, upgrades it under load, and then tries the new one's logins, data and answers."""
@@ -122,7 +127,7 @@ class _UpgradeDrill:
             transition.after.say("upgrade: logging in, and reading the data")
             self.servers.check(servers, {workload.id for workload in ready})
             long_running = [workload for workload in ready if not workload.runs_to_completion]
-            services.await_answers(transition.after, transition.recorder, routes.all, long_running)
+            services.await_answers(transition.after, transition.recorder, routes.all, long_running, self.when_fresh)
             files.record_files(transition.after, transition.recorder, old_files, ready)
             self._count_journeys(journeys, {workload.id for workload in awaited if workload not in ready})
 

@@ -24,6 +24,7 @@ from sim.verify.events.upgrade import DataRead, KeptData
 from sim.verify.observers.ledgers import try_ledger, why_not_written
 from sim.verify.upgrade import data
 from sim.verify.upgrade.logins import accounts_in_use, accounts_of, try_accounts, untried_login
+from sim.verify.upgrade.start_changes import start_changes
 from sim.verify.upgrade.transition import Transition
 
 _MAX_PARALLEL_TASKS = 16
@@ -167,6 +168,7 @@ class UpgradedServers:
             moved=data_move(succession),
             fidelity=transition.after.fidelity(workload),
             recreated=workload.id in transition.update.recreated,
+            start_changes=start_changes(succession.old.workload, workload),
         )
         transition.recorder.record(DataRead(target=str(workload.id), outcome=Outcome.OK, data=kept))
 

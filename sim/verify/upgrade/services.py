@@ -10,14 +10,18 @@ from http import HTTPStatus
 
 from sim.backends.kubernetes.resources import name_of
 from sim.clock import Clock
+from sim.history import History
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
+from sim.verify.context import Verification
+from sim.verify.deployment.deploy import deployed
+from sim.verify.events.clients import RouteTried
 from sim.verify.events.upgrade import Answers, FailingAnswer
-from sim.verify.observers.http_requests import answer_fields, ask_pods
+from sim.verify.observers.http_requests import answer_fields, ask_pods, find_routes
 from sim.verify.observers.request_paths import Route
 
 _SAMPLE_INTERVAL_S = 0.1
@@ -102,7 +106,23 @@ def stops_in_every_rollout(workload: Workload, inventory: Inventory) -> bool:
     return workload.replicas == 1 and (workload.id.kind != "Deployment" or at_once)
 
 
-def await_answers(new: Deployed, recorder: Recorder, routes: Sequence[Route], workloads: Collection[Workload]) -> None:
+def answers_when_fresh(new: Verification) -> list[RouteTried]:
+    """How the new version has answered each path on its own cluster. Asks them now if no step has. Raises RigError."""
+    platform = new.once(deployed)
+    if tried := RouteTried.all_in(platform.recorder.history):
+        return tried
+    unsaved = replace(platform.recorder, history=History())
+    find_routes(platform, unsaved, new.options)
+    return RouteTried.all_in(unsaved.history)
+
+
+def await_answers(
+    new: Deployed,
+    recorder: Recorder,
+    routes: Sequence[Route],
+    workloads: Collection[Workload],
+    when_fresh: Sequence[RouteTried],
+) -> None:
     """Asks each pod the ``routes`` of the old side until none fails. A path that is gone, with a 404, is no failure."""
     kept = _kept_routes(routes, new.inventory)
     asked = [
@@ -117,13 +137,23 @@ def await_answers(new: Deployed, recorder: Recorder, routes: Sequence[Route], wo
     failing = _await_recovery(new, clock, asked, kept)
     for workload in asked:
         if answer := failing.get(workload.id):
+            services = {str(route.service.id) for route in kept if route.leads_to(workload)}
             answer = replace(
                 answer,
                 log=new.log(workload, answer.pod, workload.containers[0].name),
                 after_s=round(clock.now_s() - began_s, 1),
                 contention=new.contention(began_s),
+                works_when_fresh=_has_worked(answer, [tried for tried in when_fresh if tried.target in services]),
             )
         recorder.record(Answers(target=str(workload.id), outcome=outcome_of(answer is None), failing=answer))
+
+
+def _has_worked(answer: FailingAnswer, tries: Sequence[RouteTried]) -> bool | None:
+    """Whether one of the tries got a good answer on that path; None unless one did, or got a server error."""
+    same = [tried for tried in tries if (tried.port, tried.path) == (answer.port, answer.path)]
+    if any(tried.is_ok for tried in same):
+        return True
+    return False if any(tried.failure or tried.status >= HTTPStatus.INTERNAL_SERVER_ERROR for tried in same) else None
 
 
 def _kept_routes(routes: Sequence[Route], new: Inventory) -> list[Route]:

@@ -18,6 +18,7 @@ from sim.verify.checks.judge import Evidence, judge_step
 from sim.verify.checks.predicted.upgrade import upgrade_results
 from sim.verify.context import Verification
 from sim.verify.events import operations as ops
+from sim.verify.events.clients import RouteTried
 from sim.verify.events.upgrade import UpgradeLeftOut
 from sim.verify.sources import Sources
 from sim.verify.steps.results import results_of
@@ -37,6 +38,7 @@ class Upgrade:
     sources: Sources | None
     is_proof: bool = False
     _unfinished: list[Result] = field(default_factory=list)
+    _answers_when_fresh: list[RouteTried] = field(default_factory=list)
     _took_s: float = 0.0
 
     def predictions(self, unit: Unit) -> Iterable[Result]:
@@ -47,7 +49,7 @@ class Upgrade:
         return upgrade_results(old_unit.inventory, self._released(unit.inventory, old_unit.inventory, old_unit.name))
 
     def run_control(self) -> None:
-        """Runs the drill's control: which accounts work on empty volumes."""
+        """Runs the drill's control: which accounts and paths work on empty volumes."""
         if self.old and self.can_run:
             self._run(self._try_on_empty_volumes, self.old)
 
@@ -137,13 +139,15 @@ class Upgrade:
 
     def _try_on_empty_volumes(self, old: Verification) -> None:
         from sim.verify.upgrade.servers import try_logins_on_empty_volumes  # noqa: PLC0415 - slow to load, as the live steps are
+        from sim.verify.upgrade.services import answers_when_fresh  # noqa: PLC0415
 
         try_logins_on_empty_volumes(old, self.new)
+        self._answers_when_fresh = answers_when_fresh(self.new)
 
     def _upgrade_over_data(self, old: Verification, released: Inventory) -> None:
         from sim.verify.upgrade.drill import upgrade_over_old_data  # noqa: PLC0415 - slow to load, as the live steps are
 
-        upgrade_over_old_data(old, self.new, released, is_proof=self.is_proof)
+        upgrade_over_old_data(old, self.new, released, is_proof=self.is_proof, when_fresh=self._answers_when_fresh)
 
     def _run(self, phase: Callable[[Verification], None], old: Verification) -> None:
         """Runs a phase of the drill. Its time and an error that ends it are added to step 5 later."""

@@ -7,11 +7,12 @@ from collections.abc import Sequence
 from sim.history import Observation, Outcome
 from sim.manifests.discover.model import Server
 from sim.result import Details, Result, Severity, measured
+from sim.support.wording import some
 from sim.verify.checks.predicted import upgrade as predicted
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects
 from sim.verify.checks.survives.drill_runs import acknowledged_writes
 from sim.verify.checks.survives.durability import entries_of, storage_facts
-from sim.verify.events.upgrade import DataRead, KeptData
+from sim.verify.events.upgrade import DataRead, KeptData, StartChange
 
 LOSES_DATA = measured(predicted.LOSES_DATA)
 
@@ -48,7 +49,7 @@ def _lost(server: Server, data: KeptData, lost: set[str], written_before: set[st
         message = f"{len(old)} of {len(written_before)} {noun} written before the upgrade are missing after it."
         details = details | {"severity": Severity.ERROR if is_cache else Severity.CRITICAL}
         if not data.moved:
-            details["mend"] = "Convert the data that the old settings have left on the volume before the server starts."
+            details["mend"] = _fix_on_the_same_volume(data.start_changes)
     else:
         message = f"{len(lost)} {noun} that it acknowledged during the upgrade are missing after it."
         details = details | {"severity": Severity.WARNING if is_cache else Severity.CRITICAL}
@@ -56,6 +57,22 @@ def _lost(server: Server, data: KeptData, lost: set[str], written_before: set[st
     evidence = []
     if data.moved:
         evidence.append(data.moved)
+    if data.start_changes:
+        evidence.append(f"the release changes {some([change.what for change in data.start_changes])}")
     if data.recreated:
         evidence.append("the API server had rejected its update, so sim deleted it and created it again")
     return LOSES_DATA.failed(server.workload.id, message, *evidence, **details)
+
+
+def _fix_on_the_same_volume(changes: Sequence[StartChange]) -> str:
+    if deleting := [change.what for change in changes if change.deletes]:
+        return (
+            f"The new pod runs {some(deleting)}, which now deletes data. Remove that command, or make it spare what "
+            "the old version has written."
+        )
+    if changes:
+        return (
+            f"Check the change to {some([change.what for change in changes])}: it must keep the old data. If it makes "
+            "the server read another format, convert the data before the server starts."
+        )
+    return "Convert the data that the old settings have left on the volume before the server starts."

@@ -7,12 +7,13 @@ from collections.abc import Sequence
 from http import HTTPStatus
 
 from sim.checks.recovery import lasted
+from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import counted
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, log_lines
 from sim.verify.checks.survives.requests import failures_in_words, how_it_failed, requests_after_good_baseline
 from sim.verify.events.clients import Request
 from sim.verify.events.upgrade import Answers, ServiceGap
@@ -27,7 +28,8 @@ BREAKS_REQUESTS = Rule(
     "applied over it.",
     reason="Tests on an empty database pass, but production has the old version's schema and data, and fails as "
     "soon as the release is deployed.",
-    mend="Add a migration for the schema, data or accounts that the old version has left behind.",
+    mend="Try the path on a fresh installation of the new version. If it works there, the schema, data or accounts of "
+    "the old version need a migration; otherwise correct the new version's code or settings.",
 )
 DOWNTIME = Rule(
     f"{predicted.PREFIX}downtime",
@@ -41,6 +43,8 @@ DOWNTIME = Rule(
     reason="A Service changes at once, but its pods are replaced gradually. Users see errors during this one release.",
     mend="Keep its selector and targetPort valid for both old and new pods until the rollout has finished.",
 )
+_MIGRATE = "Add a migration for the schema, data or accounts that the old version has left behind."
+_CORRECT_THE_RELEASE = "The old data is not the cause: correct the new version's code or settings for that path."
 _NO_ENDPOINT_THRESHOLD_S = 0.5
 """A shorter gap is the time between two updates of an EndpointSlice."""
 _NO_ANSWER_THRESHOLD_S = 2.0
@@ -56,6 +60,10 @@ def judge_answers(answers: Answers, subjects: Subjects) -> Result:
     evidence = (f"{failing.pod}: {how_it_failed(failing)}", *log_lines(failing.log))
     if failing.failure == "timeout" and (shortage := shortage_in(failing)):
         return BREAKS_REQUESTS.unknown(subject, message, *evidence, shortage, **details | {"shortage": shortage})
+    if failing.works_when_fresh is not None:
+        message += f" On a fresh installation it {'works' if failing.works_when_fresh else 'fails too'}."
+        details["mend"] = _MIGRATE if failing.works_when_fresh else _CORRECT_THE_RELEASE
+    details["facts"] = Facts(quotes=end_of_log(failing.log))
     return BREAKS_REQUESTS.failed(subject, message, *evidence, **details)
 
 
