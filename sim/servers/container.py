@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
 
+from sim.topology import plain
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 
@@ -130,6 +131,9 @@ class Container:
         }
         unused = {str(each) for each in paths - named if (each.parent, each.suffix) in chosen}
         return {path: file for path, file in self.files.items() if path not in unused}
+
+    def is_read_only(self, mount: Mount) -> bool:
+        return bool(plain.at(plain.entries(self.spec.get("volumeMounts"))[self.mounts.index(mount)], "readOnly"))
 
     def variable(self, *names: str, default: str | None = None) -> Value | None:
         """The first that is set, itself or as ``NAME_FILE``."""

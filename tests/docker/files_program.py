@@ -29,8 +29,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
 
 
-if __name__ == "__main__":
-    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+def _write_files() -> list[sqlite3.Connection]:
     for leftover in ("/data/cache/{}", "/data/app-{}.log", "/data/app.pid", "/data/settings-{}.ini", "/tmp/{}"):  # noqa: S108
         _write(leftover.format(secrets.token_hex(8)))
     databases = [_open_database("/data/celerybeat-schedule")]
@@ -38,4 +37,10 @@ if __name__ == "__main__":
         databases.append(_open_database("/data/shop.db"))
     if "upload" in sys.argv:
         _write(f"/data/uploads/2026/{secrets.token_hex(8)}.png")
+    return databases
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+    open_databases = [] if "nothing" in sys.argv else _write_files()
     http.server.ThreadingHTTPServer(("", 8080), _Handler).serve_forever()

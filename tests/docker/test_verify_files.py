@@ -47,6 +47,15 @@ def _application(name: str, *does: str, on: str = "", version: str = "1", **moun
     return [*objects, _made("Deployment", name, "apps/v1", spec=spec)]
 
 
+def _redis(name: str, before_start: str) -> list[Object]:
+    objects = _application(name, on=name)
+    container = objects[-1]["spec"]["template"]["spec"]["containers"][0]
+    container["image"] = "redis:7"
+    container["command"] = ["sh", "-c", f"{before_start}; exec redis-server --port 8080 --appendonly yes"]
+    container["readinessProbe"] = {"tcpSocket": {"port": 8080}, "periodSeconds": 1}
+    return objects
+
+
 def manifests(*, is_new: bool) -> list[Object]:
     def side(old: str, new: str) -> str:
         return new if is_new else old
@@ -57,6 +66,8 @@ def manifests(*, is_new: bool) -> list[Object]:
         *_application("forgetful", "database", on="emptyDir"),
         *_application("gallery", "upload", "redirect"),
         *_application("stateless", "worker", on="emptyDir"),
+        *_application("unused", "nothing", on="emptyDir"),
+        *_redis("wiped", side("true", "rm -rf /data/*")),
         *_application("careful", "database", "upload", on="careful", version=side("1", "2")),
         *_application("renamed", "database", on=side("renamed", "renamed-main")),
         *_application("moved", "upload", on="moved", subPath=side("", "app")),
@@ -83,10 +94,13 @@ def test_each_loss_of_files_is_found_and_no_other(tmp_path: Path) -> None:
         return {name: result["severity" if result["status"] == "FAIL" else "status"] for name, result in results}
 
     kept = dict.fromkeys(("careful", "renamed", "moved"), "PASS")
-    assert outcomes_of("files-lost") == {"forgetful": "warning", "gallery": "warning", **kept}
+    assert outcomes_of("files-lost") == {"forgetful": "warning", "gallery": "warning", "unused": "warning", **kept}
     assert "It lost the database /data/shop.db when" in results_of("files-lost")["forgetful"]["message"]
     assert "It lost 1 file in /data/uploads when" in results_of("files-lost")["gallery"]["message"]
-    assert outcomes_of("upgrade-loses-data") == {"careful": "PASS", "renamed": "critical", "moved": "critical"}
+    upgraded = {"careful": "PASS", "renamed": "critical", "moved": "critical", "wiped": "error"}
+    assert outcomes_of("upgrade-loses-data") == upgraded
+    assert "the command of container main, which now deletes data" in results_of("upgrade-loses-data")["wiped"]["mend"]
+    assert "No write was sent through an application." in report["summary"]
     assert "Not tested: gallery only redirected; stateless only started." in report["summary"]
-    assert report["coverage"]["tested_applications"] == 4
+    assert report["coverage"]["tested_applications"] == 5
     assert_judged_alike(reports / "latest", 1, "no password is used")

@@ -45,6 +45,8 @@ class FilesCompared(Event):
     listed_s: float
     """When the old containers' files were listed."""
     data: tuple[DataFiles, ...] = ()
+    at_risk: tuple[DataFiles, ...] = ()
+    """Its temporary volumes that are meant for data."""
     message: str = ""
 
 

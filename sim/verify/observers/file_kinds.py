@@ -32,6 +32,8 @@ _TRANSIENT_WORD = re.compile(
     r"(?:py)?cache[ds]?|logs?|te?mp|scratch|sess(?:ions?)?|pids?|locks?|sockets?|(?:celery)?beat|multiproc|hsperfdata"
 )
 _DERIVED_WORD = re.compile(r"indexers?|thumbs|thumbnails?|compiled")
+_RUNTIME_WORD = re.compile(r"(?:te?mp|cache|work)dir|run(?:time)?|sock|shm|ephemeral|buffers?|work")
+_DATA_WORD = re.compile(r"(?:app|user)?data(?:dir|base)?|db|storage|store|state|persist(?:ence|ent)?")
 _QUEUE_WORDS = frozenset({"queue", "queues", "spool"})
 _TRANSIENT_PATH = re.compile(
     r"^(?:/var)?/run/|^/var/lib/(?:apt|dpkg|rpm|nginx|apache2|php|systemd)/|^/var/spool/(?:nginx|cron)/"
@@ -134,6 +136,17 @@ def role_of_table(file: AppFile, table: str) -> Role:
     if file.role is Role.TRANSIENT or any(map(_TRANSIENT_WORD.fullmatch, words)):
         return Role.TRANSIENT
     return file.role if _QUEUE_WORDS.isdisjoint(words) else Role.QUEUED
+
+
+def is_transient_name(name: str) -> bool:
+    """Whether a path, a volume or a setting is named for what nobody needs to keep."""
+    patterns = (_TRANSIENT_WORD, _DERIVED_WORD, _RUNTIME_WORD)
+    return any(any(map(pattern.fullmatch, _words(name))) for pattern in patterns) or bool(_TRANSIENT_PATH.search(name))
+
+
+def names_data(name: str) -> bool:
+    """Whether a directory, a volume or a setting is named for what its application stores."""
+    return any(_DATA_WORD.fullmatch(word) or _UPLOADS.fullmatch(word) for word in _words(name))
 
 
 def is_within(path: str, directory: str) -> bool:

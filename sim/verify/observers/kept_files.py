@@ -15,6 +15,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.files import DIRECTORY, DataFiles, FilesCompared
 from sim.verify.events.journeys import JourneyTried
+from sim.verify.observers.data_volumes import temporary_data_volumes
 from sim.verify.observers.file_kinds import AppFile
 from sim.verify.observers.file_snapshots import Snapshot, compare, data_in, successor_of, take_snapshots
 from sim.verify.observers.pod_files import AppContainer, app_containers
@@ -63,7 +64,11 @@ class KeptFiles(TurnObserver):
         new = [container for container in running if container not in before]
         stores = journey_stores(turn.recorder.history, workload)
         with_data = [snapshot for snapshot in ended if snapshot and data_in(snapshot, stores)]
-        if not new or (all(ended) and not with_data):
+        by_container = {snapshot.container.name: snapshot for snapshot in ended if snapshot}
+        at_risk: list[DataFiles] = []
+        for snapshot in by_container.values():
+            at_risk += temporary_data_volumes(workload, snapshot)
+        if not new or (all(ended) and not with_data and not at_risk):
             return
         data = poll(
             lambda: self._compare(with_data, new, stores),
@@ -75,8 +80,8 @@ class KeptFiles(TurnObserver):
         compared = partial(FilesCompared, target=str(workload.id), when=turn.facts.when, listed_s=self._listed_s)
         if data is None or not (data or all(ended)):
             turn.recorder.record(compared(outcome=Outcome.FAILED, message=_NOT_LISTED))
-        elif data:
-            turn.recorder.record(compared(outcome=Outcome.OK, data=tuple(data)))
+        elif data or at_risk:
+            turn.recorder.record(compared(outcome=Outcome.OK, data=tuple(data), at_risk=tuple(at_risk)))
 
     def _compare(
         self, old: Sequence[Snapshot], new: Sequence[AppContainer], stores: Collection[Location]

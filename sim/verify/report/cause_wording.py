@@ -61,6 +61,8 @@ def title_of(edit: Edit, edited: Alike) -> str:
 def _problem_in_words(edit: Edit, edited: Alike) -> str:
     if edit in _SPECIAL_TITLES:
         return _SPECIAL_TITLES[edit]
+    if edit.kind == "files-lost" and edited.first.facts.predicted:
+        return f"An application has {edited.first.facts.data_directory} on a temporary volume"
     if all(result.facts.problem is Problem.ALL_PODS_DOWN for result in edited.results):
         return f"All pods are down at once: {edit.target}"
     if edit.target and edit.kind in _TITLES:

@@ -214,10 +214,11 @@ def _rank(cause: Cause) -> tuple[bool, bool, bool, int, bool, int, int]:
     is_warning = not cause.severity.is_error
     has_harmed = any(result.was_measured and (is_warning or result.severity.is_error) for result in cause.results)
     has_lost_writes = any(result.numbers.get("lost") for result in cause.results)
+    risks_files = cause.rule == "files-lost"  # also if only predicted, it matters more than a measured downtime
     return (
         is_warning,
         cause.is_hygiene,
-        not has_harmed,
+        not (has_harmed or risks_files),
         cause.severity.rank,
         not has_lost_writes,
         min(precedence(result.rule) for result in cause.results),

@@ -27,7 +27,8 @@ FILES_LOST = Rule(
     promise="The applications' files outlive their pods",
     finds="On sim's own cluster: a database file or an upload that an application has written is missing after a "
     "drill has replaced its pod or container, or was created anew. It is critical if a journey's writes were in it. "
-    "Logs, caches, temporary files and what every pod generates at its start do not count.",
+    "Logs, caches, temporary files and what every pod generates at its start do not count. Where no journey writes "
+    "through it, an emptyDir that is named for data, such as `/data`, is a warning even while it is empty.",
     reason="The new pod starts without that data and becomes Ready, so every rollout and node drain loses it "
     "unnoticed.",
     mend="Mount a PersistentVolumeClaim at the directory with these files, or keep the data in a database server or "
@@ -57,13 +58,39 @@ def judge_files(observations: Sequence[Observation], inventory: Inventory) -> It
             for files in turn.data
             if files.lost
         ]
+        at_risk = next((turn for turn in turns if turn.at_risk), None)
         if losses:
             yield _lost(subjects.workloads[subject], losses, subjects)
+        elif at_risk and not _is_on_a_journey(subject, observations):
+            yield _at_risk(subjects.workloads[subject], at_risk, subjects)
         elif kept := [turn for turn in turns if turn.is_ok and turn.data]:
             yield _kept(subject, kept, subjects)
-        else:
-            message = f"Its files were not checked: {turns[0].message or 'it had none'}."
+        elif unchecked := [turn for turn in turns if not turn.at_risk]:
+            message = f"Its files were not checked: {unchecked[0].message or 'it had none'}."
             yield FILES_LOST.unknown(subject, message, **NOT_CHECKED | {"place": subjects.place(subject)})
+
+
+def _is_on_a_journey(subject: str, observations: Sequence[Observation]) -> bool:
+    """Whether writes have gone through it, which shows where it really keeps them."""
+    journeys = (journey for journey in JourneyTried.all_in(observations) if journey.is_ok)
+    return any(subject in (*journey.entries, *journey.workers) for journey in journeys)
+
+
+def _at_risk(workload: Workload, turn: FilesCompared, subjects: Subjects) -> Result:
+    first = turn.at_risk[0]
+    directories = [volume.directory for volume in turn.at_risk]
+    remark = "A journey would show whether it keeps data there; if it does not, accept this finding."
+    return FILES_LOST.failed(
+        workload.id,
+        f"{first.directory} looks like its data directory, and is on the {first.volume_type} {first.volume}: "
+        "whatever it stores there is lost with each pod.",
+        *map(where_it_was, turn.at_risk[1:]),
+        place=subjects.inventory.locate(workload.id, *_field_of(first, workload)),
+        mend=files_fix(workload, directories, remark, has_database=False),
+        facts=Facts(
+            predicted=True, container=first.container, data_directory=first.directory, volume_type=first.volume_type
+        ),
+    )
 
 
 def _journeys_in(files: DataFiles, turn: FilesCompared, observations: Sequence[Observation]) -> Iterator[str]:

@@ -18,7 +18,17 @@ from sim.verify.observers.kept_files import KeptFiles
 from sim.verify.observers.turn_observer import Disturbance
 from sim.verify.upgrade.files import note_files, record_files
 from tests.unit.samples.pod_files_sample import EMPTY_DIR, PVC, Later, Pods, sqlite, web
-from tests.unit.samples.verify_live_sample import Object, inventory_of, made, outcomes, seen, service, subject
+from tests.unit.samples.verify_live_sample import (
+    Object,
+    deployment,
+    env,
+    inventory_of,
+    made,
+    outcomes,
+    seen,
+    service,
+    subject,
+)
 
 EMPTY, FILLED = {"/data/shop.db": sqlite(orders=[])}, {"/data/shop.db": Later(sqlite(orders=["a", "b"]))}
 ORDERS = Location("table", "/data/shop.db", Role.STORED, "orders")
@@ -102,6 +112,56 @@ def test_what_every_pod_leaves_or_generates_is_nothing() -> None:
         }
 
     assert replaced(web(EMPTY_DIR), files("old"), files("new")) == []
+
+
+def with_volume(path: str = "/data", name: str = "files", *, shared_with: str = "", **container: object) -> Object:
+    mounts = [{"name": name, "mountPath": path}]
+    manifest = deployment("web", pod={"volumes": [{"name": name, **EMPTY_DIR}]}, volumeMounts=mounts, **container)
+    if shared_with:
+        other = {"name": "other", "image": "shop/other:1", "volumeMounts": mounts}
+        manifest["spec"]["template"]["spec"].setdefault(shared_with, []).append(other)
+    return manifest
+
+
+@pytest.mark.parametrize(
+    ("manifest", "files"),
+    [
+        (with_volume(), {}),
+        (with_volume(), {"/data/settings.js": b"x", "/data/app.log": b"x"}),
+        (with_volume("/var/lib/shop"), {}),
+        (with_volume("/app/uploads"), {}),
+        (with_volume("/srv", "shop-data"), {}),
+        (with_volume("/srv", env=env(DATA_DIR="/srv/shop", CACHE_DIR="/srv/c")), {}),
+        (with_volume(shared_with="initContainers"), {}),
+    ],
+)
+def test_a_data_directory_on_an_empty_dir_is_a_warning_before_any_write(manifest: Object, files: dict) -> None:
+    (result,) = replaced(manifest, files, files)
+    assert (result.status, result.severity, result.was_measured) == ("FAIL", "warning", False)
+    assert result.mend.startswith(f"Mount a PersistentVolumeClaim at {result.facts.data_directory}. ")
+    assert replaced(manifest, files, files, seen(ops.JOURNEY, "Journey order", entries=[subject(manifest)])) == []
+
+
+@pytest.mark.parametrize(
+    ("manifest", "files"),
+    [
+        (web(PVC), {}),
+        (web({"emptyDir": {"medium": "Memory"}}), {}),
+        (web(EMPTY_DIR, readOnly=True), {}),
+        (with_volume("/srv"), {}),
+        (with_volume(name="scratch"), {}),
+        (with_volume("/var/cache/shop", "data"), {}),
+        (with_volume("/var/run/shop", "data"), {}),
+        (with_volume("/var/lib/nginx"), {}),
+        (with_volume(env=env(TMPDIR="/data")), {}),
+        (with_volume(args=["--bind", "unix:/data/web.sock"]), {}),
+        (with_volume(), {"/data/cache/a": b"x"}),
+        (with_volume(shared_with="initContainers"), {"/data/model.bin": b"x"}),
+        (with_volume(shared_with="containers"), {}),
+    ],
+)
+def test_a_volume_with_another_purpose_is_no_data_directory(manifest: Object, files: dict) -> None:
+    assert replaced(manifest, files, files) == []
 
 
 def test_several_pods_are_not_told_to_share_a_database_file() -> None:
