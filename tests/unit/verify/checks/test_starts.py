@@ -91,7 +91,7 @@ def test_a_server_that_came_up_after_a_crash_is_named_with_its_log() -> None:
 def test_the_terminal_quotes_the_end_of_a_crash_log() -> None:
     (result,) = judge_starts([start(WEB, ok=False, log="loading\nloaded\nFATAL: no file\nbye")], inventory_of(WEB))
     text = CausesText(80, everything=False)
-    text.chief_evidence(result, 1)
+    text.chief_evidence(result)
     assert [line.strip(" |") for line in click.unstyle(str(text)).splitlines()] == [
         "exit code 1",
         "log: FATAL: no file",
