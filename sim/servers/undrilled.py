@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 
 from sim.servers import undrilled_capacity as capacity
 from sim.servers.container import Container, Value, text_of
+from sim.servers.managed import INIT_SCRIPTS
 from sim.servers.operator import Operator
 from sim.servers.store import DataDirectory, Durability, Pod, Store, directory_of
 
@@ -17,10 +19,18 @@ def _directory(
 ) -> Callable[[Container], DataDirectory]:
     def directory(container: Container) -> DataDirectory:
         # Their configuration files have formats of their own, and may name another directory.
-        default = DataDirectory(usual, usual if is_volume else "", is_guess=bool(container.files))
+        is_guess = any(_may_be_configuration(path, file) for path, file in container.files.items())
+        default = DataDirectory(usual, usual if is_volume else "", is_guess=is_guess)
         return directory_of(container, given(container), default, (bitnami,))
 
     return directory
+
+
+def _may_be_configuration(path: str, file: Value) -> bool:
+    """False for an init script, a certificate, a key and a password, none of which can move the data directory."""
+    if path.startswith(f"{INIT_SCRIPTS}/") or path.endswith((".js", ".sql", ".cql", ".pem", ".crt", ".key")):
+        return False
+    return file.text is None or not re.fullmatch(r"[^\s/=:]*=*", file.text.strip())
 
 
 def _kafka_directory(container: Container) -> Value | None:

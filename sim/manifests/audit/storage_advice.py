@@ -8,6 +8,7 @@ from pathlib import PurePosixPath
 from sim.manifests.audit.scaling_advice import RECREATE, is_updated_by_surge
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.scaling import is_declared_cache
+from sim.servers.container import Mount
 from sim.servers.kinds import OPERANDS
 from sim.support.wording import some
 
@@ -25,9 +26,11 @@ def persistence_fix(server: Server) -> str:
     """How a server whose data directory is on no PVC keeps its data."""
     if is_declared_cache(server):
         return DECLARED_CACHE
+    if server.misplaced_volume:
+        return _move_mount_fix(server, server.misplaced_volume)
     refused = server.refused_mount
     if refused is None:
-        return pvc_fix(server)
+        return f"{_other_pvcs(server)} {pvc_fix(server)}".lstrip()
     if refused.mount.persistent:
         return refused.fix
     return f"Remove the mount at {refused.mount.path}. {pvc_fix(server)}"
@@ -68,10 +71,18 @@ def files_fix(workload: Workload, directories: Sequence[str], *remarks: str, has
     return " ".join((mount, *on_pvc, *([RECREATE] if is_updated_by_surge(workload) else [])))
 
 
-def move_mount_fix(server: Server) -> str:
-    """How to put the server's ``misplaced_volume`` to use."""
+def _other_pvcs(server: Server) -> str:
+    """Points to the PVCs that it mounts beside its data, and that may or may not have another purpose."""
+    paths = [mount.path for mount in server.container.mounts if mount.claim]
+    if not paths or server.data_path_is_guess or not server.has_no_persistent_volume:
+        return ""
+    return f"If a PVC at {some(paths)} is meant for its data, move that mount to {_mount_path(server)}. Otherwise:"
+
+
+def _move_mount_fix(server: Server, misplaced: Mount) -> str:
     about_data = _STARTS_BESIDE_IT if _needs_a_subdirectory(server) else _STARTS_ON_THE_PVC
-    return _with_strategy(f"Set that mountPath to {_mount_path(server)}.", server, about_data)
+    move = f"Move the mount of its PVC from {misplaced.path}: set that mountPath to {_mount_path(server)}."
+    return _with_strategy(move, server, about_data)
 
 
 def subdirectory_fix(server: Server) -> str:

@@ -15,7 +15,10 @@ from sim.topology.object_id import ObjectId
 from sim.topology.plain import at, entries
 
 _CONFIG_DIRECTORY = re.compile(r"^/etc/(?!.*(?:ssl|tls|cert))|conf\.d")
-_FOR_OTHER_FILES = re.compile(r"back|bak|dump|archive|snap|log|wal|conf|init|import|export|restore|te?mp|cert|/etc/")
+_FOR_OTHER_FILES = re.compile(
+    r"backup|backrest|dump|archive|snap|restore|binlog|^/etc/"
+    r"|(?<![a-z])(?:bak|x?logs?|(?:pg)?wal|conf\w*|init\w*|imports?|exports|te?mp|cert\w*|plugins?|scripts?)(?![a-z])"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,6 +137,8 @@ class Server:
     """Some of its running pods have said that they replicate another."""
     has_write_service: bool = False
     """Its operator keeps the first of its ``services`` on the primary."""
+    unused_pvcs: tuple[Mount, ...] = ()
+    """The writable PVCs of its container that none of its settings names, and that no sidecar shares."""
 
     @property
     def store(self) -> Store:
@@ -172,23 +177,11 @@ class Server:
 
     @property
     def misplaced_volume(self) -> Mount | None:
-        """The one PVC that is evidently meant for its data, and is mounted where nothing uses it."""
-        container = self.container
-        pvcs = [each for each in container.mounts if each.claim]
-        if len(pvcs) != 1 or self.data or self.data_path_is_guess or not self.has_no_persistent_volume:
+        """The one PVC that can only be meant for its data, and is mounted where nothing uses it."""
+        if self.data or self.data_path_is_guess or self.refused_mount or not self.has_no_persistent_volume:
             return None
-        (mount,) = pvcs
-        if self.refused_mount:
-            return None
-        if container.has_unread_settings or not self.known_image or _FOR_OTHER_FILES.search(mount.path + mount.volume):
-            return None
-        others = (one for each in self.workload.containers if each is not container for one in each.mounts)
-        values = (*container.words, *container.variables.values(), *container.files.values())
-        is_named = any(mount.path in (each.text or "") for each in values)
-        is_shared = any(each.volume == mount.volume for each in others)
-        is_read_only = at(entries(container.spec.get("volumeMounts"))[container.mounts.index(mount)], "readOnly")
-        is_for_data = any(word in mount.path + mount.volume for word in ("data", self.software))
-        return mount if is_for_data and not (is_named or is_shared or is_read_only) else None
+        for_data = [pvc for pvc in self.unused_pvcs if not _FOR_OTHER_FILES.search(f"{pvc.path} {pvc.volume}".lower())]
+        return for_data[0] if len(for_data) == 1 and self.known_image else None
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import PurePosixPath
 
 from sim.manifests.discover.model import Server, Service, Workload
 from sim.manifests.discover.recognition import Recognition, recognize
-from sim.servers.container import Container, Mount, parse_image
+from sim.servers.container import Container, Mount, parse_image, text_of
 from sim.servers.store import DataDirectory, Listener, Pod, Store
 from sim.topology.plain import at
 
@@ -58,7 +59,20 @@ def server_in(found: Recognition, workload: Workload, container: Container, serv
         refused_mount=store.refused_mount(container),
         lacks_fs_group=_lacks_fs_group(store, workload, container),
         evicts_without_log=_evicts_without_log(store, container),
+        unused_pvcs=tuple(mount for mount in container.mounts if _is_unused_pvc(mount, container, workload)),
     )
+
+
+def _is_unused_pvc(mount: Mount, container: Container, workload: Workload) -> bool:
+    if not mount.claim or container.is_read_only(mount) or container.has_unread_settings:
+        return False
+    for other in workload.containers:
+        only_sets_owner = other.init and re.search(r"\bch(?:own|mod)\b", other.command_line)
+        if other is not container and not only_sets_owner and mount.volume in (own.volume for own in other.mounts):
+            return False
+    whole_path = re.compile(rf"(?<![\w-]){re.escape(mount.path)}(?![\w-])|://[^/\s]+{re.escape(mount.path)}")
+    settings = (*container.words, *container.variables.values(), *container.files.values())
+    return not any(whole_path.search(text_of(setting)) for setting in settings)
 
 
 def services_leading_to(workload: Workload, port: int, services: Sequence[Service]) -> tuple[Service, ...]:

@@ -22,6 +22,7 @@ from sim.verify.earlier_releases import released_wording
 # kustomize ends the name of a generated Secret or ConfigMap with a hash of its content.
 _HASH = re.compile(r"^((?:Secret|ConfigMap) .*)-[2456789bcdfghkmt]{10}$")
 _NUMBER = re.compile(r"(?<![\w-])\d+")
+_ON_NO_PVC = frozenset({Problem.NO_PVC, Problem.PVC_MOUNTED_ELSEWHERE})
 _NEVER_PASS = frozenset(
     rule.name
     for rules in (
@@ -287,6 +288,8 @@ def _key(failure: Result, *, by_message: bool) -> Hashable:
     detail: Hashable
     if failure.aspect or failure.rule.step is not Step.ACCEPTED:
         detail = failure.aspect
+    elif failure.rule.name == "data-not-persistent" and failure.facts.problem in _ON_NO_PVC:
+        detail = failure.facts.server  # releases differ in which PVCs they call misplaced
     elif by_message:
         detail = _NUMBER.sub("", released_wording(failure.message))
     else:

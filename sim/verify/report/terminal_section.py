@@ -29,6 +29,7 @@ from sim.verify.report.summary import NOT_RUN, by_severity, step_lines, verdict_
 from sim.verify.report.time_spent import note_on_groups, totals_of
 from sim.verify.report.words import replacement_rows, single_points
 
+_SLOW_RECOVERY_S = 10.0
 _MAX_NAMED_RULES = 3
 """If more rules were not checked for one reason, they are only counted."""
 
@@ -113,8 +114,11 @@ class Section(CausesText):
             self._lines += [click.style("Journeys for sim.toml", bold=True), *report.journey_drafts.splitlines(), ""]
 
     def measurements(self, report: Report) -> None:
-        passed = [result for result in report.results if result.rule.step is Step.FAST and result.status is Status.PASS]
-        self.listing("Measured", [_measurement_line(result) for result in passed])
+        """Adds the slow recoveries that have passed, and the figures of step 6."""
+        passed = [result for result in report.results if result.status is Status.PASS]
+        shown = [result for result in passed if result.numbers.get("recovery_s", 0) >= _SLOW_RECOVERY_S]
+        shown += [result for result in passed if result.rule.step is Step.FAST]
+        self.listing("Measured", [_measurement_line(result) for result in shown])
 
     def steps_in_one_line(self, report: Report) -> None:
         numbers_by_outcome: dict[str, list[str]] = defaultdict(list)

@@ -10,7 +10,7 @@ from sim.facts import Facts, Problem
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.scaling_advice import diverging_fix, single_writer_fix
-from sim.manifests.audit.storage_advice import move_mount_fix, persistence_fix, subdirectory_fix
+from sim.manifests.audit.storage_advice import persistence_fix, subdirectory_fix
 from sim.manifests.discover.containers import content_of
 from sim.manifests.discover.embedded import secrets_inside
 from sim.manifests.discover.model import Server
@@ -87,14 +87,13 @@ def _without_pvc(server: Server) -> Remark | None:
         message += f": its PVC is mounted at {misplaced.path}"
         facts = replace(facts, problem=Problem.PVC_MOUNTED_ELSEWHERE, values=(misplaced.path,))
         path = _mount_path_field(server, misplaced)
-        return Remark(workload.id, message, path, facts=facts, fix=move_mount_fix(server))
+        return Remark(workload.id, message, path, facts=facts, fix=persistence_fix(server))
     if server.data_path_is_guess and any(mount.persistent for mount in container.mounts):
         return None
     if above and above.persistent:
         message += f": the image's own volume hides the one at {above.path}"
         facts = replace(facts, values=(above.path,))
-    fix = move_mount_fix(server) if misplaced else persistence_fix(server)
-    return Remark(workload.id, message, container.path, facts=facts, fix=fix)
+    return Remark(workload.id, message, container.path, facts=facts, fix=persistence_fix(server))
 
 
 def _on_temporary_volume(server: Server, data: Mount) -> Remark:

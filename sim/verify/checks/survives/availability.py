@@ -10,6 +10,7 @@ from sim.checks.recovery import lasted
 from sim.facts import Facts, Problem
 from sim.history import only
 from sim.manifests.audit.scaling_advice import database_file_fix, rolling_update_fix, second_pod_fix
+from sim.manifests.audit.storage_advice import persistence_fix
 from sim.manifests.discover.scaling import volume_obstacle
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.verdict import Fidelity
@@ -133,6 +134,8 @@ def _judge_several_pods(workload: DrillSubject, drill: DrillRun, subjects: Subje
         return INTERRUPTED.unknown(subject, f"{what}, but {shortage}.", *evidence, **details)
     details["facts"] = Facts(problem=Problem.DOWN_WITH_A_POD_LEFT, drills=(drill.name,))
     details["mend"] = _WITH_REPLICAS_LEFT if subject in subjects.servers else _WITH_PODS_LEFT
+    if server and math.isinf(outage_s) and server.has_no_persistent_volume and not server.store.often_a_cache:
+        details["mend"] = persistence_fix(server)
     return INTERRUPTED.failed(subject, f"{what}, although a pod was left.", *evidence, **details)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
@@ -18,8 +19,10 @@ from sim.manifests.discover.scaling import is_declared_cache
 from sim.manifests.read.values import entries
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.container import FieldPath
-from sim.verify.checks.subjects import NOT_CHECKED, ONLY_A_STAND_IN, Subjects
+from sim.verify.checks.contention import doubt_of
+from sim.verify.checks.subjects import NOT_CHECKED, ONLY_A_STAND_IN, Subjects, log_lines
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
+from sim.verify.events.common import NotReady
 from sim.verify.events.drills import DrillSubject
 from sim.verify.events.servers import LedgerOpened, Primary, Rejoined, WriteShared
 
@@ -48,6 +51,8 @@ NOT_SHARED = Rule(
     mend="Dump each pod's data. Then set replicas to 1, or configure replication or clustering between the pods.",
 )
 _IF_ONLY_A_CACHE = "Accept this finding if it is only a cache."
+_OF_THE_SERVER = frozenset({"CrashLoopBackOff", "Unhealthy", "NotListening", "NotReady", "NotAnswering"})
+"""The reasons of a pod whose server has run."""
 _NUMBERS = ("acknowledged", "lost", "rpo_ms", "rto_ms")
 
 
@@ -72,9 +77,41 @@ def judge_ledger(
         return
     for drill in drills:
         findings = drill.durability(server.kind) if drill.took_place and drill.facts.judges_writes else None
-        # A server that did not come back has a result for that, and needs none for what is therefore not known.
-        if findings and (findings.failures or drill.has_recovered):
+        if findings is None:
+            continue
+        if not findings.failures and (cause := _why_down_without_data(server, drill)):
+            yield _lost_with_its_pods(server, drill, cause, details, subjects)
+        # Any other server that did not come back has a result for that, and needs none for what is therefore not known.
+        elif findings.failures or drill.has_recovered:
             yield judge_drill(server, drill, findings, details, subjects)
+
+
+def _why_down_without_data(server: Server, drill: DrillRun) -> NotReady | None:
+    """Why a server with several pods has stayed down after some came back empty; None for any other.
+
+    A single pod without data starts as it did the first time, so its failure has another reason.
+    """
+    cause = drill.healing.cause
+    if cause is None or cause.reason not in _OF_THE_SERVER or doubt_of(cause) or drill.was_read:
+        return None
+    if server.workload.replicas == 1 or server.data_path_is_guess or server.store.often_a_cache:
+        return None
+    came_back_empty = server.has_no_persistent_volume and (drill.facts.replaces_pod or server.data is None)
+    return cause if came_back_empty and drill.outage_s == math.inf else None
+
+
+def _lost_with_its_pods(
+    server: Server, drill: DrillRun, cause: NotReady, details: Details, subjects: Subjects
+) -> Result:
+    remedy = _add_a_pvc(server)
+    details = details | {
+        "aspect": drill.name,
+        "mend": remedy.fix,
+        "place": subjects.place(drill.subject, *remedy.field),
+        "facts": replace(storage_facts(server), drills=(drill.name,), problem=remedy.problem, reason=cause.reason),
+    }
+    message = f"Its pods came back without their {entries_of(server)} after {drill.facts.when}, and it stayed down."
+    return WRITES_LOST.failed(drill.subject, message, _storage(server), *log_lines(cause.log), **details)
 
 
 def _judge_not_written(

@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
 
-from sim.facts import Facts
+from sim.checks.recovery import lasted
+from sim.facts import Facts, Problem
 from sim.history import Observation, Outcome
+from sim.manifests.audit.storage_advice import persistence_fix
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.supplied import is_supplied
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.usage_access import Waits
 from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_in, undecided_by
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines
+from sim.verify.checks.starts.doubts import NETWORK_ERROR
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, log_lines
 from sim.verify.checks.survives.requests import failed, how_it_failed
 from sim.verify.checks.survives.turns import Turn, all_needs, turns_in
 from sim.verify.events.clients import Absence, Stuck, WorksAgain
@@ -40,6 +46,12 @@ _RESUME_WORK = (
     "After a connection error, reconnect and consume again, or exit so that the kubelet restarts the container. Give "
     "each blocking read a timeout, or it waits for ever on a dead connection."
 )
+_MISSING_DATA = re.compile(
+    r"(?:relation|table|database|schema|role|bucket)\b.* does ?n.t exist|no such table|unknown (?:database|table)"
+    r"|UndefinedTable|NoSuchBucket|NOGROUP|NOT_FOUND - no (?:queue|exchange)",
+    re.IGNORECASE,
+)
+"""How a server says that it lacks what a client has once created. To say so, it must have been reached."""
 _WORK = {Waits.JOBS: "consuming from", Waits.NOTIFICATIONS: "subscribed to", Waits.NOTHING: "polling"}
 _EFFECT_OF_A_RESTART = {
     Outcome.OK: "it worked again once sim had restarted those pods",
@@ -65,7 +77,37 @@ def judge_reconnects(observations: Sequence[Observation], inventory: Inventory) 
             continue
         (turn, stuck), *later = occasions
         if stuck.is_ok or program not in dropped_out:  # otherwise ``does-not-recover`` reports it
-            yield _got_stuck(turn, stuck, needs, [later_turn.drill for later_turn, _ in later], subjects)
+            result = _got_stuck(turn, stuck, needs, [later_turn.drill for later_turn, _ in later], subjects)
+            emptied = [server for server in result.facts.faulted if _misses_data(stuck, server, turn, turns, subjects)]
+            yield _after_data_loss(result, emptied, subjects) if emptied else result
+
+
+def _misses_data(stuck: Stuck, server: str, turn: Turn, turns: Sequence[Turn], subjects: Subjects) -> bool:
+    """Whether the program fails because the server has come back without its data, and not for lack of a connection."""
+    if server not in subjects.servers or not subjects.servers[server].has_no_persistent_volume or is_supplied(server):
+        return False
+    if _MISSING_DATA.search(stuck.log):
+        return True
+    others = (other for other in turns if server in other.hit and stuck.target not in other.hit)
+    has_reconnected = any(_has_reconnected(stuck.target, other) for other in others)
+    return turn.facts.replaces_pod and has_reconnected and not NETWORK_ERROR.search(stuck.log) and not stuck.absence
+
+
+def _has_reconnected(program: str, turn: Turn) -> bool:
+    if turn.of(Stuck, program) or turn.changes(program, Change.RESTARTED):
+        return False
+    return bool(turn.of(WorksAgain, program) and failed(turn.requests_to(program)))
+
+
+def _after_data_loss(result: Result, servers: Sequence[str], subjects: Subjects) -> Result:
+    names = subjects.names(servers)
+    return replace(
+        result,
+        message=f"{result.message} The data of {names} is on no PVC, and it does not work without that data.",
+        mend=persistence_fix(subjects.servers[servers[0]]),
+        origin=Origin.MANIFESTS,
+        facts=replace(result.facts, problem=Problem.STORED_DATA_LOST, faulted=tuple(servers)),
+    )
 
 
 def _got_stuck(
@@ -80,7 +122,7 @@ def _got_stuck(
         "place": place,
         "origin": Origin.IMAGES,
         "mend": turn.facts.reconnect_fix or NO_RECONNECT.mend,
-        "facts": Facts(drills=(turn.drill,), faulted=tuple(faulted)),
+        "facts": Facts(drills=(turn.drill,), faulted=tuple(faulted), quotes=end_of_log(stuck.log)),
     }
     still_failed = f"still failed {stuck.after_s:.0f} s after"
     if others and _was_started_anew(program, turn):
@@ -163,7 +205,8 @@ def _never_stuck(
         if restarts := sum(len(turn.changes(program, Change.RESTARTED)) for turn in recoveries):
             how = f"It recovered by restarting ({counted(restarts, 'restart')})"
             details["numbers"] = {"restarts": restarts}
-        yield NO_RECONNECT.passed(program, f"{how} when {names} was back ({drills}).", **details)
+        passed = NO_RECONNECT.passed(program, f"{how} when {names} was back ({drills}).", **details)
+        yield _with_recovery_time(passed, answered)
     elif written := [turn for turn in on_its_needs if any(_wrote_after(turn, each, program) for each in journeys)]:
         drills = ", ".join(dict.fromkeys(turn.drill for turn in written))
         message = f"Writes went through it again when {_names_of_needed(written, needs, subjects)} was back ({drills})."
@@ -175,6 +218,21 @@ def _never_stuck(
             f"It is not known whether it reconnects: sim saw no request fail without {names} and succeed afterwards."
         )
         yield NO_RECONNECT.unknown(program, message, **details | NOT_CHECKED)
+
+
+def _with_recovery_time(passed: Result, turns: Sequence[Turn]) -> Result:
+    """Adds for how long its requests went on failing once its servers were back, in the worst of these turns."""
+    recoveries = []
+    for turn in turns:
+        failures = failed(turn.requests_to(passed.subject))
+        if late := [request for request in failures if request.t_s > turn.healed_s]:
+            recoveries.append((late[-1].ended_s - turn.healed_s, len(late), turn.drill))
+    if not recoveries:
+        return passed
+    recovery_s, count, drill = max(recoveries)
+    took = f"That took up to {lasted(recovery_s * 1000)}, in which {counted(count, 'request')} failed ({drill})."
+    numbers = {**passed.numbers, "recovery_s": round(recovery_s, 2)}
+    return replace(passed, message=f"{passed.message} {took}", numbers=numbers)
 
 
 def _wrote_after(turn: Turn, journey: JourneyTried, program: str) -> bool:

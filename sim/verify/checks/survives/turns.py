@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import Any, TypeVar
 
 from sim.history import Observation
@@ -14,13 +15,13 @@ from sim.verify.checks.survives.requests import requests_after_good_baseline
 from sim.verify.events import operations as ops
 from sim.verify.events.clients import Depends, Request
 from sim.verify.events.drill_facts import DrillFacts
-from sim.verify.events.drills import Held, TurnEnd
+from sim.verify.events.drills import Healing, Held, TurnEnd
 from sim.verify.events.event import Event, drill_group_of
 from sim.verify.events.pods import Change, PodChange
 
 _OF_CLIENTS = frozenset(
     {ops.REQUEST, ops.FIRST_ANSWER, ops.POD, ops.HELD, ops.READINESS, ops.SAMPLE}
-    | {ops.WORKS, ops.STUCK, ops.RECONNECTED, ops.JOURNEY_COUNT}
+    | {ops.WORKS, ops.STUCK, ops.RECONNECTED, ops.JOURNEY_COUNT, Healing.op}
 )
 _Event = TypeVar("_Event", bound=Event)
 
@@ -52,6 +53,12 @@ class Turn:
     @property
     def fault_s(self) -> float:
         return self.end.fault_s
+
+    @property
+    def healed_s(self) -> float:
+        """When the last of the workloads that it hit was back."""
+        healings = chain.from_iterable(self.of(Healing, workload) for workload in self.hit)
+        return max((healing.t_s for healing in healings), default=self.end.t_s)
 
     def of(self, kind: type[_Event], target: str) -> Sequence[_Event]:
         """The target's events of that kind. They are decoded when first asked for, since a turn has thousands."""

@@ -121,7 +121,7 @@ def test_a_misplaced_pvc_is_the_cause_and_one_with_a_purpose_stays():
     (moved,) = (each for each in report.fixes if each.title.startswith("Mount the PVC"))
     assert [key[1] for key in moved.keys] == ["Deployment db"]
     (cause,) = (each for each in causes_of(run_fix("k8s/db.yaml")) if each.key.startswith("data-not-persistent"))
-    assert cause.fix.startswith("Set that mountPath to /var/lib/mysql. The server then sees")
+    assert cause.fix.startswith("Move the mount of its PVC from /data: set that mountPath to /var/lib/mysql. The")
     assert "mountPath: /data" in Path("k8s/db.yaml").read_text().splitlines()[cause.places[0].line - 1]
 
 
