@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Sequence
-from dataclasses import astuple, dataclass
+from dataclasses import astuple, dataclass, replace
 from typing import Protocol
 
 MOST_ATTEMPTS = 3
@@ -31,8 +31,15 @@ class Period:
     disk: float = 0.0
 
     @property
+    def lost_share(self) -> float:
+        return max(self.cpu + self.stolen, self.disk)
+
+    @property
     def is_noticeable(self) -> bool:
-        return max(self.cpu + self.stolen, self.disk) >= NOTICEABLE_SHARE
+        return self.lost_share >= NOTICEABLE_SHARE
+
+    def shifted(self, by_s: float) -> Period:
+        return replace(self, from_s=self.from_s + by_s, to_s=self.to_s + by_s)
 
 
 class Shortage(str):
@@ -58,6 +65,10 @@ class Contention:
     def during(self, from_s: float, to_s: float) -> Contention:
         """The periods that overlap that time."""
         return Contention(tuple(period for period in self.periods if period.from_s <= to_s and period.to_s >= from_s))
+
+    def lost_s(self) -> float:
+        """The time that the run lost in all periods: nothing in it was delayed by more."""
+        return sum(period.lost_share * (period.to_s - period.from_s) for period in self.periods)
 
     def mean(self) -> Period:
         """All periods as one."""

@@ -88,8 +88,8 @@ SETTINGS: Mapping[str, Key] = {
     "urls": Key(
         {"type": "array", "items": {"type": "string", "pattern": "^http://"}},
         '["http://web.shop/products?page=2"]',
-        "Additional URLs that `sim verify` requests during its drills. Each begins with `http://`, and its host is a"
-        " Service of the manifests.",
+        "URLs that must work, and that `sim verify` requests during its drills. Each begins with `http://`, and its"
+        " host is a Service of the manifests.",
     ),
     "journeys": Key(
         JOURNEYS_SCHEMA,

@@ -55,6 +55,8 @@ class RunState:
     """For :attr:`Verification.supplies`: those that have been worked out."""
     evidence: Callable[[], Evidence] | None = None
     """Returns what the live steps have seen so far; None until one of them has a cluster."""
+    is_deployed: bool = False
+    """Whether each workload has started, or has its cause in the history."""
     kept_cluster: str = ""
     """The id of the cluster that stays."""
     stopwatch: Stopwatch = field(default_factory=Stopwatch)

@@ -142,7 +142,8 @@ def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Projec
         shortens_delays=not needs_real_probes,
         drills=chosen_drills(options, steps),
         complete=options.complete or bool(options.workloads),
-        urls=project.urls if Step.SURVIVES in steps else (),
+        # A journey's setup may create what a URL shows, and only step 5 sends it.
+        urls=project.urls if Step.SURVIVES in steps or not any(journey.setup for journey in project.journeys) else (),
         journeys=project.journeys if Step.SURVIVES in steps else (),
         url=options.url,
         locustfile=options.locustfile,

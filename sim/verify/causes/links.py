@@ -29,6 +29,10 @@ def _name(result: Result) -> Iterable[str]:
     return [namespaced_name(result.subject)]
 
 
+def _referenced(result: Result) -> Iterable[str]:
+    return [result.facts.referenced]
+
+
 def _faulted(result: Result) -> Iterable[str]:
     return result.facts.faulted
 
@@ -137,6 +141,8 @@ class Link:
 
 
 _DOWN = "does-not-start does-not-recover upgrade-does-not-finish server-crashed-at-start server-restarted"
+_WRONG_ANSWERS = "requests-fail url-fails route-fails journey-fails"
+_FAILING = f"{_DOWN} container-crashes probe-fails {_WRONG_ANSWERS}"
 _WRONG_PORTS = "service-port-unknown port-undeclared"
 _LOGIN_ERROR = _quotes(r"access.denied|access.refused|authenticat|NOAUTH|WRONGPASS|password|unknown database")
 _NETWORK_ERROR = _quotes(NETWORK_ERROR.pattern)
@@ -157,21 +163,27 @@ LINKS = (
     Link(_DOWN, "data-directory-shared", _quotes(r"\block")),
     Link(_DOWN, "cache-outgrows-limit", _quotes("OOMKilled")),
     Link(
-        _DOWN, "probe-port-unknown port-undeclared variable-not-expanded", _quotes("probe"), quoted_name=_kind_of_probe
+        _FAILING,
+        "probe-port-unknown port-undeclared variable-not-expanded",
+        _quotes("probe"),
+        quoted_name=_kind_of_probe,
     ),
     Link(_DOWN, "broker-too-old-for-operator", _quotes("startup probe")),
     Link(_DOWN, "liveness-before-start", _quotes("(liveness|startup) probe")),
-    Link(_DOWN, "client-password-differs client-account-unknown client-without-password", _LOGIN_ERROR),
+    Link(_FAILING, "client-password-differs client-account-unknown client-without-password", _LOGIN_ERROR),
+    Link(_WRONG_ANSWERS, "login-rejected"),
+    Link(_WRONG_ANSWERS, "service-port-dead", about=_referenced, cause_about=_subject),
     Link("login-rejected", "client-password-differs client-account-unknown client-without-password"),
-    Link(_DOWN, "dns-blocked", _quotes(r"resol(ve|ution)|getaddrinfo|EAI_AGAIN|lookup|unknown ?host")),
+    Link(_FAILING, "dns-blocked", _quotes(r"resol(ve|ution)|getaddrinfo|EAI_AGAIN|lookup|unknown ?host")),
     Link(
-        f"{_DOWN} bucket-missing",
+        f"{_FAILING} bucket-missing",
         "host-without-service host-port-unknown host-blocked host-unreachable",
         _NETWORK_ERROR,
         quoted_name=_host_in_variable,
     ),
     Link("does-not-start", "start-up-deadlock", _quotes("Unhealthy|NotReady|NotListening")),
     Link("does-not-start", "job-gives-up", _NETWORK_ERROR),
+    Link("requests-fail", "journey-fails url-fails route-fails"),
     Link("bucket-missing", "host-blocked dns-blocked"),
     Link("bucket-missing", "server-unreachable", _NETWORK_ERROR, quoted_name=_first_port, about=_namespace),
     Link("bucket-missing", "job-cannot-fail"),

@@ -15,7 +15,7 @@ _OF_ONE_APPLICATION = frozenset(
     | {"url-fails", "route-fails", "route-not-served", "files-lost", "login-rejected"}
     | {"journey-fails", "journey-loses-writes", "journey-repeats-writes", "journey-writes-stuck"}
     | {"upgrade-does-not-finish", "upgrade-breaks-requests", "upgrade-loses-data"}
-    | {"upgrade-repeats-writes", "upgrade-leaves-writes-stuck"}
+    | {"upgrade-repeats-writes", "upgrade-leaves-writes-stuck", "upgrade-leaves-pods-failing"}
 )
 """Rules that report a symptom. That two workloads have it says nothing about what either needs."""
 

@@ -17,6 +17,8 @@ from sim.verify.checks.predicted import upgrade
 from sim.verify.checks.starts.objects import NOT_APPLIED
 from sim.verify.checks.starts.workloads import CRASHED_FIRST, RESTARTED
 from sim.verify.checks.survives import availability, drain, durability
+from sim.verify.checks.survives.journeys.rules import JOURNEY_FAILS
+from sim.verify.checks.symptoms.rules import ONLY_FAULTS
 from sim.verify.earlier_releases import released_wording
 
 # kustomize ends the name of a generated Secret or ConfigMap with a hash of its content.
@@ -28,6 +30,7 @@ _NEVER_PASS = frozenset(
     for rules in (
         (CRASHED_FIRST, RESTARTED, NOT_APPLIED, buckets.MISSING_BUCKET, durability.NOT_SHARED),
         (availability.SINGLE_POINT, drain.DRAIN_BLOCKED, drain.CANNOT_MOVE),
+        (*ONLY_FAULTS, JOURNEY_FAILS),
     )
     for rule in rules
 )

@@ -8,8 +8,10 @@ from sim.support.contention import Contention, Period
 from sim.verify.events.common import NotReady, Timed
 
 
-def shortage_in(measurement: Timed) -> str:
-    """What kept the run waiting during the measurement; empty if nothing outside it did."""
+def shortage_in(measurement: Timed, delay_s: float = 0.0) -> str:
+    """What kept the run waiting during the measurement; empty if nothing outside it did, or not for ``delay_s``."""
+    if measurement.lost_s is not None and measurement.lost_s < delay_s:
+        return ""
     if measurement.contention is not None:
         return str(Contention.from_rows(measurement.contention).shortage())
     whole_time = Period(0.0, 1.0, cpu=released_cpu_share(measurement.outside_share))
@@ -32,4 +34,4 @@ def doubt_of(cause: NotReady) -> str:
 def shortage_behind(cause: NotReady) -> str:
     """What was short, if that cause is one that a delay can bring about."""
     may_be_a_delay = not cause.definite or cause.reason == "Unhealthy"
-    return shortage_in(cause) if may_be_a_delay else ""
+    return shortage_in(cause, cause.overdue_s) if may_be_a_delay else ""

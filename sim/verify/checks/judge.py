@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from sim.history import Observation, only
@@ -18,8 +18,10 @@ from sim.verify.checks.isolated.connections import judge_isolated
 from sim.verify.checks.isolated.host_names import judge_needs
 from sim.verify.checks.left_out import left_out
 from sim.verify.checks.operated import with_operators_advice
+from sim.verify.checks.outcome import counted_status
 from sim.verify.checks.starts.doubts import failed_on_guesses
 from sim.verify.checks.starts.judge import judge_starts
+from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import is_shared
 from sim.verify.checks.supplied import about_applications
 from sim.verify.checks.survives.attempts import all_attempt_observations, judge_all_attempts
@@ -44,9 +46,13 @@ from sim.verify.checks.survives.same_shape import judge_with_same_shapes
 from sim.verify.checks.survives.sigterm import judge_stopping
 from sim.verify.checks.survives.upgrade.judge import judge_upgrade
 from sim.verify.checks.survives.workloads import judge_survives
+from sim.verify.checks.symptoms.account import judge_symptoms
+from sim.verify.checks.symptoms.after_upgrade import judge_after_upgrade
+from sim.verify.checks.symptoms.routes import judge_routes
 from sim.verify.events import operations as ops
 from sim.verify.events.isolation import Parts
 from sim.verify.events.start import LeftOut, Start
+from sim.verify.events.symptoms import WatchEnded
 
 LIVE_STEPS = (Step.STARTS, Step.ISOLATED, Step.SURVIVES, Step.FAST)
 """Each records under its own name."""
@@ -79,7 +85,10 @@ class Evidence:
     topology: Topology | None
 
     def of(self, step: Step) -> list[Observation]:
-        return [observation for observation in self.observations if observation.scenario == step.value]
+        return self.of_part(step.value)
+
+    def of_part(self, part: str) -> list[Observation]:
+        return [observation for observation in self.observations if observation.scenario == part]
 
 
 def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finished: bool) -> list[Result]:
@@ -87,6 +96,39 @@ def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finishe
 
     A step that has not ``finished`` already has an UNKNOWN that says so, and gets no second one without a subject.
     """
+    results = _own_results(step, steps, evidence, finished=finished)
+    general = _general_results(step, steps, evidence, results)
+    # That nothing went wrong is no evidence for a step that has none of its own.
+    has_verdict = any(result.status is not Status.UNKNOWN for result in results)
+    for result in about_applications(general, evidence.observations, evidence.inventory) if general else ():
+        if has_verdict or counted_status(result, strict=False) in {Status.FAIL, Status.UNKNOWN}:
+            results.append(replace(result, rule=replace(result.rule, step=step)))
+    return results
+
+
+def _general_results(step: Step, steps: Sequence[Step], evidence: Evidence, own: Sequence[Result]) -> list[Result]:
+    """The results of the routes and the symptoms, if this step reports them. No step of an earlier release does."""
+    routes = only(evidence.of(step), ops.ROUTE_CHECKED)
+    watched = {end.part: end.step for end in WatchEnded.all_in(evidence.observations)}
+    if not routes and step.number not in watched.values():
+        return []
+    observations = [observation for observation in evidence.observations if observation.scenario != ops.UPGRADE]
+    running = Running(observations, evidence.inventory)
+    results = list(judge_routes(routes, running))
+    if not watched:
+        return results
+    known = [*own, *results]
+    for other in set(steps) - {step}:
+        known += _own_results(other, steps, evidence, finished=False)
+    symptoms = list(judge_symptoms(observations, running, known))
+    if watched.get(ops.SYMPTOMS) == step.number:
+        results += symptoms
+    if watched.get(ops.UPGRADE) == step.number:
+        results += judge_after_upgrade(evidence.of_part(ops.UPGRADE), running, [*known, *symptoms])
+    return results
+
+
+def _own_results(step: Step, steps: Sequence[Step], evidence: Evidence, *, finished: bool) -> list[Result]:
     if step not in LIVE_STEPS or not (finished or _has_begun(step, evidence)):
         return []
     skipped = [
@@ -131,7 +173,8 @@ def _judge_drills(evidence: Evidence) -> Iterator[Result]:
     started = [observation for observation in evidence.of(Step.STARTS) if observation.op in {ops.CLUSTER, ops.START}]
     drilled = all_attempt_observations(evidence.observations)
     upgraded = [observation for observation in evidence.observations if observation.scenario == ops.UPGRADE]
-    if drilled or not upgraded:  # otherwise the upgrade was the only drill
+    has_drills = any(observation.op not in {ops.ROUTE, ops.ROUTE_CHECKED} for observation in drilled)
+    if has_drills or not upgraded:  # otherwise the upgrade was the only drill
         yield from judge_all_attempts(partial(_judge_drills_and_same_shapes, evidence.inventory), [*started, *drilled])
     yield from judge_upgrade(upgraded, evidence.inventory)
     yield from judge_journeys(upgraded, evidence.inventory)

@@ -14,6 +14,7 @@ from sim.servers.container import Container
 from sim.support.wording import listed
 from sim.topology.policy.kinds import decides_elsewhere
 from sim.verdict import Fidelity
+from sim.verify.checks.telling_lines import telling_lines
 from sim.verify.events.common import NotReady
 from sim.verify.events.drills import DrillSubject
 from sim.verify.events.start import ClusterUsed
@@ -76,9 +77,13 @@ def log_lines(log: str) -> list[str]:
     return [f"log: {line}" for line, _ in groupby(end_of_log(log))]
 
 
+def last_error_line(log: str) -> list[str]:
+    """The evidence in the log of a program that is still running: its last error, or else its last line."""
+    return [f"log: {line.strip()}" for line in telling_lines(log, 1)]
+
+
 def end_of_log(log: str) -> tuple[str, ...]:
-    lines = log.splitlines()[-_QUOTED_LINES:]
-    return tuple(line.strip() for line in lines if line.strip())
+    return tuple(line.strip() for line in telling_lines(log, _QUOTED_LINES))
 
 
 def not_ready_evidence(cause: NotReady) -> tuple[str, ...]:

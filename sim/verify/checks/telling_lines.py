@@ -6,9 +6,27 @@ import re
 
 _FRAME = re.compile(r'\s+(at |from |File "|\.\.\. \d+ |/\S+:\d+)|#\d+ |\s*[\^~]+$')
 _ERROR = re.compile(
-    r"(?<![\w/.-])(?i:error|fatal|panic|emerg|critical|exception|failed|denied|refused|cannot|could not|unable to)"
-    r"(?![\w/-]|\.\w)|\w(Error|Exception)\b"
+    r"(?<![\w/.-])(?i:error|fatal|panic|emerg|critical|exception|failed|invalid|denied|refused|cannot|could not|unable to)"
+    r"(?![\w/-]|\.\w)|\w(Error|Exception)\b|^\w+\.(exceptions|errors)\.\w"
 )
+_LOST_CONNECTION = re.compile(
+    r"connect(?!ed)|disconnect|timed? ?out|refused|unreachable|unavailable|reset by|broken ?pipe|gone away|heartbeat"
+    r"|shut(ting)? ?down|read.?only|closed|\beof\b|\bE(CONN|PIPE)|\bdial\b|no route|no such host|not known|resol[vu]"
+    r"|communications link|stream ?lost",
+    re.IGNORECASE,
+)
+
+
+def error_lines(log: str) -> list[str]:
+    """Lists the lines that tell of an error. An indented one is usually source code, or a field of the one above."""
+    errors = [line for line in log.splitlines() if _ERROR.search(line) and not _FRAME.match(line)]
+    return [line for line in errors if not line[0].isspace()] or errors
+
+
+def has_lost_a_connection(log: str) -> bool:
+    """Whether its last error, or else its last line, says that a server had gone or could not be reached."""
+    lines = error_lines(log) or log.splitlines()
+    return bool(lines and _LOST_CONNECTION.search(lines[-1]))
 
 
 def telling_lines(log: str, most: int = 4) -> list[str]:
@@ -18,8 +36,16 @@ def telling_lines(log: str, most: int = 4) -> list[str]:
     """
     written = [line for line in log.splitlines() if line.strip()]
     lines = [line for line in written if not _FRAME.match(line)] or written
-    errors = [line for line in lines if _ERROR.search(line)]
+    errors = error_lines(log)
     end = lines[-most:]
     if errors and errors[-1] not in end:
         return [errors[-1], *end[1:]]
     return end
+
+
+def shortened(text: str, length: int) -> str:
+    """Returns the text's end, led by the beginning of its last error if the cut would take that."""
+    errors = error_lines(text) if len(text) > length and "\n" in text else []
+    if not errors or errors[-1] in text[-length:]:
+        return text[-length:]
+    return f"{errors[-1][: length // 2 - 1]}\n{text[-length // 2 :]}"

@@ -6,6 +6,7 @@ import math
 import re
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
@@ -14,7 +15,7 @@ from sim.backends.kubernetes.ephemeral import egress
 from sim.backends.kubernetes.probing.relay import Relay
 from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import PODS, Object, name_of
-from sim.errors import Refused
+from sim.errors import Refused, SimError
 from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
@@ -25,14 +26,19 @@ from sim.support.waiting_text import waiting_text
 from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity, furthest
 from sim.verify.checks.repeats import shortest_name
-from sim.verify.checks.starts.doubts import NETWORK_ERROR, doubt_about_api_server
+from sim.verify.checks.starts.doubts import NETWORK_ERROR, NOT_PULLED, doubt_about_api_server
+from sim.verify.checks.telling_lines import error_lines, telling_lines
 from sim.verify.cluster.existing_workloads import has_unread_secrets
 from sim.verify.cluster.mesh import mesh_of
 from sim.verify.cluster.not_ready import UNSCHEDULABLE, Cause, cause_of
+from sim.verify.cluster.probe_hosts import ProbeHosts
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.replication import Replication
 from sim.verify.cluster.shared_nodes import SharedNodes
 from sim.verify.cluster.shortened_delay import Delay
+from sim.verify.cluster.symptoms.owners import Owners
+from sim.verify.cluster.symptoms.sightings import Sighting
+from sim.verify.cluster.symptoms.watch import SymptomWatch
 from sim.verify.cluster.view import View
 from sim.verify.cluster.wait_timer import ADDING_A_NODE, WaitTimer, allowed_wait_s
 from sim.verify.events.common import NotReady
@@ -41,10 +47,13 @@ from sim.verify.supplied.model import Supplies
 
 _POLL_S = 0.25
 _MAX_PATIENCE_FACTOR = 3.0
-_NOT_PULLED = frozenset({"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"})
+_RECENT_S = 5.0
+_ENOUGH_OF_A_WAIT = 0.9
+"""A wait makes up for contention only after that has been measured."""
 _LEFT_THE_ENGINE = "sim's nodes pull from the local engine, where that image may have been removed during the run"
 _LOG_LINES = 8
 _SEARCHED_LINES = 200
+_MAX_SEARCHED_PODS = 4
 WITHHELD = "(not quoted: sim has not read this pod's Secrets, and could not redact them)"
 
 
@@ -78,11 +87,18 @@ class Deployed:
     nodes: SharedNodes = field(default_factory=SharedNodes)
     interrupt_threads: Callable[[], None] = lambda: None
     """Passes Ctrl-C on to the threads that wait on the recorder's clock."""
+    started_s: float = 0.0
+    """When the last workload became Ready."""
     replication: Replication = field(init=False)
+    symptoms: SymptomWatch = field(init=False)
+    """Whoever has made this platform starts it. That of a copy is not started."""
+    _probe_hosts: ProbeHosts = field(init=False)
     _waiting_since_s: float = 0.0
 
     def __post_init__(self) -> None:
         self.replication = Replication(self.view, self.relay.endpoint, self.recorder.clock)
+        self.symptoms = SymptomWatch(self.view, self.recorder.clock, self.log_of_sighting)
+        self._probe_hosts = ProbeHosts(self.relay, self.recorder.clock)
 
     @property
     def workloads(self) -> list[Workload]:
@@ -171,8 +187,11 @@ class Deployed:
         view, capabilities = self.view, self.cluster.capabilities
         pods = view.pods(workload)
         cause = cause_of(view.controller(workload), pods, view.warnings(workload.namespace))
+        if cause.is_rejected and capabilities.may_change_workloads:
+            pod = next(pod for pod in pods if name_of(pod) == cause.pod)
+            cause = self._probe_hosts.diagnosed(self.inventory, workload, pod, cause)
         if capabilities.controls_nodes:
-            return replace(cause, doubt=_LEFT_THE_ENGINE) if cause.reason in _NOT_PULLED else cause
+            return replace(cause, doubt=_LEFT_THE_ENGINE) if cause.reason in NOT_PULLED else cause
         if capabilities.deploys_on_foreign_nodes and (doubt := _may_be_the_cluster(workload, cause)):
             cause = replace(cause, doubt=doubt)
         elif capabilities.deploys_on_foreign_nodes and not cause.doubt:
@@ -184,9 +203,12 @@ class Deployed:
         return replace(cause, seen_at_s=0.0, doubt=ADDING_A_NODE if is_coming else cause.doubt)
 
     def message_of(self, workload: Workload, cause: Cause) -> str:
-        """The cause's message, without what the workload's programs wrote unless that can be redacted."""
+        return self.quotable_message(self.view.pods(workload), cause)
+
+    def quotable_message(self, pods: Sequence[Object], cause: Cause) -> str:
+        """The cause's message, without what the pods' programs wrote unless that can be redacted."""
         message = cause.message
-        if not self._may_quote(workload):
+        if not self._may_quote(pods):
             for text in filter(None, cause.quoted):
                 message = message.replace(text, WITHHELD)
         return message
@@ -194,6 +216,7 @@ class Deployed:
     def describe_failure(self, workload: Workload, cause: Cause) -> NotReady:
         """A cause as the history has it, with its container's log."""
         lines = self.log_lines(workload, cause.pod, cause.container, previous=cause.previous)
+        waited_s = self.recorder.clock.now_s() - self._waiting_since_s
         return NotReady(
             reason=cause.reason,
             message=self.message_of(workload, cause),
@@ -201,27 +224,57 @@ class Deployed:
             definite=cause.seen_at_s > 0,
             doubt=cause.doubt,
             uncreated=self.view.uncreated(workload),
-            log="\n".join(lines[-_LOG_LINES:]),
+            log=_telling_part(lines),
             evidence=next(filter(NETWORK_ERROR.search, reversed(lines)), ""),
             contention=self.contention(self._waiting_since_s) if cause.may_be_a_time_out else (),
+            lost_s=self.lost_s(self._waiting_since_s),
+            overdue_s=round(max(0.0, waited_s - cause.allowed_s * _ENOUGH_OF_A_WAIT), 1),
+            accepted_host=cause.accepted_host,
         )
 
     def contention(self, from_s: float, to_s: float = math.inf) -> tuple[tuple[float, ...], ...]:
         """What the run lost to something outside it between these times of the clock, as an event has it."""
         lost = self.meter.since(from_s).during(from_s, to_s).mean()
-        origin_s = self.recorder.origin_s
-        period = replace(lost, from_s=lost.from_s - origin_s, to_s=lost.to_s - origin_s)
-        return tuple(map(tuple, Contention((period,)).rows()))
+        return tuple(map(tuple, Contention((lost.shifted(-self.recorder.origin_s),)).rows()))
+
+    def lost_s(self, from_s: float, to_s: float = math.inf) -> float:
+        return round(self.meter.since(from_s).during(from_s, to_s).lost_s(), 1)
+
+    def owners(self) -> Owners:
+        return Owners(self.inventory, has_namespaces_to_itself=self.cluster.capabilities.deploys_workloads)
+
+    def log_of_sighting(self, sighting: Sighting) -> str:
+        """The telling lines of its container's log. A symptom counts without them, too."""
+        cause = sighting.cause
+        if not cause.container or not self.owners().of(sighting.lineage):
+            return ""
+        if not self._may_quote([sighting.pod]):
+            return WITHHELD
+        with suppress(SimError):
+            return _telling_part(
+                self._read_log(sighting.lineage.namespace, cause.pod, cause.container, previous=cause.previous)
+            )
+        return ""
 
     def log(self, workload: Workload, pod: str, container: str, *, previous: bool = False) -> str:
-        """The last lines of that run of the container, or else of the other."""
-        return "\n".join(self.log_lines(workload, pod, container, previous=previous)[-_LOG_LINES:])
+        """The telling lines of that run of the container, or else of the other."""
+        return _telling_part(self.log_lines(workload, pod, container, previous=previous))
+
+    def log_with_error(self, workload: Workload, pods: Sequence[str] = ()) -> str:
+        """The first log with an error among the containers of these pods, or of all; or else the first."""
+        logs = []
+        for pod in pods or list(map(name_of, self.view.pods(workload)))[:_MAX_SEARCHED_PODS]:
+            logs += [self.log(workload, pod, container.name) for container in workload.containers if not container.init]
+        return max(logs, key=lambda log: bool(error_lines(log)), default="")
 
     def log_lines(self, workload: Workload, pod: str, container: str, *, previous: bool) -> list[str]:
         if not container:
             return []
-        if not self._may_quote(workload):
+        if not self._may_quote(self.view.pods(workload)):
             return [WITHHELD]
+        return self._read_log(workload.namespace, pod, container, previous=previous)
+
+    def _read_log(self, namespace: str, pod: str, container: str, *, previous: bool) -> list[str]:
         for of_previous_run in (previous, not previous):
             query = {
                 "container": container,
@@ -229,17 +282,17 @@ class Deployed:
                 "previous": str(of_previous_run).lower(),
             }
             try:
-                answer = self.cluster.api.request("GET", PODS.path(workload.namespace, pod, "log"), parameters=query)
+                answer = self.cluster.api.request("GET", PODS.path(namespace, pod, "log"), parameters=query)
             except Refused:
                 continue
             return printable(answer.text).strip().splitlines()
         return []
 
-    def _may_quote(self, workload: Workload) -> bool:
-        """Whether sim could redact every secret that its pods may print."""
+    def _may_quote(self, pods: Sequence[Object]) -> bool:
+        """Whether sim could redact every secret that these pods may print."""
         if self.cluster.capabilities.knows_all_secrets:
             return True
-        return not any(has_unread_secrets(pod, self.read_secrets) for pod in self.view.pods(workload))
+        return not any(has_unread_secrets(pod, self.read_secrets) for pod in pods)
 
     def wait_for(
         self,
@@ -290,16 +343,25 @@ class Deployed:
         return [shortest_name(workload.id, among) for workload in workloads]
 
     def patience(self) -> float:
-        """The factor by which waits are longer: time counts for less while more than two processes want each core."""
+        """The factor by which waits are longer.
+
+        Time counts for less while more than two processes want each core, and what others take of it does not count.
+        """
         host = self.cluster.host()
-        return min(max(1.0, host.running / host.cpus / 2), _MAX_PATIENCE_FACTOR) if host else 1.0
+        crowding = host.running / host.cpus / 2 if host else 1.0
+        own_share = 1 - self.meter.since(self.recorder.clock.now_s() - _RECENT_S).mean().lost_share
+        return min(max(crowding, 1 / max(own_share, 1 / _MAX_PATIENCE_FACTOR)), _MAX_PATIENCE_FACTOR)
+
+
+def _telling_part(lines: Sequence[str]) -> str:
+    return "\n".join(telling_lines("\n".join(lines), _LOG_LINES))
 
 
 def _may_be_the_cluster(workload: Workload, cause: Cause) -> str:
     """Why the cause may lie in a cluster that the manifests are not meant for, as with ``--deploy``; else empty."""
     if cause.container == egress.CHECK:
         return "sim's init container had not yet seen its egress blocked"
-    if cause.reason in _NOT_PULLED:
+    if cause.reason in NOT_PULLED:
         return "this cluster may lack the image or its pull secret: load it, or name another with --image"
     if cause.reason == UNSCHEDULABLE and re.search("Insufficient|Too many pods|unbound", cause.message):
         return "this cluster may lack the capacity or the volumes for it"

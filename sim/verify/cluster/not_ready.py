@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -16,6 +17,7 @@ _WAITING_FOR_GOOD = frozenset(
 )
 _VOLUME_FAILURES = frozenset({"FailedMount", "FailedAttachVolume"})
 _CRASH_LOOP_RESTARTS = 2
+_CLIENT_ERROR = re.compile(r"statuscode: 4(?!08|29)\d\d")
 UNSCHEDULABLE = "Unschedulable"
 
 
@@ -38,10 +40,18 @@ class Cause:
     previous: bool = False
     quoted: tuple[str, ...] = ()
     doubt: str = ""
+    allowed_s: float = math.inf
+    """If a wait has run out: what it allows on a quiet machine."""
+    accepted_host: str = ""
+
+    @property
+    def is_rejected(self) -> bool:
+        """Whether a probe is answered with a client error. No lack of CPU brings that about."""
+        return self.reason == "Unhealthy" and bool(_CLIENT_ERROR.search(self.message))
 
     @property
     def may_be_a_time_out(self) -> bool:
-        return not self.seen_at_s or self.reason == "Unhealthy"
+        return not self.is_rejected and (not self.seen_at_s or self.reason == "Unhealthy")
 
 
 def cause_of(controller: Object, pods: Sequence[Object], warnings: Sequence[Object]) -> Cause:
@@ -116,10 +126,10 @@ def _container_causes(pod: str, container: Object, probe: str, *, has_failed: bo
     ended = state.get("terminated") or container.get("lastState", {}).get("terminated")
     if ended and _is_a_crash(container, ended, probe):
         yield _crash_cause(pod, container, ended, probe, has_failed=has_failed)
+    elif "running" in state and probe:
+        yield failed_probe(pod, name, probe)
     elif "running" in state:
-        reason = "Unhealthy" if probe else "NotReady"
-        message = probe or f"container {name} is not ready"
-        yield Cause(reason, message, pod=pod, container=name, quoted=(_probe_output(probe),))
+        yield Cause("NotReady", f"container {name} is not ready", pod=pod, container=name)
 
 
 def _is_a_crash(container: Object, ended: Object, probe: str) -> bool:
@@ -159,6 +169,10 @@ def _crash_reason(ended: Object, probe: str) -> str:
 
 def _is_ended_by_probe(ended: Object, probe: str) -> bool:
     return probe.startswith(("Liveness", "Startup")) and ended["exitCode"] in STOPPED_BY_KUBELET
+
+
+def failed_probe(pod: str, container: str, message: str) -> Cause:
+    return Cause("Unhealthy", message, pod=pod, container=container, quoted=(_probe_output(message),))
 
 
 def _probe_output(probe: str) -> str:

@@ -9,6 +9,7 @@ from typing import Any
 from sim.clock import Clock
 from sim.history import TIME_DECIMALS, History, Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
+from sim.verify.checks.telling_lines import shortened
 from sim.verify.events.event import DRILL_GROUP, FREE_TEXT, Event
 from sim.verify.events.start import LeftOut
 from sim.verify.redaction import Redactor
@@ -72,7 +73,7 @@ class Recorder:
         if not text:
             return text
         if text not in self._redacted:
-            self._redacted[text] = Redactor.of(self.inventories, self.secrets).text(text)[-_MAX_TEXT_LENGTH:]
+            self._redacted[text] = shortened(Redactor.of(self.inventories, self.secrets).text(text), _MAX_TEXT_LENGTH)
         return self._redacted[text]
 
 

@@ -115,6 +115,9 @@ class View:
     def objects(self, resource: Resource) -> list[Object]:
         return self._cache.store(resource).objects()
 
+    def find(self, resource: Resource, namespace: str, name: str) -> Object | None:
+        return self._cache.store(resource).get(namespace, name)
+
     def pods_in(self, namespace: str) -> list[Object]:
         return sorted((pod for pod in self.objects(PODS) if namespace_of(pod) == namespace), key=name_of)
 

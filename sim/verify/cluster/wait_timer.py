@@ -56,8 +56,10 @@ class WaitTimer:
     def final_causes(self, causes: dict[ObjectId, Cause], allowed_s: Mapping[ObjectId, float]) -> dict[ObjectId, Cause]:
         """The causes that end the wait; none while it is worth going on."""
         are_confirmed = self.waited_s - self._last_hope_s > _CONFIRMATION_PERIOD_S
-        if are_confirmed or self.time_since_arrival_s > max(allowed_s.values()):
+        if are_confirmed:
             return causes
+        if self.time_since_arrival_s > max(allowed_s.values()):
+            return {workload_id: _timed_out(cause, allowed_s[workload_id]) for workload_id, cause in causes.items()}
         if self.time_since_arrival_s > _MAX_WAIT_S:
             return {workload_id: _cut_short(cause, allowed_s[workload_id]) for workload_id, cause in causes.items()}
         return {}
@@ -70,6 +72,11 @@ def allowed_wait_s(view: View, workload: Workload, cause: Cause) -> float:
     between_pods_s = view.controller(workload).get("spec", {}).get("minReadySeconds", 0) * workload.replicas
     new_node_s = _NODE_PROVISIONING_TIMEOUT_S if cause.doubt == ADDING_A_NODE else 0.0
     return float(_PROGRESS_TIMEOUT_S + _spec_allows_s(workload) + between_pods_s + new_node_s)
+
+
+def _timed_out(cause: Cause, allowed_s: float) -> Cause:
+    """The cause of a workload that has had its time. One that a probe keeps killing has not had it in one piece."""
+    return cause if cause.seen_at_s else replace(cause, allowed_s=allowed_s)
 
 
 def _cut_short(cause: Cause, allowed_s: float) -> Cause:

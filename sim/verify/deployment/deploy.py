@@ -82,6 +82,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         )
         places = Places(lambda object_id, path: platform.inventory.locate(object_id, *path))
         state.evidence = lambda: Evidence(tuple(history), reduced(platform.inventory, places), context.topology)
+        undo.enter_context(platform.symptoms.in_background())
         if cluster.capabilities.deploys_workloads:
             _deploy(context, platform)
         else:
@@ -90,6 +91,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         try_services(platform)
         if cluster.capabilities.deploys_workloads:
             inspect_servers(platform, state.secrets)
+        state.is_deployed = True
         yield platform
         context.say("cleaning up")
 

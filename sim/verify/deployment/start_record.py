@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from itertools import chain
 
 from sim.backends.kubernetes.resources import Object, name_of
-from sim.manifests.discover.dependencies import dependencies, is_program, probe_paths
+from sim.manifests.discover.dependencies import is_program, probe_paths
 from sim.manifests.discover.model import Workload
+from sim.topology.object_id import ObjectId
+from sim.verify.checks.starts.doubts import has_role
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import outcome_of
@@ -16,9 +18,17 @@ from sim.verify.deployment.operators.absent import made_by_operators
 from sim.verify.events.pods import STOPPED_BY_KUBELET
 from sim.verify.events.start import Crash, Start
 
+Needs = Mapping[ObjectId, set[ObjectId]]
+
 
 def record_start(
-    platform: Deployed, workload: Workload, cause: Cause | None, *, applied_s: float | None, ready_s: float | None
+    platform: Deployed,
+    workload: Workload,
+    cause: Cause | None,
+    needs: Needs,
+    *,
+    applied_s: float | None,
+    ready_s: float | None,
 ) -> None:
     """Records its start. ``cause``: why it is not up. The times are None for what has not happened in this run."""
     provided = platform.provided[workload.id]
@@ -40,8 +50,9 @@ def record_start(
         is_application=is_application,
         probe_paths=tuple(chain.from_iterable(map(probe_paths, workload.containers))) if is_application else (),
     )
+    start = _with_surroundings(start, platform, workload, needs, cause.message if cause else "")
     if cause is not None:
-        start = _with_cause(start, platform, workload, cause)
+        start = replace(start, cause=platform.describe_failure(workload, cause))
     elif workload.runs_to_completion and pods:  # a script may succeed although its commands have failed
         start = replace(start, log=platform.log(workload, name_of(pods[-1]), workload.containers[0].name))
     else:
@@ -87,17 +98,20 @@ def _start_time_s(
     return round(ready_s - applied_s, 1)
 
 
-def _with_cause(start: Start, platform: Deployed, workload: Workload, cause: Cause) -> Start:
-    """Adds why it has not started, and what sim lacks or has guessed that may explain it."""
+def _with_surroundings(start: Start, platform: Deployed, workload: Workload, needs: Needs, message: str) -> Start:
+    """Adds what it needs, and what sim lacks or has guessed for it. Either may explain a failure, also a later one."""
+    jobs = _jobs_on_its_servers(platform, workload, needs)
+    is_confined = platform.cluster.capabilities.deploys_on_foreign_nodes
     start = replace(
         start,
-        cause=platform.describe_failure(workload, cause),
-        skipped_jobs=tuple(_skipped_jobs(platform, workload)),
+        needs=tuple(sorted(map(str, needs.get(workload.id, set()) | {job.id for job in jobs}))),
+        skipped_jobs=tuple(job.name for job in jobs if platform.has_stand_in(job)),
+        may_miss_api_server=is_confined and has_role(platform.inventory, workload),
         guesses=tuple(platform.supplies.guesses.get(workload.id, ())),
     )
     if platform.cluster.capabilities.has_operators:
         return start
-    absent = made_by_operators(platform.inventory, workload, cause.message)
+    absent = made_by_operators(platform.inventory, workload, message)
     return replace(
         start,
         operators_object=absent.operators_object,
@@ -106,15 +120,10 @@ def _with_cause(start: Start, platform: Deployed, workload: Workload, cause: Cau
     )
 
 
-def _skipped_jobs(platform: Deployed, workload: Workload) -> list[str]:
-    """The other Jobs that name one of its servers, and that had a stand-in."""
-    named = dependencies(platform.inventory)
-    servers = named[workload.id] & {server.workload.id for server in platform.inventory.servers}
-    return [
-        job.name
-        for job in platform.workloads
-        if job.runs_to_completion and job.id != workload.id and named[job.id] & servers and platform.has_stand_in(job)
-    ]
+def _jobs_on_its_servers(platform: Deployed, workload: Workload, needs: Needs) -> list[Workload]:
+    servers = needs.get(workload.id, set()) & {server.workload.id for server in platform.inventory.servers}
+    jobs = (job for job in platform.workloads if job.runs_to_completion and job.id != workload.id)
+    return [job for job in jobs if not servers.isdisjoint(needs.get(job.id, ()))]
 
 
 def _earlier_crash(platform: Deployed, workload: Workload, pods: Iterable[Object]) -> Crash | None:

@@ -9,7 +9,7 @@ from sim.backends.kubernetes.drilled import Activity, Provided
 from sim.backends.kubernetes.probing.relay import admit_clients
 from sim.backends.kubernetes.resources import JOBS, name_of, namespace_of
 from sim.history import Outcome
-from sim.manifests.discover.dependencies import awaited_servers
+from sim.manifests.discover.dependencies import awaited_servers, likely_dependencies
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
@@ -119,10 +119,12 @@ class Startup:
             manifests.require_admission(workload_id, cause.message)
         if self.context.options.allows(Activity.LEDGERS):
             self._read_secrets()
+        platform.started_s = max(self._ready_s.values(), default=0.0)
+        needs = likely_dependencies(platform.inventory)
         for workload in self._accepted(platform.workloads):
             applied_s = manifests.applied_s.get(workload.id)
             ready_s = self._ready_s.get(workload.id)
-            record_start(platform, workload, causes.get(workload.id), applied_s=applied_s, ready_s=ready_s)
+            record_start(platform, workload, causes.get(workload.id), needs, applied_s=applied_s, ready_s=ready_s)
         platform.provided = {
             workload_id: images
             for workload_id, images in platform.provided.items()

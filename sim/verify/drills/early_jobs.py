@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from sim.backends.kubernetes.ephemeral.egress import CHECK
 from sim.backends.kubernetes.readiness import has_condition
@@ -16,6 +16,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.checks.predicted.start_order import is_ordered
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
+from sim.verify.cluster.symptoms.owners import copy_of
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import JobRun, JobState
 from sim.verify.observers.clients import needs_of
@@ -25,7 +26,6 @@ _SERVER_OUTAGE_DURATION_S = 15.0
 """From its own start. A database's first start takes at least this long on most clusters."""
 _EARLY_RUN_TIMEOUT_S = 20.0
 _CONTROL_RUN_TIMEOUT_S = 120.0
-_MAX_NAME_LENGTH = 50
 
 
 def has_started(platform: Deployed, workload: Workload) -> bool:
@@ -71,7 +71,7 @@ class EarlyJobs:
         def are_decided() -> bool:
             for job in list(waiting):
                 state = self._state(job, JobRun.EARLY)
-                if state or has_started(self.platform, _copy_of(job, JobRun.EARLY)):
+                if state or has_started(self.platform, copy_of(job, JobRun.EARLY)):
                     ran_s = clock.now_s() - since_s.setdefault(job.id, clock.now_s())
                     if state or ran_s >= _SERVER_OUTAGE_DURATION_S:
                         self._record(job, JobRun.EARLY, JobRun.EARLY, ran_s=round(ran_s, 1), on=self._needed[job.id])
@@ -102,14 +102,14 @@ class EarlyJobs:
 
     def _delete_copies(self) -> None:
         platform = self.platform
-        copies = [_copy_of(job, run) for job in platform.workloads if job.id.kind == "Job" for run in JobRun]
+        copies = [copy_of(job, run) for job in platform.workloads if job.id.kind == "Job" for run in JobRun]
         for job in copies:
             if platform.view.controller(job):
                 platform.cluster.api.delete(JOBS, job.namespace, job.name, {"propagationPolicy": "Background"})
 
     def _create(self, job: Workload, run: JobRun) -> None:
         manifest = copy.deepcopy(self.platform.applied[job.id])
-        manifest["metadata"] = {"name": _copy_of(job, run).name, "namespace": job.namespace}
+        manifest["metadata"] = {"name": copy_of(job, run).name, "namespace": job.namespace}
         for key in ("selector", "manualSelector", "ttlSecondsAfterFinished"):
             manifest["spec"].pop(key, None)
         labels = (manifest["spec"]["template"].get("metadata") or {}).get("labels") or {}
@@ -123,14 +123,14 @@ class EarlyJobs:
 
     def _state(self, job: Workload, run: JobRun) -> str:
         """``Failed`` or ``Complete``; empty while that run is still trying."""
-        live = self.platform.view.controller(_copy_of(job, run))
+        live = self.platform.view.controller(copy_of(job, run))
         if has_condition(live, "Failed") or has_condition(live, "FailureTarget"):
             return "Failed"
         return "Complete" if has_condition(live, "Complete") else ""
 
     def _record(self, job: Workload, run: JobRun, when: JobRun, *, ran_s: float = 0.0, on: Sequence[str] = ()) -> None:
         """Records the state of that ``run`` of the Job, as of the phase ``when``."""
-        job_copy = _copy_of(job, run)
+        job_copy = copy_of(job, run)
         state = self._state(job, run)
         live = self.platform.view.controller(job_copy)
         reason, log = self._failure(job_copy, live) if state == "Failed" else ("", "")
@@ -160,9 +160,3 @@ class EarlyJobs:
         container = cause.container or job.containers[0].name
         failed = next(condition for condition in live["status"]["conditions"] if condition["type"].startswith("Fail"))
         return failed["reason"], self.platform.log(job, pod, container) if pod else ""
-
-
-def _copy_of(job: Workload, run: JobRun) -> Workload:
-    """The Job under the name of that run. A long name keeps its end, where names that begin alike differ."""
-    name = job.name if len(job.name) <= _MAX_NAME_LENGTH else f"job{job.name[-_MAX_NAME_LENGTH:].replace('.', '-')}"
-    return replace(job, id=replace(job.id, name=f"{name}-{run.value}"))

@@ -66,7 +66,11 @@ class Recovery:
         healing = Healing(target=str(workload.id), outcome=outcome_of(cause is None), name=recorder.part, phase=HEAL)
         if cause is None:
             whole_s = self.whole_s[workload.id]
-            healing = replace(healing, contention=self.platform.contention(hit.began_s, whole_s))
+            healing = replace(
+                healing,
+                contention=self.platform.contention(hit.began_s, whole_s),
+                lost_s=self.platform.lost_s(hit.began_s, whole_s),
+            )
             recorder.record(self._with_real_delay(healing, workload), at_s=whole_s, actor="fault")
         else:
             failure = self.platform.describe_failure(workload, cause)

@@ -17,6 +17,8 @@ class Timed(Record):
 
     contention: tuple[tuple[float, ...], ...] | None = None
     """The rows of a ``Contention``."""
+    lost_s: float | None = None
+    """The longest delay that it explains. Releases up to 0.5 did not record it, and excused any."""
     outside_share: float | None = field(default=None, metadata=NOT_WRITTEN)
     """What release 0.4 recorded instead: the share of the cores that others used."""
 
@@ -38,6 +40,10 @@ class NotReady(Timed):
     log: str
     evidence: str
     """The last network error in its log."""
+    overdue_s: float = 0.0
+    """For how long sim has waited beyond the time that it allows on a quiet machine."""
+    accepted_host: str = ""
+    """The Host header with which its failing probe's request succeeds."""
 
 
 @dataclass(frozen=True, kw_only=True)

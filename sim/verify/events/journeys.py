@@ -55,11 +55,20 @@ class JourneyTried(Event):
     """Why it is not used."""
     evidence: str = ""
     fix: str = ""
+    culprit: str = ""
+    """The workload at which it fails, unless the journey itself may be at fault."""
+    status: int = 0
+    """That of the request that failed."""
+    log: str = ""
+    """The culprit's."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class JourneyWrite(Write):
     op = ops.JOURNEY_WRITE
+
+    was_turned_away: bool = False
+    """It was asked to log in again, or to slow down."""
 
 
 @dataclass(frozen=True, kw_only=True)

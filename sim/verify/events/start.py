@@ -117,8 +117,10 @@ class Start(Awaited):
     operators_hosts: tuple[str, ...] = ()
     """Its variables that name a host which an operator would create."""
     has_made_up_values: bool = False
+    may_miss_api_server: bool = False
+    """With ``--deploy``: it has permissions there, and its egress is blocked."""
     guesses: tuple[Guess, ...] = ()
-    """If it did not start: what sim has supplied for it without knowing it."""
+    """What sim has supplied for it without knowing it."""
     withheld_hosts: tuple[str, ...] = ()
     """Its variables with a host outside the cluster that sim has not supplied, because it is probably misspelt."""
     skipped_jobs: tuple[str, ...] = ()
@@ -127,6 +129,8 @@ class Start(Awaited):
     """It runs a program of the user's for good, and is no recognised server."""
     probe_paths: tuple[str, ...] = ()
     """Of an application: the HTTP paths that its probes ask, also by a command."""
+    needs: tuple[str, ...] = ()
+    """The workloads that it may call, and the Jobs that may set its servers up."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -21,7 +21,6 @@ from sim.verify.observers.http_requests import (
     Requests,
     Routes,
     await_routing,
-    find_routes,
     greeting_new_pods,
     requesting,
 )
@@ -31,7 +30,7 @@ from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
 from sim.verify.observers.request_paths import Route
 from sim.verify.observers.server_contents import watch_contents
-from sim.verify.observers.turn_observer import Disturbance, TurnObserver
+from sim.verify.observers.turn_observer import Disturbance, TurnObserver, record_disturbance
 from sim.verify.observers.workers import Workers, watch_workers
 from sim.verify.options import LiveOptions
 
@@ -131,6 +130,7 @@ class Clients:
             requests = stack.enter_context(requesting(platform, recorder, self.routes, replaced))
             watch = Watch(Disturbance(recorder, facts, workloads), requests, self.reconnecting, self.observers)
             stack.enter_context(greeting_new_pods(platform, recorder, self.routes.all, replaced))
+            stack.callback(self._record_disturbance, watch)
             yield watch
         if watch.fault_s is not None:
             recorder.record(
@@ -143,18 +143,27 @@ class Clients:
                     option=option,
                     facts=facts,
                     contention=platform.contention(watch.fault_s),
+                    lost_s=platform.lost_s(watch.fault_s),
                 )
             )
 
+    def _record_disturbance(self, watch: Watch) -> None:
+        if watch.fault_s is None:
+            return
+        facts = watch.turn.facts
+        hit = {workload.id for workload in watch.turn.targets}
+        if facts.stops_all_pods and facts.replaces_pod and not hit.isdisjoint(self.needs):
+            # A cold start also blocks the servers that it cannot stop.
+            hit.update(server.workload.id for server in self.platform.real_servers())
+        record_disturbance(self.platform, watch.fault_s, hit, is_routine=facts.is_routine)
 
-def explore(platform: Deployed, recorder: Recorder, options: LiveOptions, needs: Needs) -> Routes:
-    """Records what the programs need, finds their routes and drafts journeys. Raises RigError when the relay fails."""
+
+def explore(platform: Deployed, recorder: Recorder, options: LiveOptions, needs: Needs) -> None:
+    """Records what the programs need, and drafts journeys. Raises RigError when the relay fails."""
     for program, needed in needs.items():
         recorder.record(Depends(target=str(program), outcome=Outcome.OK, on=tuple(map(str, needed))))
-    routes = find_routes(platform, recorder, options)
     if not options.journeys:
         draft_journeys(platform, recorder, options, needs)
-    return routes
 
 
 @contextmanager

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import statistics
 import threading
 from collections import Counter
@@ -22,7 +23,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.events.clients import FirstAnswer, Request, RouteTried
 from sim.verify.observers.availability import open_ports
-from sim.verify.observers.request_paths import Route, routes_of, unusable_urls
+from sim.verify.observers.request_paths import Route, routes_of
 from sim.verify.options import LiveOptions
 
 _REQUEST_INTERVAL_S = 0.5
@@ -85,16 +86,17 @@ class Routes:
 
 def find_routes(platform: Deployed, recorder: Recorder, options: LiveOptions) -> Routes:
     """Tries each path. One that is not HTTP or answers with an error from the start is left alone. Raises RigError."""
-    for note in unusable_urls(platform.inventory, options):
-        platform.note(note)
-    routes = reachable_routes(platform, options)
-    answers = _first_answers(platform, routes)
+    return usable_routes(platform, recorder, first_answers(platform, reachable_routes(platform, options)))
+
+
+def usable_routes(platform: Deployed, recorder: Recorder, answers: dict[Route, HttpAnswer]) -> Routes:
+    """Records each route's answer, and returns those that the drills can request."""
     for route, answer in answers.items():
         is_good = outcome_of_answer(answer) is Outcome.OK
         recorder.record(
             RouteTried(target=str(route.service.id), outcome=outcome_of(is_good), **answer_fields(route, answer))
         )
-    good = [route for route in routes if outcome_of_answer(answers[route]) is Outcome.OK]
+    good = [route for route in answers if outcome_of_answer(answers[route]) is Outcome.OK]
     queueing = [route for group in _by_port(good) if _queues_requests(platform, group, answers) for route in group]
     return Routes(all=good, queueing=queueing)
 
@@ -107,11 +109,11 @@ def reachable_routes(platform: Deployed, options: LiveOptions) -> list[Route]:
         for route in routes_of(platform.inventory, platform.programs(), options)
         if (str(route.service.id), route.port.number) in answered
         and platform.view.address_of(route.service)
-        and not any(_leads_to_a_stand_in(platform, route, workload) for workload in route.service.workloads)
+        and not any(leads_to_a_stand_in(platform, route, workload) for workload in route.service.workloads)
     ]
 
 
-def _first_answers(platform: Deployed, routes: Sequence[Route]) -> dict[Route, HttpAnswer]:
+def first_answers(platform: Deployed, routes: Sequence[Route]) -> dict[Route, HttpAnswer]:
     """The answer of each route, which is asked again for a while after a refusal, a server error or a timeout.
 
     kube-proxy follows a Ready pod with a delay, to the program and from there to its servers. And a program that
@@ -129,7 +131,7 @@ def _first_answers(platform: Deployed, routes: Sequence[Route]) -> dict[Route, H
 
     def are_final() -> bool:
         # A program's first answer may take long, so the second counts.
-        answers = _ask(platform, [replace(_client(platform, [route]), count=2) for route in asked])
+        answers = ask(platform, [replace(_client(platform, [route]), count=2) for route in asked])
         latest.update((asked[answer.client], answer) for answer in answers)
         asked[:] = unsettled()
         if asked:
@@ -137,7 +139,7 @@ def _first_answers(platform: Deployed, routes: Sequence[Route]) -> dict[Route, H
         return not asked
 
     poll(are_final, clock, deadline_s=_WARM_UP_TIMEOUT_S * patience, poll_s=1.0)
-    return latest
+    return {route: latest[route] for route in routes}
 
 
 def _retry_for_s(answer: HttpAnswer) -> float:
@@ -155,14 +157,14 @@ def await_routing(platform: Deployed, routes: Routes) -> None:
 
     def are_routed() -> bool:
         if pending:
-            answers = _ask(platform, [_client(platform, [route]) for route in pending])
+            answers = ask(platform, [_client(platform, [route]) for route in pending])
             pending[:] = [pending[answer.client] for answer in answers if answer.failure == "refused"]
         return not pending
 
     poll(are_routed, platform.recorder.clock, deadline_s=_ROUTING_TIMEOUT_S, poll_s=_REQUEST_INTERVAL_S)
 
 
-def _leads_to_a_stand_in(platform: Deployed, route: Route, workload: Workload) -> bool:
+def leads_to_a_stand_in(platform: Deployed, route: Route, workload: Workload) -> bool:
     listening = (container for container in workload.containers if route.port.target_in(workload) in container.ports)
     return any(platform.provided[workload.id][container.name] is None for container in listening)
 
@@ -175,13 +177,13 @@ def _queues_requests(platform: Deployed, routes: Sequence[Route], alone: dict[Ro
     slowest = max(routes, key=lambda route: alone[route].latency_s)
     if alone[slowest].latency_s * (_EXTRA_CLIENTS + 2) < _QUEUEING_THRESHOLD_S:
         return False
-    together = _ask(platform, [replace(_client(platform, [slowest]), count=2)] * (_EXTRA_CLIENTS + 2))
+    together = ask(platform, [replace(_client(platform, [slowest]), count=2)] * (_EXTRA_CLIENTS + 2))
     return statistics.median(answer.latency_s for answer in together) > max(
         _QUEUEING_THRESHOLD_S, 2 * alone[slowest].latency_s
     )
 
 
-def _ask(platform: Deployed, clients: Sequence[HttpClient]) -> list[HttpAnswer]:
+def ask(platform: Deployed, clients: Sequence[HttpClient]) -> list[HttpAnswer]:
     platform.cluster.raise_if_stopped()
     return all_answers(platform.relay, clients, platform.recorder.clock)
 
@@ -197,7 +199,7 @@ def _client(platform: Deployed, routes: Sequence[Route]) -> HttpClient:
 
 def ask_services(platform: Deployed, routes: Sequence[Route]) -> list[tuple[Route, HttpAnswer]]:
     """Requests each route once, on a new connection to its Service. Raises RigError."""
-    answers = _ask(platform, [_client(platform, [route]) for route in routes])
+    answers = ask(platform, [_client(platform, [route]) for route in routes])
     return [(routes[answer.client], answer) for answer in sorted(answers, key=lambda answer: answer.client)]
 
 
@@ -216,7 +218,7 @@ def ask_pods(
                 asked.append((workload, pod, group))
                 clients.append(HttpClient(address, port, [route.request for route in group], len(group)))
     answers = []
-    for answer in _ask(platform, clients):
+    for answer in ask(platform, clients):
         workload, pod, group = asked[answer.client]
         answers.append((workload, pod, group[answer.request], answer))
     return answers
@@ -229,6 +231,8 @@ class Requests:
     routes: Sequence[Route]
     answered: Counter[Route] = field(default_factory=Counter)
     good: Counter[Route] = field(default_factory=Counter)
+    failed_s: float = -math.inf
+    """When the latest failure ended."""
 
     def has_baseline(self) -> bool:
         return all(self.answered[route] >= _MIN_BASELINE_ANSWERS for route in self.routes)
@@ -263,6 +267,8 @@ def requesting(
             recorder.record(request, at_s=answer.sent_s, actor="client")
             if outcome is not Outcome.FAILED:
                 requests.good[route] += 1
+            else:
+                requests.failed_s = answer.sent_s + answer.latency_s
             requests.answered[route] += 1
         stop.set()
 

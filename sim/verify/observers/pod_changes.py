@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import threading
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -15,6 +14,7 @@ from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
+from sim.verify.cluster.symptoms.sightings import TIMED_OUT, container_in, container_statuses
 from sim.verify.cluster.view import controller_of, is_ending, owner_of
 from sim.verify.events.pods import (
     Change,
@@ -29,7 +29,6 @@ from sim.verify.events.pods import (
 _SIGKILL = 137
 _TIMESTAMP_TOLERANCE_S = 2.0
 """The API's times are whole seconds."""
-_TIMED_OUT = re.compile(r"timed? ?out|deadline exceeded", re.IGNORECASE)
 
 
 @dataclass(slots=True)
@@ -103,8 +102,8 @@ class PodChanges:
 
     def _container_changes(self, tracked: _TrackedPod, pod: Object, of_pod: _PodFields) -> Iterator[PodChange]:
         """The restarts of its containers, and how those that run the user's program have stopped."""
-        before = _container_statuses(tracked.pod)
-        for name, status in _container_statuses(pod).items():
+        before = container_statuses(tracked.pod)
+        for name, status in container_statuses(pod).items():
             earlier = before.get(name, {"restartCount": 0, "state": {}})
             if status["restartCount"] > earlier["restartCount"]:
                 exit_code = status.get("lastState", {}).get("terminated", {}).get("exitCode", 0)
@@ -132,7 +131,7 @@ class PodChanges:
             if tracked is None or tracked.ending:
                 return
             of_pod = _pod_fields(tracked.workload, involved["name"])
-            container = involved.get("fieldPath", "").partition("{")[2].removesuffix("}")
+            container = container_in(event)
             if is_kill:
                 self._record(LivenessKill(**of_pod, change=Change.LIVENESS_KILL, container=container))
                 return
@@ -140,7 +139,7 @@ class PodChanges:
                 **of_pod,
                 change=Change.LIVENESS_FAILED,
                 container=container,
-                timed_out=bool(_TIMED_OUT.search(message)),
+                timed_out=bool(TIMED_OUT.search(message)),
                 # What an exec probe prints may hold secrets that sim has not read.
                 message=message.strip() if self.platform.cluster.capabilities.knows_all_secrets else "",
             )
@@ -149,11 +148,6 @@ class PodChanges:
     def _record(self, change: PodChange) -> None:
         if recorder := self.recorder:
             recorder.record(change)
-
-
-def _container_statuses(pod: Object) -> dict[str, Object]:
-    kinds = ("initContainerStatuses", "containerStatuses")
-    return {status["name"]: status for kind in kinds for status in pod["status"].get(kind, ())}
 
 
 def _was_killed(ended: Object, ending: Object) -> bool:

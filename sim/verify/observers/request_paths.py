@@ -10,6 +10,7 @@ from urllib.parse import quote
 
 from sim.errors import BadInput
 from sim.manifests.discover.containers import at
+from sim.manifests.discover.ingress_routes import IngressRoute, ingress_routes
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.values import entries
@@ -18,7 +19,6 @@ from sim.verify.options import LiveOptions
 
 _MAX_PATHS = 8
 """Of one port. The user's own come first."""
-_PATTERN = re.compile(r"[()*+?^$|\[\]\\]")
 _HOST = re.compile(r"[\w.:-]+", re.ASCII)
 
 
@@ -58,13 +58,31 @@ def _project_urls(options: LiveOptions) -> tuple[str, ...]:
     return options.urls if options.capabilities.may_change_workloads else ()
 
 
-def unusable_urls(inventory: Inventory, options: LiveOptions) -> Iterator[str]:
-    """A note for each of the project's URLs that leads nowhere: it may be meant for other manifests than these."""
+def unusable_urls(inventory: Inventory, options: LiveOptions) -> Iterator[tuple[str, str]]:
+    """Yields each of the project's URLs that leads nowhere, with the reason."""
     for url in _project_urls(options):
         try:
             target_of(url, inventory)
         except BadInput as error:
-            yield f"one of the project's urls is not requested: {error.what.replace('--url', 'it')}"
+            yield url, error.what.replace("--url", "It")
+
+
+def declared_routes(inventory: Inventory, options: LiveOptions) -> list[tuple[Route, IngressRoute | None]]:
+    """Lists the project's URLs, and then the Ingresses' routes, each with its rule. None in the user's cluster."""
+    if not options.capabilities.may_change_workloads:
+        return []
+    declared: list[tuple[Route, IngressRoute | None]] = []
+    for url in _url_targets(inventory, replace(options, url="")):
+        route = Route(url.service, url.port, url.host, _quoted(url.path), probe=False, is_named=True)
+        declared.append((route, None))
+    for rule in ingress_routes(inventory):
+        host = rule.host or host_in_cluster(rule.service)
+        declared.append((Route(rule.service, rule.port, host, _quoted(rule.path), probe=False), rule))
+    return declared
+
+
+def host_in_cluster(service: Service) -> str:
+    return f"{service.id.name}.{service.id.created_in}"
 
 
 def routes_of(inventory: Inventory, programs: Collection[Workload], options: LiveOptions) -> list[Route]:
@@ -74,6 +92,7 @@ def routes_of(inventory: Inventory, programs: Collection[Workload], options: Liv
     """
     program_ids = {program.id for program in programs}
     targets = _url_targets(inventory, options)
+    rules = ingress_routes(inventory)
     routes: list[Route] = []
     for service in inventory.services:
         if service.selects_one_pod or service.headless or not service.workloads:
@@ -82,7 +101,7 @@ def routes_of(inventory: Inventory, programs: Collection[Workload], options: Liv
             continue
         for port in service.ports:
             if port.protocol == "TCP":
-                routes += _routes_of_port(inventory, service, port, targets, options)
+                routes += _routes_of_port(rules, service, port, targets, options)
     return routes
 
 
@@ -97,7 +116,7 @@ def _url_targets(inventory: Inventory, options: LiveOptions) -> list[Target]:
 
 
 def _routes_of_port(
-    inventory: Inventory, service: Service, port: ServicePort, targets: Sequence[Target], options: LiveOptions
+    rules: Sequence[IngressRoute], service: Service, port: ServicePort, targets: Sequence[Target], options: LiveOptions
 ) -> list[Route]:
     named = [
         (target.host, target.path or "/")
@@ -107,7 +126,8 @@ def _routes_of_port(
     probed = list(_probe_requests(service, port))
     public = []
     if options.capabilities.may_change_workloads:
-        public = [*_ingress_requests(inventory, service, port), ("", "/")]
+        public = [(rule.host, rule.path) for rule in rules if (rule.service.id, rule.port) == (service.id, port)]
+        public.append(("", "/"))
     routes = _distinct_routes(service, port, [*named, *probed, *public], {path for _, path in probed})
     named_targets = {_quoted(path) for _, path in named}
     return [replace(route, is_named=route.target in named_targets) for route in routes]
@@ -125,7 +145,7 @@ def _distinct_routes(
     A program may answer only under its public name, so that is the Host of a request that has none.
     """
     usable = [(host if _HOST.fullmatch(host) else "", path) for host, path in wanted]
-    default_host = next((host for host, _ in usable if host), f"{service.id.name}.{service.id.created_in}")
+    default_host = next((host for host, _ in usable if host), host_in_cluster(service))
     by_target: dict[str, Route] = {}
     for host, path in usable:
         target = _quoted(path)
@@ -151,18 +171,3 @@ def _probe_requests(service: Service, port: ServicePort) -> Iterator[tuple[str, 
                         str(at(header, "value")) for header in headers if str(at(header, "name")).lower() == "host"
                     )
                     yield next(hosts, ""), str(at(http_get, "path") or "/")
-
-
-def _ingress_requests(inventory: Inventory, service: Service, port: ServicePort) -> Iterator[tuple[str, str]]:
-    """The host and the path of each Ingress rule that leads to that port. A pattern counts as ``/``."""
-    for ingress_id, ingress in inventory.of("Ingress"):
-        if ingress_id.created_in != service.id.created_in:
-            continue
-        for rule in entries(at(ingress, "spec", "rules")):
-            for http_path in entries(at(rule, "http", "paths")):
-                backend = at(http_path, "backend", "service")
-                is_port = at(backend, "port", "number") == port.number or at(backend, "port", "name") == port.name
-                if at(backend, "name") == service.id.name and is_port:
-                    host = str(at(rule, "host") or "").replace("*", "www")
-                    path = str(at(http_path, "path") or "/")
-                    yield host, "/" if _PATTERN.search(path) else path

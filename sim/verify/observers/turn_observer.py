@@ -6,10 +6,14 @@ from collections.abc import Collection, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 
+from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
+from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
+from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.symptoms import Disturbed
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,3 +37,20 @@ class TurnObserver:
 
     def after_fault(self, turn: Disturbance, down: Collection[ObjectId]) -> None:
         """Called if the fault took effect, once the programs answer again. ``down`` have not recovered."""
+
+
+def record_disturbance(
+    platform: Deployed, began_s: float, hit: Collection[ObjectId], *, is_routine: bool = False, part: str = ops.SYMPTOMS
+) -> None:
+    """Records that sim has been disturbing these workloads from that time of the clock until now."""
+    recorder = platform.recorder.of(part)
+    recorder.record(
+        Disturbed(
+            target="",
+            outcome=Outcome.OK,
+            began_s=round(began_s - recorder.origin_s, 3),
+            hit=tuple(sorted(map(str, hit))),
+            near=tuple(str(workload.id) for workload in platform.workloads),
+            is_routine=is_routine,
+        )
+    )

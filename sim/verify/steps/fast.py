@@ -33,6 +33,7 @@ from sim.verify.events.servers import Write
 from sim.verify.observers.attempts import load_until_decided
 from sim.verify.observers.http_load import load_service, steady_figures, target_of
 from sim.verify.observers.ledgers import first_write, open_ledger, why_not_written
+from sim.verify.observers.turn_observer import record_disturbance
 
 _WRITERS = 4
 _WARM_UP_S = 1.0
@@ -51,9 +52,13 @@ def fast_enough(context: Verification) -> None:
     platform = context.once(deployed).without_supplied_servers()
     recorder = platform.recorder.of(ops.FAST)
     objectives = _objectives(context)
-    _rate_servers(context, platform, recorder, objectives)
-    if context.options.url:
-        _load_url(context, platform, recorder, objectives)
+    began_s = recorder.clock.now_s()
+    try:
+        _rate_servers(context, platform, recorder, objectives)
+        if context.options.url:
+            _load_url(context, platform, recorder, objectives)
+    finally:
+        record_disturbance(platform, began_s, hit=())
 
 
 def _rate_servers(context: Verification, platform: Deployed, recorder: Recorder, objectives: Objectives) -> None:

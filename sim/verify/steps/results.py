@@ -12,9 +12,17 @@ from sim.errors import SimError
 from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.verify.checks.judge import judge_step
 from sim.verify.context import Verification
+from sim.verify.events import operations as ops
 from sim.verify.events.event import drill_group_of
 
 StepFunction = Callable[[Verification], Iterable[Result]]
+
+
+def accounting_step(context: Verification) -> Step:
+    """Returns the live step that reports routes and symptoms. An upgrade's old side may not have step 5."""
+    if Step.SURVIVES in context.steps and context.options.drills != (ops.UPGRADE,):
+        return Step.SURVIVES
+    return Step.STARTS if Step.STARTS in context.steps else context.steps[-1]
 
 
 def tell_so_far(step: Step, context: Verification, until_s: Mapping[int, float] | None = None) -> None:

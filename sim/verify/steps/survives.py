@@ -46,6 +46,7 @@ from sim.verify.observers.availability import answering_port
 from sim.verify.observers.clients import explore, needs_of, observing
 from sim.verify.observers.journeys.observer import Journeys, tried_journeys
 from sim.verify.report.time_spent import Phase
+from sim.verify.steps.account import working_routes
 from sim.verify.steps.results import judged_so_far, tell_so_far
 
 Representatives = Mapping[ObjectId, ObjectId]
@@ -95,7 +96,8 @@ def _run_drills(
         ledgers.try_all(recorder, servers)
         if not _hit_by(planned):
             return
-        routes = explore(platform, recorder, options, survey.needs)
+        routes = context.once(working_routes)
+        explore(platform, recorder, options, survey.needs)
         restarts = RestartLimit(platform.cluster.host, recorder.clock)
 
         def drill(group: Deployed, after_turn: Callable[[], None]) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -14,7 +14,7 @@ from sim.verify.context import Verification
 from sim.verify.report.time_spent import Phase
 from sim.verify.steps.accepted import accepted
 from sim.verify.steps.documented import as_documented
-from sim.verify.steps.results import StepFunction, judged, results_of
+from sim.verify.steps.results import StepFunction, accounting_step, judged, results_of
 
 # The live steps only write history. They are imported when they run: the servers' drivers would double the time that
 # steps 1 and 2 take to begin.
@@ -65,8 +65,7 @@ def run_steps(context: Verification) -> Iterator[StepRun]:
     """
     running = _without_idle_steps(context)
     try:
-        for step in running.steps:
-            yield from _run_step(step, running)
+        yield from _run_and_account(running)
         yield from (StepRun(step, ()) for step in context.steps if step not in running.steps)
         context.hooks.after_last_step()
     finally:
@@ -78,6 +77,35 @@ def run_steps(context: Verification) -> Iterator[StepRun]:
         context.state.stopwatch.stop()
 
 
+def _run_and_account(context: Verification) -> Iterator[StepRun]:
+    """Holds the runs back until the end, when one of them gets the symptoms of all."""
+    runs: list[StepRun] = []
+    try:
+        for step in context.steps:
+            runs.extend(_run_step(step, context))
+        if context.state.is_deployed:
+            _add_account(context, runs)
+    finally:
+        yield from runs
+
+
+def _add_account(context: Verification, runs: list[StepRun]) -> None:
+    from sim.verify.steps.account import close_account  # noqa: PLC0415
+
+    def close(_context: Verification) -> Iterable[Result]:
+        close_account(context, [result for run in runs for result in run.results])
+        return ()
+
+    step = accounting_step(context)
+    index = context.steps.index(step)
+    context.state.stopwatch.begin(Phase.CHECKING, "symptoms")
+    earlier = runs[index]
+    for run in _timed_run(
+        step, context, close, [result for result in earlier.results if result.rule == unfinished(step)]
+    ):
+        runs[index] = replace(run, duration_s=earlier.duration_s + run.duration_s)
+
+
 def _without_idle_steps(context: Verification) -> Verification:
     if context.scope is None or context.scope.needs_cluster:
         return context
@@ -85,17 +113,27 @@ def _without_idle_steps(context: Verification) -> Verification:
 
 
 def _run_step(step: Step, context: Verification) -> Iterator[StepRun]:
-    """Yields the step's one run. As a generator it can hand that over after Ctrl-C, and then pass the interrupt on."""
     context.say(f"{step.number} {step.question}")
     context.state.stopwatch.begin(Phase.CHECKING, f"step {step.number}")
+    return _timed_run(step, context, STEPS[step])
+
+
+def _timed_run(
+    step: Step, context: Verification, work: StepFunction, errors: Sequence[Result] = ()
+) -> Iterator[StepRun]:
+    """Yields the step's one run. As a generator it can hand that over after Ctrl-C, and then pass the interrupt on.
+
+    ``errors``: why earlier work of this step did not finish. What follows from that is not told again.
+    """
     began_s = time.monotonic()
     results: list[Result] = []
     try:
-        results.extend(results_of(step, context, STEPS[step]))
+        results.extend(results_of(step, context, work))
     except KeyboardInterrupt:
         results.append(unfinished(step).unknown("", "Interrupted.", origin=Origin.SIM))
         raise
     finally:
+        results = list(errors) or results
         from_history = results_of(step, context, partial(judged, step, finished=not results))
         results = [*from_history, *results]
         yield StepRun(step, tuple(results), time.monotonic() - began_s)

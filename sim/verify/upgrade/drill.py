@@ -15,6 +15,7 @@ from sim.history import Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.successors import Succession
+from sim.result import Step
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
@@ -32,7 +33,8 @@ from sim.verify.events.clients import RouteTried
 from sim.verify.events.upgrade import UpgradeBegan, Upgraded
 from sim.verify.observers.http_requests import Routes, find_routes, requesting
 from sim.verify.observers.journeys.observer import Journeys, tried_journeys
-from sim.verify.observers.turn_observer import Disturbance
+from sim.verify.observers.last_look import take_last_look
+from sim.verify.observers.turn_observer import Disturbance, record_disturbance
 from sim.verify.upgrade import data, files, services
 from sim.verify.upgrade.downtime import Downtime
 from sim.verify.upgrade.missing_keys import find_missing_key
@@ -124,12 +126,27 @@ class _UpgradeDrill:
             routes = find_routes(transition.before, transition.recorder, self.old.options)
             old_files = files.note_files(transition.before, transition.after)
             ready = self._upgrade_under_load(awaited, servers, routes, journeys)
-            transition.after.say("upgrade: logging in, and reading the data")
-            self.servers.check(servers, {workload.id for workload in ready})
-            long_running = [workload for workload in ready if not workload.runs_to_completion]
-            services.await_answers(transition.after, transition.recorder, routes.all, long_running, self.when_fresh)
-            files.record_files(transition.after, transition.recorder, old_files, ready)
-            self._count_journeys(journeys, {workload.id for workload in awaited if workload not in ready})
+            with self._watching_symptoms(ready):
+                transition.after.say("upgrade: logging in, and reading the data")
+                self.servers.check(servers, {workload.id for workload in ready})
+                long_running = [workload for workload in ready if not workload.runs_to_completion]
+                services.await_answers(transition.after, transition.recorder, routes.all, long_running, self.when_fresh)
+                files.record_files(transition.after, transition.recorder, old_files, ready)
+                self._count_journeys(journeys, {workload.id for workload in awaited if workload not in ready})
+
+    @contextmanager
+    def _watching_symptoms(self, ready: Sequence[Workload]) -> Iterator[None]:
+        """Watches the new version from the end of its rollout: it may be Ready before it has met the old data."""
+        after = self.transition.after
+        recorder = self.transition.recorder
+        after.started_s = recorder.clock.now_s()
+        record_disturbance(
+            after, after.started_s, [workload.id for workload in after.workloads], is_routine=True, part=ops.UPGRADE
+        )
+        with after.symptoms.in_background():
+            yield
+            down = [str(workload.id) for workload in after.workloads if workload not in ready]
+            take_last_look(after, recorder, Routes(), Step.SURVIVES, given_up=down)
 
     def _count_journeys(self, journeys: Journeys, down: Collection[ObjectId]) -> None:
         """Counts their writes in the new version. A Job that has run again may have changed data too."""

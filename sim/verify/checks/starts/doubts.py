@@ -31,8 +31,9 @@ NETWORK_ERROR = re.compile(
 """How programs say that they could not reach something."""
 _NO_FILE = re.compile(r"no such file|not found|ENOENT|does not exist", re.IGNORECASE)
 """A stand-in for an init container writes none of the files that the real one would."""
-_NO_SCHEMA = re.compile(r"does ?n.t exist|no such table|unknown (?:database|table|column)|migrat", re.IGNORECASE)
+NO_SCHEMA = re.compile(r"does ?n.t exist|no such table|unknown (?:database|table|column)|migrat", re.IGNORECASE)
 """Nor does one for a Job create any table."""
+NOT_PULLED = frozenset({"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"})
 _MAKE_SECRETS = ("ExternalSecret", "SealedSecret", "Certificate")
 
 
@@ -46,16 +47,22 @@ def failed_on_guesses(starts: Iterable[Start], inventory: Inventory) -> set[str]
     return guessed | {subject for subject in needs if not guessed.isdisjoint(reachable(subject, needs))}
 
 
+def has_role(inventory: Inventory, workload: Workload, namespace: str = "") -> bool:
+    """Whether its ServiceAccount is bound to a role in that namespace, or else in any."""
+    account = workload.spec.get("serviceAccountName") or "default"
+    for binding, manifest in inventory.of("RoleBinding", "ClusterRoleBinding"):
+        if namespace and binding.kind == "RoleBinding" and binding.created_in != namespace:
+            continue
+        for subject in entries(manifest.get("subjects")):
+            named = at(subject, "kind"), at(subject, "namespace") or binding.created_in, at(subject, "name")
+            if named == ("ServiceAccount", workload.namespace, account):
+                return True
+    return False
+
+
 def doubt_about_api_server(inventory: Inventory, workload: Workload, reason: str) -> str:
     """For ``--deploy``: why a program that does not come up may only miss the API server; else empty."""
-    account = workload.spec.get("serviceAccountName") or "default"
-    is_bound = any(
-        (at(subject, "kind"), at(subject, "name")) == ("ServiceAccount", account)
-        and (at(subject, "namespace") or binding.created_in) == workload.namespace
-        for binding, manifest in inventory.of("RoleBinding", "ClusterRoleBinding")
-        for subject in entries(manifest.get("subjects"))
-    )
-    if reason in _OF_THE_PROGRAM and (is_bound or workload.id.kind in OPERANDS):
+    if reason in _OF_THE_PROGRAM and (has_role(inventory, workload) or workload.id.kind in OPERANDS):
         return "it has permissions on the API server, which the egress block keeps it from reaching"
     return ""
 
@@ -100,7 +107,7 @@ class FailedStart:
             yield "it ran with values that sim generated or does not know"
         if self._may_miss_a_replaced_container():
             yield "its pod has a stand-in for an image"
-        if self.start.skipped_jobs and _NO_SCHEMA.search(self._log):
+        if self.start.skipped_jobs and NO_SCHEMA.search(self._log):
             yield f"a stand-in ran for the Job {listed(self.start.skipped_jobs)}, which may set its database up"
 
     def _what_it_needs(self) -> Iterator[str]:

@@ -206,6 +206,10 @@ def _judge_not_started(
         details["mend"] = "--context, on a cluster that has it."
         return NOT_STARTED.unknown(subject, message, cause.message, **details | NOT_CHECKED)
     evidence = not_ready_evidence(cause)
+    if host := cause.accepted_host:
+        details["mend"] = f"Give its probes httpHeaders: [{{name: Host, value: {host}}}]."
+        message = f"It rejects its probe, and accepts the same request with Host: {host}."
+        return NOT_STARTED.failed(subject, message, *evidence, **details)
     doubt = cause.doubt
     if not doubt and not shared:
         doubt = FailedStart(start, cause, workload, subjects.inventory, stand_ins).doubt()

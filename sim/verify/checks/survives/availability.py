@@ -124,12 +124,13 @@ def _judge_several_pods(workload: DrillSubject, drill: DrillRun, subjects: Subje
     if is_operated and math.isfinite(outage_s) and (takeover := _takeover_in(drill)):
         what += f" until {takeover.primary} had taken over from {takeover.previous}"
         details["numbers"] = {**details["numbers"], "failover_s": round(outage_s, 2)}
-    if outage_s < (_FAILOVER_THRESHOLD_S if is_operated else _DOWNTIME_THRESHOLD_S):
+    threshold_s = _FAILOVER_THRESHOLD_S if is_operated else _DOWNTIME_THRESHOLD_S
+    if outage_s < threshold_s:
         if workload.mesh and not only(drill.history, ledger_ops.WRITE):
             message = f"{drill.name.capitalize()}: a pod stayed Ready, but no request was sent."
             return INTERRUPTED.unknown(subject, message, *evidence, **details | NOT_CHECKED)
         return INTERRUPTED.passed(subject, f"{what}.", *evidence, **details)
-    if math.isfinite(outage_s) and (shortage := shortage_in(drill.healing)):
+    if math.isfinite(outage_s) and (shortage := shortage_in(drill.healing, outage_s - threshold_s)):
         details |= {"shortage": shortage, "beyond_fidelity": True}  # a warning would not fail, either
         return INTERRUPTED.unknown(subject, f"{what}, but {shortage}.", *evidence, **details)
     details["facts"] = Facts(problem=Problem.DOWN_WITH_A_POD_LEFT, drills=(drill.name,))

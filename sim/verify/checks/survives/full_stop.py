@@ -53,7 +53,7 @@ def _waits_for_its_peers(held_back: HeldBack, cause: NotReady) -> bool:
         return False
     if cause.reason == DEADLOCK:
         return True
-    may_be_late = cause.doubt or shortage_in(cause)
+    may_be_late = cause.doubt or shortage_in(cause, cause.overdue_s)
     return cause.reason in _MAY_BE_WAITING and not may_be_late
 
 

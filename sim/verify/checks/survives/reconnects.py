@@ -58,6 +58,8 @@ _EFFECT_OF_A_RESTART = {
     Outcome.FAILED: "a restart of those pods did not help",
     Outcome.INDETERMINATE: "sim has not restarted those pods, so they may still be failing",
 }
+_LONGEST_BACK_OFF_S = 45.0
+"""Of a client that does reconnect, on a quiet machine."""
 
 
 def judge_reconnects(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -140,7 +142,7 @@ def _got_stuck(
     may_be_late = stuck.answer is None or stuck.answer.failure == "timeout"
     if stuck.refused_write:
         may_be_late = not stuck.refused_write.status
-    if may_be_late and (shortage := shortage_in(turn.end)):
+    if may_be_late and (shortage := shortage_in(turn.end, stuck.after_s - _LONGEST_BACK_OFF_S)):
         return NO_RECONNECT.unknown(program, message, *evidence, shortage, **undecided_by(turn.end) | {"place": place})
     return NO_RECONNECT.failed(program, message, *evidence, **details | _details_after_restart(stuck))
 

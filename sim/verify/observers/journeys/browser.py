@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from urllib.parse import quote, urljoin, urlsplit
@@ -30,6 +31,8 @@ class Browser:
     site: Site
     journey: Journey
     secrets: set[str]
+    public_hosts: Mapping[str, str] = field(default_factory=dict)
+    """The Host to send in place of a Service's name."""
     _cookies: dict[str, str] = field(default_factory=dict)
     _learnt_secrets: int = 0
 
@@ -37,6 +40,8 @@ class Browser:
         """Raises SimError when sim's own means fail."""
         self._learn_tokens(request, values)
         encoded = encode(request, values)
+        if public_host := self.public_hosts.get(encoded.headers["Host"]):
+            encoded = replace(encoded, headers={**encoded.headers, "Host": public_host})
         answer = self._send_once(request, encoded, timeout_s)
         for _ in range(_MAX_REDIRECTS if follows_redirects and request.method == "GET" else 0):
             target = _target_on_same_host(answer.location, request, encoded)

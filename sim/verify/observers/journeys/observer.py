@@ -25,6 +25,7 @@ from sim.verify.observers.journeys.backlog import BacklogBuilder
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import secrets_of, values_from_secrets
 from sim.verify.observers.journeys.counters import StoreCounter
+from sim.verify.observers.journeys.diagnosis import Diagnosis
 from sim.verify.observers.journeys.path import JourneyPath, path_of, paths_of
 from sim.verify.observers.journeys.reach import Reach, Refusal, refusal_of
 from sim.verify.observers.journeys.resuming import Resumption
@@ -32,7 +33,7 @@ from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.journeys.settling import Settler
 from sim.verify.observers.journeys.site import ClusterSite
 from sim.verify.observers.journeys.surroundings import read_surroundings
-from sim.verify.observers.journeys.trial import try_journey
+from sim.verify.observers.journeys.trial import Baseline, NotAcknowledgedError, try_journey
 from sim.verify.observers.journeys.writer import Writer
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
 
@@ -118,18 +119,23 @@ class Journeys(TurnObserver):
             return None
         sender = self.resources.enter_context(closing(HttpSender(platform.relay)))
         site = ClusterSite(platform, path, sender, self._interrupted)
+        writer = Writer(Session(Browser(site, journey, self.secrets)))
+        diagnosis = Diagnosis(site, writer.session)
         try:
             from_secrets = values_from_secrets(journey, platform.inventory)
             self.secrets.update(from_secrets.values())
-            writer = Writer(Session(Browser(site, journey, self.secrets), from_secrets))
-            baseline = try_journey(writer, recorder, has_workers=bool(path.workers), caches=_caches(platform))
+            writer.session.from_secrets = from_secrets
+            baseline = self._first_writes(writer, recorder, diagnosis)
         except SimError as error:
             platform.cluster.raise_if_stopped()
             if stand_ins := self._stand_ins_among(path.workloads):
                 message = f"{error.what}, and a stand-in runs for {stand_ins}"
                 recorder.record(replace(undecided, message=message, evidence=error.evidence, fix=_FOR_A_STAND_IN))
             else:
-                recorder.record(replace(failed, message=error.what, evidence=error.evidence, fix=error.next_step))
+                recorder.record(diagnosis.of_failure(failed, error))
+            return None
+        if on_one_pod := diagnosis.of_a_broken_pod(failed):
+            recorder.record(on_one_pod)
             return None
         recorder.record(
             replace(failed, outcome=Outcome.OK, queues=tuple(baseline.queues), stores=tuple(baseline.stores))
@@ -138,6 +144,19 @@ class Journeys(TurnObserver):
         settler = Settler(writer, baseline)
         settler.accept_first_writes()
         return _Running(site, settler, Resumption(site, writer))
+
+    def _first_writes(self, writer: Writer, recorder: Recorder, diagnosis: Diagnosis) -> Baseline:
+        """Tries the journey as it is written, and then under the public host. Raises SimError."""
+        path = diagnosis.site.path
+        attempt = partial(try_journey, writer, recorder, has_workers=bool(path.workers), caches=_caches(self.platform))
+        try:
+            return attempt()
+        except NotAcknowledgedError as error:
+            if not diagnosis.switch_to_public_hosts():
+                raise
+            hosts = listed(writer.session.browser.public_hosts.values())
+            self.platform.note(f"journey {path.journey.name} was sent with Host: {hosts}; without it, {error.what}")
+        return attempt()
 
     def _why_left_out(self, path: JourneyPath) -> Refusal | None:
         """Why it is not even tried, and what would change that."""

@@ -55,8 +55,11 @@ class Session:
     """That of the latest write which was acknowledged."""
     last_failure: str = ""
     """Why the latest write that was not acknowledged was not."""
-    last_failure_status: int = 0
-    """The status of that failure; 0 if there was no answer."""
+    last_failure_answer: Answer | None = None
+    """None if its request could not be made."""
+    failed_setup: list[Answer | None] = field(default_factory=list)
+    """The same for each request of the setup that has never succeeded."""
+    last_read: Answer | None = None
     has_failed_for_now: bool = False
     """That failure may pass by itself."""
     lock: threading.Lock = field(default_factory=threading.Lock)
@@ -64,18 +67,26 @@ class Session:
     _setup_s: float = float("-inf")
     _may_be_logged_out: bool = False
 
+    @property
+    def last_failure_status(self) -> int:
+        """0 if there was no answer."""
+        return self.last_failure_answer.response.status if self.last_failure_answer else 0
+
     def set_up(self) -> list[str]:
         """Sends the ``setup`` requests, and describes those that failed. Raises SimError when sim's own means fail.
 
         It goes on after a failure, and keeps that step's earlier answer: to register a user works only once.
         """
         failures = []
+        self.failed_setup = []
         for number, request in enumerate(self.browser.journey.setup):
             earlier = [answer for step, answer in sorted(self._setup_answers.items()) if step < number]
             try:
                 self._setup_answers[number] = self._send(request, "", earlier, _SETUP_TIMEOUT_S)
             except _StepError as error:
                 failures.append(f"setup request {number + 1}: {error.what}")
+                if number not in self._setup_answers:
+                    self.failed_setup.append(error.answer)
         self._setup_s = self.browser.site.clock.now_s()
         self._may_be_logged_out = False
         return failures
@@ -93,9 +104,8 @@ class Session:
                     self.log_in_again()
                 self._write(id)
         except SimError as error:
-            answer = error.answer if isinstance(error, _StepError) else None
             self.last_failure = error.what
-            self.last_failure_status = answer.response.status if answer else 0
+            self.last_failure_answer = error.answer if isinstance(error, _StepError) else None
             self.has_failed_for_now = not isinstance(error, _StepError) or error.is_transient
             self._may_be_logged_out = not self.has_failed_for_now
             return OperationResult(id, Outcome.INDETERMINATE, error.what)
@@ -137,7 +147,8 @@ class Session:
         Raises SimError when sim's own means fail.
         """
         renewed = {name: value for name in self.header_placeholders(request) if (value := self.setup_value(name))}
-        return self.browser.send(request, {**values, **renewed}, _REQUEST_TIMEOUT_S)
+        self.last_read = self.browser.send(request, {**values, **renewed}, _REQUEST_TIMEOUT_S)
+        return self.last_read
 
     def header_placeholders(self, request: Request) -> set[str]:
         """Those that only its headers take from an answer."""

@@ -18,6 +18,7 @@ from sim.servers.usage import Backlog, IdSearch, Location, SearchResult
 from sim.support.journeys import Request
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to
+from sim.verify.cluster.view import Backend
 from sim.verify.events.journeys import DataPlace
 from sim.verify.observers.files import search_files
 from sim.verify.observers.http_load import Target
@@ -78,6 +79,8 @@ class ClusterSite:
     sender: HttpSender
     interrupted: threading.Event
     search_failures: dict[str, str] = field(default_factory=dict)
+    only_pod: Backend | None = None
+    """The pod that gets all requests to its Service."""
     _destinations: dict[str, Target] = field(default_factory=dict)
 
     @property
@@ -114,6 +117,8 @@ class ClusterSite:
             except BadInput as error:
                 raise RigError(error.what) from error
         destination = self._destinations[origin]
+        if self.only_pod and self.only_pod in view.backends(destination.service, destination.port):
+            return self.only_pod.address, self.only_pod.port
         if address := view.address_of(destination.service):
             return address, destination.port.number
         backends = view.backends(destination.service, destination.port)

@@ -25,9 +25,23 @@ _QUIET_S, _QUIET_WITH_WORKERS_S, _QUIET_WHILE_BUSY_S = 2.0, 6.0, 20.0
 """For how long nothing must have changed before the writes count as at rest."""
 _ARRIVAL_TIMEOUT_S = 60.0
 _MAX_WAIT_S = 300.0
+_MAX_MISSED_READS = 60
+"""Writes that a read has shown and then missed this often are not on their way: it depends on who answers."""
 _UTILISATION = 0.8
 _MIN_RATE_PER_S = 0.05
 _CHECK_REQUESTS = "Correct that request in sim.toml. --keep leaves the cluster running, so that you can try it there."
+
+
+class NotAcknowledgedError(RigError):
+    """The first writes have failed."""
+
+
+class NotArrivedError(RigError):
+    """The first writes were acknowledged, and have not come to rest."""
+
+    are_queued = False
+    are_stored = False
+    """A search finds them, although the journey's read does not."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,7 +77,10 @@ def try_journey(writer: Writer, recorder: Recorder, *, has_workers: bool, caches
     stores = _without_caches(arrivals.resting_places(), caches)
     sources: Sequence[Source] = [None] if reader else stores
     if not arrivals.have_arrived():
-        raise arrivals.failure(acknowledged_as)
+        error = arrivals.failure(acknowledged_as)
+        error.are_queued = arrivals.are_queued(backlogs_before)
+        error.are_stored = bool(stores)
+        raise error
     if reader:
         reader.is_learning = False
     return Baseline(
@@ -90,7 +107,9 @@ def _send_first_writes(writer: Writer, recorder: Recorder, setup_failures: Seque
             site.pause(2.0)
             setup_failures = session.set_up() if setup_failures else []
         else:
-            raise RigError(session.last_failure, evidence="\n".join(setup_failures), next_step=_CHECK_REQUESTS)
+            raise NotAcknowledgedError(
+                session.last_failure, evidence="\n".join(setup_failures), next_step=_CHECK_REQUESTS
+            )
     session.acknowledgement = Acknowledgement.shared_by(answers)
     descriptions = list(dict.fromkeys(session.browser.describe(journey.write, answer) for answer in answers))
     if session.acknowledgement is None:
@@ -131,6 +150,7 @@ class _Arrivals:
     began_s: float = 0.0
     _left: set[DataPlace] = field(default_factory=set)
     _read_error: str = ""
+    _reads_missed: int = 0
 
     def wait(self, quiet_s: float) -> None:
         """Returns once the writes are at rest, or nothing has moved for too long."""
@@ -139,6 +159,8 @@ class _Arrivals:
         while clock.now_s() - self.began_s < _MAX_WAIT_S:
             before = self.counts, self._work_in_brokers()
             self._look()
+            if self._reads_missed >= _MAX_MISSED_READS and not self.have_arrived():
+                return
             if (self.counts, self._work_in_brokers()) != before:
                 moved_s = clock.now_s()
             if self.have_arrived():
@@ -172,6 +194,8 @@ class _Arrivals:
                 self.changed_s[entry_id] = now_s
             elif is_now < was and source:
                 self._left.add(source)
+            elif is_now < was:
+                self._reads_missed += 1
 
     def usual(self, source: Source) -> int:
         """How often the source has each of the writes; 0 unless it has all equally often."""
@@ -216,7 +240,14 @@ class _Arrivals:
         gap_s = statistics.median(later - earlier for earlier, later in pairwise(sorted(self.changed_s.values())))
         return max(_MIN_RATE_PER_S, min(MAX_RATE_PER_S, _UTILISATION / gap_s)) if gap_s else MAX_RATE_PER_S
 
-    def failure(self, acknowledged_as: str) -> RigError:
+    def are_queued(self, before: Backlogs) -> bool:
+        """Whether all the writes still wait for a worker."""
+        for key, backlog in self.backlogs.items():
+            if backlog.waiting - (before[key].waiting if key in before else 0) >= len(self.ids):
+                return True
+        return any(place.location.role is Role.QUEUED and self.usual(place) for place in self._places())
+
+    def failure(self, acknowledged_as: str) -> NotArrivedError:
         """Says that the writes did not arrive, and where they were seen."""
         evidence = [acknowledged_as]
         if self.reader:
@@ -229,9 +260,9 @@ class _Arrivals:
         first_writes = f"its first {counted(len(self.ids), 'write')}"
         if self.reader is None:
             what = f"sim found no table, key, object or file in which {first_writes} came to rest"
-            return RigError(what, evidence="\n".join(evidence), next_step="Check its worker, or give it a read.")
+            return NotArrivedError(what, evidence="\n".join(evidence), next_step="Check its worker, or give it a read.")
         what = f"its read shows {first_writes} {_times(self.counts.get(None, ()))}"
-        return RigError(what, evidence="\n".join(evidence), next_step=_CHECK_REQUESTS)
+        return NotArrivedError(what, evidence="\n".join(evidence), next_step=_CHECK_REQUESTS)
 
 
 def _times(counts: Sequence[int]) -> str:

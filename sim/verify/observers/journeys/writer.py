@@ -8,11 +8,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from sim.actions.load.writing import Entries, put
+from sim.history import Outcome
 from sim.servers.usage import ID_DIGITS
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events import operations as ops
-from sim.verify.events.journeys import journey_target
+from sim.verify.events.journeys import JourneyWrite, journey_target
 from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.own_names import as_letters
 
@@ -27,6 +26,7 @@ _TICK_S = 0.02
 _MIN_PAUSE_S = 0.002
 """Between two writes, so that a read gets its turn at the session."""
 _RETRY_S = 0.5
+_TURNED_AWAY = frozenset({302, 303, 401, 403, 419, 429})
 _LAST_NUMBER = 10**ID_DIGITS - 1
 
 
@@ -58,8 +58,19 @@ class Writer:
             return False
         self._sent += 1
         entry_id = f"{self.prefix}{self._sent:0{ID_DIGITS}d}"
-        entries = Entries(ops.JOURNEY_WRITE, journey_target(self.session.browser.journey.name), self.prefix, 0.0)
-        is_acknowledged = put(recorder, entries, self.session, entry_id, recorder.clock.now_s())
+        sent_s = recorder.clock.now_s()
+        result = self.session.write(entry_id)
+        is_acknowledged = result.outcome is Outcome.OK
+        write = JourneyWrite(
+            target=journey_target(self.session.browser.journey.name),
+            outcome=result.outcome,
+            id=entry_id,
+            latency_s=round(recorder.clock.now_s() - sent_s, 6),
+            intended_s=round(sent_s - recorder.origin_s, 6),
+            message=result.message,
+            was_turned_away=not is_acknowledged and self.session.last_failure_status in _TURNED_AWAY,
+        )
+        recorder.record(write, actor="writer")
         if is_acknowledged:
             self.acknowledged.append(entry_id)
         return is_acknowledged

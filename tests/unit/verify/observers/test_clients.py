@@ -47,7 +47,7 @@ def test_paths_come_from_probes_ingresses_and_urls() -> None:
         ("/healthz", True),
     }
     assert ("shop.example", "/cart") in [each.request for each in routes]
-    assert ["elsewhere.example" in each for each in unusable_urls(SHOP, options)] == [True]
+    assert ["elsewhere.example" in why for _, why in unusable_urls(SHOP, options)] == [True]
 
 
 def test_in_the_users_cluster_only_probe_paths_and_the_url_are_requested() -> None:
@@ -202,7 +202,7 @@ def test_a_path_counts_although_kube_proxy_was_late(
         ]
 
     monkeypatch.setattr(requesting, "all_answers", answers)
-    found = requesting._first_answers(platform, routes_of(platform.inventory, platform.workloads, LiveOptions()))
+    found = requesting.first_answers(platform, routes_of(platform.inventory, platform.workloads, LiveOptions()))
     assert {each.status == 200 for each in found.values()} == {counts}
     assert sample.time.at_s < 15
 
@@ -224,7 +224,7 @@ def test_a_path_that_times_out_is_asked_again_while_its_program_warms_up(monkeyp
                 yield HttpAnswer(0, 0, 0.0, 0.0, 200, "", kept_alive=False, retried=False)
 
     monkeypatch.setattr(requesting, "all_answers", answers)
-    found = requesting._first_answers(platform, routes_of(platform.inventory, platform.workloads, LiveOptions())[:1])
+    found = requesting.first_answers(platform, routes_of(platform.inventory, platform.workloads, LiveOptions())[:1])
     assert [answer.status for answer in found.values()] == [status]
     assert sample.time.at_s - began_s <= most_s
     assert set(said) == ({"waiting until web answers GET /"} if warm_up_s else set())

@@ -6,17 +6,19 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from http import HTTPStatus
 
 from sim.checks.ledger import named
 from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.starts.running import TO_SETTLE, Running
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, last_error_line
 from sim.verify.checks.survives.drill_runs import by_workload, drills_in
 from sim.verify.checks.survives.journeys.accounting import TurnBalance, balances_of
 from sim.verify.checks.survives.journeys.blame import Blame, Suspects
-from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_UPGRADE, NOT_TESTED, RuleSet
+from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_UPGRADE, JOURNEY_FAILS, NOT_TESTED, RuleSet
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import JobState, TurnEnd
 from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried, JourneyWrite, journey_name
@@ -69,10 +71,30 @@ def judge_journeys(observations: Sequence[Observation], inventory: Inventory) ->
         return
     subjects, histories = Subjects(inventory), by_workload(observations)
     for journey in journeys:
+        if journey.culprit and journey.part != ops.UPGRADE:
+            yield _not_working(journey, Running(observations, inventory))
+            continue
         rules = IN_UPGRADE if journey.part == ops.UPGRADE else IN_DRILLS
         turns = list(_turns_of(journey, observations, histories[journey.target], subjects)) if journey.is_ok else []
         drills_with_jobs = {job.part for job in JobState.all_in(observations)}
         yield from _Judge(journey, rules, subjects, drills_with_jobs).results(turns)
+
+
+def _not_working(journey: JourneyTried, running: Running) -> Result:
+    subject = journey.culprit
+    name = f"journey {journey_name(journey.target)}"
+    what = f"The {name} fails before any fault: {journey.message.removesuffix('.')}"
+    evidence = [*journey.evidence.splitlines(), *last_error_line(journey.log)]
+    details: Details = {"aspect": name, "place": running.subjects.place(subject)}
+    if absent := running.not_started_for(subject):
+        return NOT_TESTED.unknown(
+            subject, f"{what}, and {running.subjects.names(absent)} did not start.", *evidence, **details
+        )
+    is_client_error = HTTPStatus.BAD_REQUEST <= journey.status < HTTPStatus.INTERNAL_SERVER_ERROR
+    if doubt := running.doubt_about_answer(subject, journey.log, is_client_error=is_client_error):
+        return NOT_TESTED.unknown(subject, f"{what}, but {doubt}.", *evidence, **details | {"mend": TO_SETTLE})
+    details["facts"] = Facts(quotes=end_of_log(journey.log))
+    return JOURNEY_FAILS.failed(subject, f"{what}.", *evidence, **details | {"mend": journey.fix or JOURNEY_FAILS.mend})
 
 
 def _turns_of(

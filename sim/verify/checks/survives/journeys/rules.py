@@ -42,13 +42,23 @@ STUCK_WRITES = Rule(
     reason="Nothing is lost yet, but the customer waits until somebody notices, or for an hour's visibility timeout.",
     mend="Have the worker consume again after a connection error, and retry the jobs that have failed.",
 )
+JOURNEY_FAILS = Rule(
+    "journey-fails",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "A journey does not work",
+    finds="Before any fault, a journey's request keeps getting a server error, 404, 405 or no answer, its "
+    "acknowledged writes stay in a queue or vanish, or it works only on some pods or on each alone.",
+    reason="The pods are Ready, and your users cannot do what the journey does.",
+    mend="Correct the setting or the code behind the quoted answer and log, or the journey's URL in sim.toml.",
+)
 NOT_TESTED = Rule(
     "journey-not-tested",
     Step.SURVIVES,
     Severity.ERROR,
     "A journey was not tested",
-    finds="A journey fails before any fault, sim cannot show that it would notice a loss, or its writes cannot be "
-    "counted after a drill. The result is UNKNOWN. It is not checked behind a stand-in, or with `--context` if its "
+    finds="A journey is rejected before any fault, sim cannot show that it would notice a loss, or its writes cannot "
+    "be counted after a drill. The result is UNKNOWN. It is not checked behind a stand-in, or with `--context` if its "
     "writes may reach a namespace or host that is not disposable. "
     "Nor is a worker in a drill that may have hit it between two jobs.",
     reason="Without it, nothing shows that the application keeps the writes that it accepts.",

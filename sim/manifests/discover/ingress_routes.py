@@ -1,0 +1,173 @@
+"""The routes of the Ingresses, each as the request that its controller would send to the Service."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Service, ServicePort, Workload
+from sim.manifests.read.values import entries, labels, mapping, texts
+from sim.servers.container import FieldPath
+from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
+
+_PATTERN = re.compile(r"\.[*+?]|[()*+?^$|\[\]\\{]")
+_HOST = re.compile(r"[\w.:-]+", re.ASCII)
+_NGINX = "nginx.ingress.kubernetes.io/"
+_MIDDLEWARES = "traefik.ingress.kubernetes.io/router.middlewares"
+_CHANGES_REQUESTS = re.compile(r"rewrite|strip|replace-?path|path-?prefix|add-?prefix|transforms|chain", re.IGNORECASE)
+_ANSWERS_ITSELF = re.compile(r"(permanent|temporal)-redirect$")
+_IN_A_SNIPPET = re.compile(r"\b(rewrite|return|deny|proxy_pass|set-path|proxy_set_header\s+Host)\b")
+_NAMES_A_PROTOCOL = re.compile(r"backend-protocol|ssl-passthrough|server-ssl|(ssl|grpc)-services|serversscheme")
+_NOT_PLAIN_HTTP = re.compile(r"https|tls|ssl|grpc|h2")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IngressRoute:
+    """``host`` and ``path`` are what the Service gets. ``obstacle``: why sim cannot tell or send that."""
+
+    ingress: ObjectId
+    field: FieldPath
+    written: str
+    """The host and the path of its rule."""
+    service: Service
+    port: ServicePort
+    host: str
+    path: str
+    is_prefix: bool
+    is_sticky: bool
+    """A cookie keeps each visitor with one pod."""
+    obstacle: str
+
+
+class _UnknownRequestError(Exception):
+    """sim cannot tell what the controller sends. The message says why."""
+
+
+def ingress_routes(inventory: Inventory) -> list[IngressRoute]:
+    """Lists the routes that lead to a port of a Service in the manifests. The audit reports the others."""
+    services = {(service.id.created_in, service.id.name): service for service in inventory.services}
+    routes = []
+    for ingress_id, ingress in inventory.of("Ingress"):
+        for field, host, entry in _entries_of(ingress):
+            backend = at(entry, "backend", "service")
+            service = services.get((ingress_id.created_in, str(at(backend, "name"))))
+            for port in service.ports if service else ():
+                is_named = at(backend, "port", "number") == port.number or at(backend, "port", "name") == port.name
+                if service and is_named and port.protocol == "TCP":
+                    routes.append(_Rule(inventory, ingress_id, field, host, entry).route_to(service, port))
+    return routes
+
+
+def public_hosts(inventory: Inventory, workload: Workload) -> list[str]:
+    """Lists the hosts under which the Ingresses reach that workload."""
+    routes = [route for route in ingress_routes(inventory) if workload in route.service.workloads]
+    return list(dict.fromkeys(route.host for route in routes if route.host))
+
+
+def _entries_of(ingress: Mapping[str, Plain]) -> Iterator[tuple[FieldPath, str, Plain]]:
+    for rule_index, rule in enumerate(entries(at(ingress, "spec", "rules"))):
+        for path_index, entry in enumerate(entries(at(rule, "http", "paths"))):
+            yield ("spec", "rules", rule_index, "http", "paths", path_index), str(at(rule, "host") or ""), entry
+    # Beside rules, a default backend is usually the error page.
+    if not at(ingress, "spec", "rules"):
+        yield ("spec", "defaultBackend"), "", {"backend": at(ingress, "spec", "defaultBackend")}
+
+
+@dataclass(frozen=True, slots=True)
+class _Rule:
+    inventory: Inventory
+    ingress: ObjectId
+    field: FieldPath
+    host: str
+    entry: Plain
+
+    def route_to(self, service: Service, port: ServicePort) -> IngressRoute:
+        annotations = {**self._annotations_of(service.id), **self._annotations_of(self.ingress)}
+        written = str(at(self.entry, "path") or "/")
+        host = annotations.get(f"{_NGINX}upstream-vhost", self.host.replace("*", "www"))
+        obstacle = ""
+        try:
+            _require_plain_http(annotations, port)
+            path = self._forwarded(written, annotations)
+        except _UnknownRequestError as error:
+            obstacle = str(error)
+            path = "/" if _PATTERN.search(written) else written
+        return IngressRoute(
+            ingress=self.ingress,
+            field=self.field,
+            written=self.host + written,
+            service=service,
+            port=port,
+            host=host if _HOST.fullmatch(host) else "",
+            path=f"/{path.lstrip('/')}",
+            is_prefix=at(self.entry, "pathType") != "Exact",
+            is_sticky=any(
+                re.search("affinity|stick|cookie-pers", f"{key}={value}") for key, value in annotations.items()
+            ),
+            obstacle=obstacle,
+        )
+
+    def _annotations_of(self, object_id: ObjectId) -> Mapping[str, str]:
+        return labels(at(self.inventory.objects.get(object_id, {}), "metadata", "annotations"))
+
+    def _forwarded(self, written: str, annotations: Mapping[str, str]) -> str:
+        """Returns what becomes of the shortest path that the rule matches."""
+        path = _PATTERN.split(written.removeprefix("^"))[0]
+        for key, value in annotations.items():
+            if key == f"{_NGINX}rewrite-target":
+                path = _rewritten_by_nginx(written, path, value)
+            elif key == f"{_NGINX}app-root" and path == "/":
+                path = value
+            elif key == "konghq.com/strip-path":
+                path = "/" if value == "true" else path
+            elif key == _MIDDLEWARES:
+                for name in filter(None, map(str.strip, value.split(","))):
+                    path = self._after_middleware(name, path)
+            elif _may_change_requests(key, value):
+                raise _UnknownRequestError(f"sim does not follow the annotation {key}")
+        return path
+
+    def _after_middleware(self, name: str, path: str) -> str:
+        for known, middleware in self.inventory.of("Middleware"):
+            if name != f"{known.created_in}-{known.name}@kubernetescrd":
+                continue
+            spec = mapping(middleware.get("spec"))
+            if prefixes := texts(at(spec, "stripPrefix", "prefixes")):
+                return path.removeprefix(next(filter(path.startswith, prefixes), ""))
+            if prefix := at(spec, "addPrefix", "prefix"):
+                return f"{prefix}{path}"
+            if replacement := at(spec, "replacePath", "path"):
+                return str(replacement)
+            if not any(map(_CHANGES_REQUESTS.search, spec)) and "redirectRegex" not in spec:
+                return path
+        raise _UnknownRequestError(f"sim does not know what the middleware {name} does")
+
+
+def _may_change_requests(key: str, value: str) -> bool:
+    if "snippet" in key:
+        return bool(_IN_A_SNIPPET.search(value))
+    return bool(_CHANGES_REQUESTS.search(key) or _ANSWERS_ITSELF.search(key)) and not key.endswith("-log")
+
+
+def _require_plain_http(annotations: Mapping[str, str], port: ServicePort) -> None:
+    protocols = {value.lower() for key, value in annotations.items() if _NAMES_A_PROTOCOL.search(key)}
+    if protocols - {"http", "http1", "false"} or _NOT_PLAIN_HTTP.search(port.name) or port.number in {443, 8443}:
+        raise _UnknownRequestError("its backend may not speak plain HTTP")
+
+
+def _rewritten_by_nginx(pattern: str, prefix: str, target: str) -> str:
+    try:
+        match = re.match(pattern, prefix) or re.match(pattern, f"{prefix}/")
+    except re.error:
+        match = None
+    if match is None:
+        raise _UnknownRequestError("sim knows no path that matches its pattern")
+    groups = dict(enumerate(match.groups(""), 1))
+    rewritten = re.sub(r"\$(\d)", lambda reference: groups.get(int(reference[1]), ""), target)
+    if "$" in rewritten or "://" in rewritten:
+        raise _UnknownRequestError(f"sim does not follow the rewrite to {target}")
+    return rewritten

@@ -1,0 +1,1 @@
+"""The last check: everything bad that sim has seen is explained, or else it is a finding."""

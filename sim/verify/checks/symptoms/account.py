@@ -1,0 +1,264 @@
+"""Turns the symptoms that nothing explains into findings: one for each rule, workload and container."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+
+from sim.facts import Facts
+from sim.history import Observation
+from sim.result import Details, Result, Rule, Severity
+from sim.servers.container import FieldPath
+from sim.support.wording import counted, some
+from sim.verify.checks.starts.doubts import NOT_PULLED
+from sim.verify.checks.starts.running import TO_SETTLE, Running
+from sim.verify.checks.subjects import NOT_CHECKED, container_named, end_of_log, last_error_line, log_lines
+from sim.verify.checks.symptoms.attribution import Attribution, Explanation, Findings
+from sim.verify.checks.symptoms.requests import failed_requests
+from sim.verify.checks.symptoms.rules import CRASHES, EXPLAINED, POD_FAILS, PROBE_FAILS, REQUESTS_FAIL, WARNING_PERSISTS
+from sim.verify.checks.telling_lines import error_lines
+from sim.verify.events.symptoms import OOM_KILLED, QUIET_DURATION_S, Kind, Symptom, WatchEnded
+
+_RULES = {
+    Kind.EXIT: CRASHES,
+    Kind.PROBE_KILL: PROBE_FAILS,
+    Kind.PROBE_FAILURE: PROBE_FAILS,
+    Kind.UNREADY: PROBE_FAILS,
+    Kind.NOT_STARTED: POD_FAILS,
+    Kind.FAILED: POD_FAILS,
+    Kind.WARNING: WARNING_PERSISTS,
+    Kind.REQUEST: REQUESTS_FAIL,
+}
+_CRASH_LOOP = "CrashLoopBackOff"
+_REPEATED = 3
+_LASTING_S = 15.0
+_EVENT_INTERVAL_S = 120.0
+"""Kubernetes retries most things at least this often."""
+_CHEAPER_PROBE = (
+    "Make the probe cheaper, such as a tcpSocket, or raise its timeoutSeconds and the container's CPU limit."
+)
+
+
+@dataclass(frozen=True, slots=True)
+class _Finding:
+    """``shown`` is the symptom that it quotes. ``field`` leads from its container to what has to change."""
+
+    shown: Symptom
+    what: str
+    severity: Severity
+    fix: str = ""
+    field: FieldPath = ()
+
+
+def judge_symptoms(
+    observations: Sequence[Observation], running: Running, results: Iterable[Result]
+) -> Iterator[Result]:
+    """Yields the findings, and then the account itself. ``results``: those of all other live checks."""
+    end = WatchEnded.first_in(observations)
+    if end is None or not end.pods:
+        yield EXPLAINED.unknown("", "No pod was watched.", **NOT_CHECKED)
+        return
+    attribution = Attribution(observations, end, running, Findings(results, running))
+    symptoms = [*Symptom.all_in(observations), *failed_requests(observations, running.subjects.inventory)]
+    counts: Counter[Explanation] = Counter()
+    left: dict[tuple[Rule, str, str], list[Symptom]] = defaultdict(list)
+    for symptom, explanation in attribution.explain_all(sorted(symptoms, key=lambda symptom: symptom.t_s)):
+        if explanation:
+            counts[explanation] += 1
+        else:
+            left[_rule_of(symptom), symptom.target, _aspect_of(symptom)].append(symptom)
+    judge = _Judge(end, running, attribution)
+    for (rule, _, aspect), alike in left.items():
+        if result := judge.result(rule, aspect, alike):
+            counts[Explanation.FINDING] += len(alike)
+            yield result
+    shares = ", ".join(f"{counts[explanation]} to {explanation}" for explanation in Explanation if counts[explanation])
+    watched = f"{counted(end.pods, 'pod')} had {counted(counts.total(), 'symptom')} in {end.t_s:.0f} s"
+    numbers = {explanation.name.lower(): counts[explanation] for explanation in Explanation}
+    yield EXPLAINED.passed("", f"{watched}, which belong: {shares}." if shares else f"{watched}.", numbers=numbers)
+
+
+def _rule_of(symptom: Symptom) -> Rule:
+    keeps_exiting = symptom.kind is Kind.UNREADY and symptom.reason in {_CRASH_LOOP, OOM_KILLED}
+    return CRASHES if keeps_exiting else _RULES[symptom.kind]
+
+
+def _aspect_of(symptom: Symptom) -> str:
+    if symptom.kind is Kind.WARNING:
+        return symptom.reason
+    return symptom.created or ("without a fault" if symptom.kind is Kind.REQUEST else symptom.container)
+
+
+@dataclass(frozen=True, slots=True)
+class _Judge:
+    end: WatchEnded
+    running: Running
+    attribution: Attribution
+
+    def result(self, rule: Rule, aspect: str, symptoms: Sequence[Symptom]) -> Result | None:
+        """Returns None for events that have not lasted, which are no symptoms."""
+        weigh = {
+            CRASHES: self._exits,
+            PROBE_FAILS: self._probes,
+            POD_FAILS: self._pods,
+            WARNING_PERSISTS: self._warnings,
+            REQUESTS_FAIL: self._requests,
+        }
+        finding = weigh[rule](symptoms)
+        if finding is None:
+            return None
+        shown = finding.shown
+        quotes = tuple(filter(None, (shown.message, *end_of_log(shown.log))))
+        details: Details = {
+            "aspect": aspect,
+            "place": self.running.subjects.place(shown.target, *self._field(finding)),
+            "severity": finding.severity,
+            "mend": finding.fix or rule.mend,
+            "numbers": {"symptoms": len(symptoms), "first_s": round(symptoms[0].t_s, 1)},
+            "facts": Facts(reason=shown.reason, quotes=quotes, container=shown.container, probe=shown.probe),
+        }
+        if start := self.running.starts.get(shown.target):
+            details["fidelity"] = start.fidelity
+        evidence = list(self._evidence(shown))
+        if finding.severity.is_error and (doubt := self._doubt(shown)):
+            return rule.unknown(
+                shown.target, f"{finding.what}, but {doubt}.", *evidence, **details | {"mend": TO_SETTLE}
+            )
+        return rule.failed(shown.target, f"{finding.what}.", *evidence, **details)
+
+    def _field(self, finding: _Finding) -> FieldPath:
+        shown = finding.shown
+        workload = self.running.subjects.workloads.get(shown.target)
+        container = container_named(workload, shown.container) if workload and not shown.created else None
+        return (*container.path, *finding.field) if container else ()
+
+    def _evidence(self, shown: Symptom) -> Iterator[str]:
+        when = f"{shown.name}, {shown.t_s:.0f} s into the run"
+        yield f"{when}: {shown.message}" if shown.message else when
+        yield from log_lines(shown.log) if shown.kind in {Kind.EXIT, Kind.FAILED} else last_error_line(shown.log)
+        if shown.timeout_s:
+            yield f"other work on this machine delayed the run by {self.attribution.lost_s(shown):.0f} s at that time"
+
+    def _doubt(self, shown: Symptom) -> str:
+        subject = shown.target
+        is_pending = shown.kind is Kind.NOT_STARTED
+        doubts = {
+            shown.doubt: bool(shown.doubt),
+            "that image may be available in your cluster": shown.reason in NOT_PULLED,
+            "it may fit on other nodes": shown.reason == "Unschedulable" and "not found" not in shown.message,
+            "its node ran short": shown.reason == "Evicted" and "node" in shown.message,
+            "it was there before this run": is_pending and shown.is_old,
+            "it may only need more time": is_pending and not shown.is_definite,
+        }
+        if doubt := next(filter(doubts.get, doubts), ""):
+            return doubt
+        if shown.kind is Kind.REQUEST:
+            return self.running.doubt_about_answer(subject, shown.log, is_client_error=False)
+        if shown.reason in {OOM_KILLED, "Evicted"} or (is_pending and shown.reason != _CRASH_LOOP):
+            return self.running.doubt_about_pod(subject, shown.reason, shown.message)
+        is_specific = not shown.probe or bool(error_lines(shown.log))
+        return self.running.doubt_about_program(subject, shown.log, is_specific=is_specific, container=shown.container)
+
+    def _exits(self, symptoms: Sequence[Symptom]) -> _Finding:
+        exits = [symptom for symptom in symptoms if symptom.kind is Kind.EXIT]
+        whose = f"Its container {symptoms[0].container}"
+        if symptoms[0].created:
+            whose = f"The container {symptoms[0].container} of {symptoms[0].created}"
+        kills = [symptom for symptom in exits if symptom.reason == OOM_KILLED]
+        unprovoked = [kill for kill in kills if not self.attribution.faults_of_needs_at(kill)]
+        crashes = [symptom for symptom in exits if symptom.exit_code and symptom.reason != OOM_KILLED]
+        limit = ("resources", "limits", "memory")
+        if unprovoked:
+            what = f"{whose} was OOMKilled after {unprovoked[0].ran_s:.0f} s{_how_often(kills)}"
+            return _Finding(
+                unprovoked[0], what, Severity.ERROR, "Raise resources.limits.memory, or bound what grows.", limit
+            )
+        if crashes:
+            shown = max(crashes, key=lambda crash: (bool(error_lines(crash.log)), bool(crash.log)))
+            what = f"{whose} crashed with exit code {shown.exit_code} after {shown.ran_s:.0f} s{_how_often(crashes)}"
+            return _Finding(shown, what, Severity.ERROR)
+        if not exits or (kills and any(symptom.lasts for symptom in symptoms)):
+            stays_down = any(symptom.lasts for symptom in symptoms)
+            return _Finding(
+                symptoms[-1], f"{whose} keeps restarting", Severity.ERROR if stays_down else Severity.WARNING
+            )
+        if kills:
+            away = self.running.subjects.names(self.attribution.faults_of_needs_at(kills[0]))
+            fix = "Bound what it holds in memory while that is away, or raise resources.limits.memory."
+            return _Finding(kills[0], f"{whose} was OOMKilled while {away} was disrupted", Severity.WARNING, fix, limit)
+        is_looping = sum(not symptom.has_started for symptom in exits) >= _REPEATED
+        what = f"{whose} ended with exit code 0 after {exits[0].ran_s:.0f} s{_how_often(exits)}"
+        is_felt = not self.attribution.with_consequences.isdisjoint(exits)
+        if is_felt:
+            what += ", and its clients failed meanwhile"
+        fix = "If it should keep running, correct its command: the kubelet restarts it only after a back-off."
+        return _Finding(exits[0], what, Severity.WARNING if is_looping or is_felt else Severity.NOTE, fix)
+
+    def _probes(self, symptoms: Sequence[Symptom]) -> _Finding | None:
+        kills = [symptom for symptom in symptoms if symptom.kind is Kind.PROBE_KILL]
+        unready = [symptom for symptom in symptoms if symptom.kind is Kind.UNREADY]
+        errors = [kill for kill in kills if not kill.timeout_s] + [symptom for symptom in unready if symptom.lasts]
+        if not kills and not unready and len(symptoms) < _REPEATED:
+            return None
+        shown = (errors or kills or unready or symptoms)[0]
+        probe = shown.probe or "readinessProbe"
+        what = f"Its {probe} {'timed out' if shown.timeout_s else 'failed'} without a fault"
+        if shown.kind is Kind.PROBE_KILL:
+            what += f", and restarted {shown.container}{_how_often(kills)}"
+        elif shown.lasts:
+            what += f", and the pod was still not Ready after {shown.duration_s:.0f} s"
+        elif unready:
+            longest_s = max(symptom.duration_s for symptom in unready)
+            what += f", and the pod was not Ready for up to {longest_s:.0f} s{_how_often(unready)}"
+        else:
+            what += _how_often(symptoms)
+        fix = _CHEAPER_PROBE if shown.timeout_s else ""
+        return _Finding(shown, what, Severity.ERROR if errors else Severity.WARNING, fix, (probe,))
+
+    def _pods(self, symptoms: Sequence[Symptom]) -> _Finding:
+        def is_final(symptom: Symptom) -> bool:
+            may_have_been_retried = symptom.created in self.end.succeeded and symptom.created.startswith("Pod ")
+            return symptom.lasts or (symptom.is_definite and not may_have_been_retried)
+
+        shown = max(symptoms, key=lambda symptom: (is_final(symptom), symptom.is_definite, bool(symptom.log)))
+        which = "Its pod"
+        if shown.created:
+            which = "It" if shown.created == shown.target else f"{shown.created}, which it creates,"
+        how = "fails" if shown.kind is Kind.FAILED else "does not start"
+        reason = "" if shown.reason == _CRASH_LOOP else f" ({shown.reason})"
+        return _Finding(shown, f"{which} {how}{reason}", Severity.ERROR if is_final(shown) else Severity.WARNING)
+
+    def _warnings(self, symptoms: Sequence[Symptom]) -> _Finding | None:
+        latest = symptoms[-1]
+        of_object = [symptom for symptom in symptoms if symptom.name == latest.name]
+        lasted_s = latest.t_s - of_object[0].t_s
+        if lasted_s < _LASTING_S or self.end.t_s - latest.t_s > _EVENT_INTERVAL_S:
+            return None
+        return _Finding(latest, f"Kubernetes kept reporting {latest.reason} for {lasted_s:.0f} s", Severity.WARNING)
+
+    def _requests(self, symptoms: Sequence[Symptom]) -> _Finding:
+        """They last if they go on to the end. Prompt failures also do if they began before all faults, and recur."""
+        goes_on = self.end.t_s - symptoms[-1].ended_s < QUIET_DURATION_S
+        prompt = [symptom for symptom in symptoms if not symptom.timeout_s]
+        is_chronic = (
+            _have_lasted(prompt)
+            and self.attribution.is_before_all_faults(prompt[0])
+            and not self.attribution.is_before_all_faults(prompt[-1])
+        )
+        lasts = (goes_on and _have_lasted(symptoms)) or is_chronic
+        names = some(list(dict.fromkeys(symptom.name for symptom in symptoms)))
+        what = f"{counted(len(symptoms), 'request')} failed while nothing was disrupted ({names})"
+        if lasts:
+            return _Finding(symptoms[-1], f"{what}, and they kept failing", Severity.ERROR)
+        fix = "If it had only just started or reconnected, have it retry, and be Ready only once it can answer."
+        return _Finding(symptoms[0], what, Severity.WARNING, fix)
+
+
+def _have_lasted(symptoms: Sequence[Symptom]) -> bool:
+    return len(symptoms) >= _REPEATED and symptoms[-1].t_s - symptoms[0].t_s >= _LASTING_S
+
+
+def _how_often(symptoms: Sequence[Symptom]) -> str:
+    pods = counted(len({symptom.name for symptom in symptoms}), "pod")
+    return f" ({len(symptoms)} times, in {pods})" if len(symptoms) > 1 else ""

@@ -1,0 +1,197 @@
+"""Each symptom is explained or reported, and each reported one has a twin that is explained."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from sim.history import Outcome
+from sim.result import Severity, Step
+from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.reconnects import NO_RECONNECT
+from sim.verify.checks.symptoms.account import judge_symptoms
+from sim.verify.events import operations as ops
+from sim.verify.events.clients import Request
+from sim.verify.events.journeys import JourneyTried, JourneyWrite
+from sim.verify.events.start import Guess
+from sim.verify.events.symptoms import Disturbed, Kind, Symptom, WatchEnded
+from tests.unit.verify.symptoms.histories import BLOG, DB, INVENTORY, WEB, history_of, not_passed, running_in
+
+END = WatchEnded(t_s=300, target="", outcome=Outcome.OK, step=3, pods=3, succeeded=("Pod shop/mail-*",))
+_ANY = Symptom(t_s=110, target=WEB, outcome=Outcome.FAILED, kind=Kind.EXIT, name="web-0", container="main")
+CRASH = replace(_ANY, exit_code=1, ran_s=90, log="connected to db\nKeyError: 'total'")
+CUT_OFF = replace(CRASH, log="OperationalError: MySQL server has gone away")
+EARLY = replace(CRASH, has_started=False, ran_s=2)
+OOM = replace(CRASH, exit_code=137, reason="OOMKilled", log="")
+UNREADY = replace(_ANY, kind=Kind.UNREADY, reason="Unhealthy", probe="readinessProbe", duration_s=4)
+SLOW = replace(UNREADY, timeout_s=3)
+KILL = replace(UNREADY, kind=Kind.PROBE_KILL, probe="livenessProbe", duration_s=0)
+STUCK = replace(_ANY, kind=Kind.NOT_STARTED, created="Pod shop/job-*", reason="FailedMount", lasts=True)
+FAILED = replace(_ANY, kind=Kind.FAILED, created="Job shop/job-*", reason="BackoffLimitExceeded")
+EVENT = replace(_ANY, kind=Kind.WARNING, reason="FailedMount")
+REQUEST = Request(
+    target="Service shop/web",
+    outcome=Outcome.FAILED,
+    port=80,
+    path="/",
+    probe=False,
+    status=500,
+    failure="",
+    latency_s=0.01,
+    kept_alive=False,
+    retried=False,
+)
+_WRITE = JourneyWrite(t_s=30, target="Journey a", outcome=Outcome.OK, id="1", latency_s=0.1, intended_s=0)
+JOURNEY = [JourneyTried(target="Journey a", outcome=Outcome.OK, entries=(WEB,)), _WRITE]
+REFUSED = replace(_WRITE, t_s=40, outcome=Outcome.INDETERMINATE)
+
+
+def fault(*hit: str, is_routine: bool = False) -> Disturbed:
+    return Disturbed(
+        t_s=130, target="", outcome=Outcome.OK, began_s=100, hit=hit, near=(WEB, DB, BLOG), is_routine=is_routine
+    )
+
+
+def at(event, *times_s: float) -> list:
+    return [replace(event, t_s=t_s) for t_s in times_s]
+
+
+def judged(events, known=(), end=END, **of_web):
+    history = history_of(*events, end, **of_web)
+    return list(judge_symptoms(history, running_in(history), known))
+
+
+_CRASHES = "error container-crashes"
+_CASES = {
+    "nothing": ([], ""),
+    "a crash": ([CRASH], _CRASHES),
+    "with the unreadiness and the requests that follow": ([CRASH, UNREADY, *at(REQUEST, 111)], _CRASHES),
+    "with its client's": ([replace(CRASH, target=DB), CUT_OFF], _CRASHES),
+    "while its database is down": ([CRASH, fault(DB)], ""),
+    "before that": ([*at(CUT_OFF, 99), fault(DB)], _CRASHES),
+    "after that": ([*at(CRASH, 140), fault(DB)], _CRASHES),
+    "after that, on the old connection": ([*at(CUT_OFF, 140), fault(DB)], ""),
+    "after that, on a new one": ([*at(CUT_OFF, 250), fault(DB)], _CRASHES),
+    "during an unrelated fault": ([CRASH, fault(BLOG)], _CRASHES),
+    "of a host that only its image names": ([CUT_OFF, fault(BLOG)], ""),
+    "in another drill group": ([CUT_OFF, replace(fault(BLOG), near=(BLOG,))], _CRASHES),
+    "during its rollout": ([CRASH, fault(WEB, is_routine=True)], _CRASHES),
+    "of a new pod in its rollout": ([EARLY, fault(WEB, is_routine=True)], ""),
+    "by sim's kill": ([CRASH, fault(WEB)], ""),
+    "under sim's load": ([CRASH, fault()], _CRASHES),
+    "before its pod was ever Ready": ([replace(EARLY, was_ready=False)], ""),
+    "while the others start": (at(EARLY, 21), ""),
+    "when it had passed its probe by then": (at(CRASH, 19), _CRASHES),
+    "right after each later start": ([EARLY], _CRASHES),
+    "until a server listens": ([replace(EARLY, log=CUT_OFF.log)], ""),
+    "and that never does": ([replace(EARLY, log=CUT_OFF.log, lasts=True)], _CRASHES),
+    "a clean exit": ([replace(CRASH, exit_code=0)], "note container-crashes"),
+    "one that costs requests": (
+        [*at(replace(CRASH, exit_code=0), 279), *at(REQUEST, 280, 290, 298)],
+        "warning container-crashes",
+    ),
+    "a loop of them": (at(replace(EARLY, exit_code=0), 50, 60, 70), "warning container-crashes"),
+    "an OOM kill": ([OOM, fault(WEB)], _CRASHES),
+    "one without its database": ([OOM, fault(DB)], "warning container-crashes"),
+    "one of a server that sim fills": ([replace(OOM, target=DB), fault(DB)], ""),
+    "lost readiness": ([UNREADY], "warning probe-fails"),
+    "lost in a fault": ([UNREADY, fault(DB)], ""),
+    "lost for good in a fault": ([replace(UNREADY, lasts=True), fault(DB)], "error probe-fails"),
+    "lost by a server in its client's fault": ([replace(SLOW, target=DB), fault(WEB)], "warning probe-fails"),
+    "a timeout under sim's load": ([SLOW, fault()], ""),
+    "two failed probes": (at(replace(KILL, kind=Kind.PROBE_FAILURE), 50, 60), ""),
+    "three": (at(replace(KILL, kind=Kind.PROBE_FAILURE), 50, 60, 70), "warning probe-fails"),
+    "a restart for a wrong answer": ([KILL], "error probe-fails"),
+    "for a late one": ([replace(KILL, timeout_s=3)], "warning probe-fails"),
+    "a created pod that is stuck": ([STUCK, fault(DB)], "error pod-fails"),
+    "for its image": ([replace(STUCK, reason="ImagePullBackOff")], "UNKNOWN pod-fails"),
+    "for no known reason": ([replace(STUCK, is_definite=False)], "UNKNOWN pod-fails"),
+    "a Job that fails in a fault": ([FAILED, fault(DB)], "error pod-fails"),
+    "and because of it": ([replace(FAILED, log=CUT_OFF.log), fault(DB)], ""),
+    "one that still retries": ([replace(FAILED, is_definite=False)], "warning pod-fails"),
+    "a pod whose like completes": ([replace(FAILED, created="Pod shop/mail-*")], "warning pod-fails"),
+    "an event that recurs": (at(EVENT, 200, 260), "warning warning-persists"),
+    "one that does not": (at(EVENT, 258, 260), ""),
+    "one that has stopped": (at(EVENT, 40, 80), ""),
+    "requests in a fault": ([*at(REQUEST, 101, 120, 131), fault(DB)], ""),
+    "for a while after it": ([*at(REQUEST, 140, 150, 160), fault(DB)], "warning requests-fail"),
+    "until the end": ([*at(REQUEST, 270, 280, 299), fault(DB)], "error requests-fail"),
+    "now and then throughout": ([*at(REQUEST, 90, 150, 200), fault(DB)], "error requests-fail"),
+    "that ask for a login": (at(replace(REQUEST, status=401, outcome=Outcome.INDETERMINATE), 50), ""),
+    "a journey's write": ([*JOURNEY, REFUSED], "warning requests-fail"),
+    "whose session has expired": ([*JOURNEY, replace(REFUSED, was_turned_away=True)], ""),
+}
+
+
+@pytest.mark.parametrize(("events", "expected"), _CASES.values(), ids=_CASES)
+def test_what_is_left_is_a_finding(events, expected: str) -> None:
+    assert not_passed(judged(events)) == expected
+
+
+def test_a_finding_has_its_time_and_log_line_and_each_symptom_is_counted_once() -> None:
+    crash, account = judged([*at(CRASH, 110, 200), *at(EARLY, 10), fault(DB)])
+    assert "web-0, 200 s into the run" in crash.evidence
+    assert "log: KeyError: 'total'" in crash.evidence
+    assert account.numbers == {"finding": 1, "fault": 1, "start": 1, "sim": 0, "contention": 0}
+
+
+@pytest.mark.parametrize(
+    ("symptom", "share", "is_excused"),
+    [
+        (SLOW, 0.7, True),
+        (SLOW, 0.1, False),
+        (replace(SLOW, duration_s=150), 0.7, False),
+        (UNREADY, 0.9, False),
+        (*at(REQUEST, 50), 0.9, False),
+    ],
+)
+def test_contention_excuses_only_a_delay_of_its_own_size(symptom, share: float, *, is_excused: bool) -> None:
+    busy = replace(END, contention=tuple((second, second + 1, share, 0, 0) for second in range(300)))
+    assert (not not_passed(judged([symptom], end=busy))) is is_excused
+
+
+@pytest.mark.parametrize(
+    ("known", "expected"),
+    [
+        (NO_RECONNECT.failed(WEB, ""), ""),
+        (WRITES_LOST.failed(DB, ""), ""),
+        (NO_RECONNECT.failed(WEB, "", severity=Severity.WARNING), "error requests-fail"),
+        (NO_RECONNECT.failed(BLOG, ""), "error requests-fail"),
+        (WRITES_LOST.unknown(DB, "", beyond_fidelity=True), "error requests-fail"),
+        (WRITES_LOST.passed(DB, ""), "error requests-fail"),
+    ],
+)
+def test_only_an_error_on_its_way_stands_for_a_symptom(known, expected: str) -> None:
+    assert not_passed(judged([fault(DB), *at(REQUEST, 270, 280, 299)], [known])) == expected
+
+
+def test_a_guessed_value_leaves_a_crash_undecided_but_no_oom_kill() -> None:
+    guesses = (Guess(holder="keys"),)
+    assert not_passed(judged([CRASH], guesses=guesses)) == "UNKNOWN container-crashes"
+    assert not_passed(judged([OOM], guesses=guesses)) == _CRASHES
+    assert not_passed(judged([CRASH], stand_ins=("main",))) == ""
+
+
+def test_without_a_watch_nothing_is_said_to_be_explained() -> None:
+    assert not_passed(judge_symptoms([], running_in([]), ())) == "unchecked symptoms-explained"
+    assert not_passed(judged([], end=replace(END, pods=0))) == "unchecked symptoms-explained"
+
+
+def _step(step: Step, *events) -> str:
+    results = judge_step(step, [step], Evidence(history_of(*events), INVENTORY, None), finished=True)
+    return not_passed(result for result in results if result.subject)
+
+
+def test_the_step_that_the_watch_names_reports_and_none_of_an_earlier_release() -> None:
+    assert _step(Step.STARTS, CRASH, END) == _CRASHES
+    assert _step(Step.STARTS, CRASH, replace(END, step=5)) == ""
+    assert _step(Step.STARTS, *at(REQUEST, 270, 280, 299)) == ""
+
+
+def test_a_crash_after_the_upgrade_is_the_upgrades_unless_a_fresh_installation_has_it_too() -> None:
+    upgraded = [replace(event, part=ops.UPGRADE, t_s=event.t_s + 500) for event in (CRASH, replace(END, step=5))]
+    assert _step(Step.SURVIVES, *upgraded) == "error upgrade-leaves-pods-failing"
+    assert _step(Step.SURVIVES, upgraded[1]) == ""
+    assert _step(Step.SURVIVES, CRASH, replace(END, step=5), *upgraded) == _CRASHES
