@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from sim.checks.findings import Findings
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
+from sim.servers.container import parse_image
 from sim.servers.tuning import Unsynced
 from sim.verdict import Status
 from sim.verify.checks.predicted.flush import UNSAFE_FLUSH, describe_risks, fix_details, named
@@ -17,6 +19,8 @@ from sim.verify.checks.survives.durability import entries_of, judge_drill
 from sim.verify.checks.survives.recovery import judge_not_recovered
 from sim.verify.checks.survives.server_settings import TunedServer, tuned_servers
 from sim.verify.events.common import NotReady
+from sim.verify.events.servers import QueueModel
+from sim.verify.events.start import Start
 
 _RULE = measured(UNSAFE_FLUSH)
 
@@ -50,8 +54,30 @@ def _judge_power_cut(
     is_safe_and_back = not unsynced and drill.has_recovered
     if findings and (findings.failures or is_safe_and_back):
         details = tuned.details | Details(place=subjects.place(drill.subject))
-        yield judge_drill(tuned.server, drill, findings, details, subjects)
+        result = judge_drill(tuned.server, drill, findings, details, subjects)
+        yield _with_queue_type(result, tuned) if _has_only_lost(drill, findings) else result
     yield from _judge_settings(tuned, unsynced, findings, subjects.inventory)
+
+
+def _with_queue_type(loss: Result, tuned: TunedServer) -> Result:
+    """Whether a classic queue syncs before it confirms depends on the major version, and no setting changes that."""
+    if all(model.type != "classic" for model in QueueModel.all_in(tuned.history)):
+        return loss
+    loss = replace(
+        loss, mend="Declare its queues with x-queue-type: quorum. They sync before they confirm, also on one node."
+    )
+    container = tuned.server.container
+    start = Start.first_in(tuned.history)
+    ran = start.versions.get(container.name, "") if start else ""
+    wanted = parse_image(container.image).line
+    if not ran or not wanted or ran.partition(".")[0] == wanted.partition(".")[0]:
+        return loss
+    message = f"{loss.message} It ran as version {ran}, and the classic queues of {wanted} may differ."
+    return replace(loss, message=message, severity=Severity.WARNING)
+
+
+def _has_only_lost(drill: DrillRun, findings: Findings) -> bool:
+    return drill.was_read and len(findings.failures) == 1 and findings.numbers["lost"] > 0
 
 
 def _judge_not_started(
@@ -86,8 +112,7 @@ def _settings_explain(unsynced: Sequence[Unsynced], drill: DrillRun, findings: F
     A window allows the latest writes to be missing, and no other damage. Its length is not held against the server:
     the thread that syncs may be late on a busy machine.
     """
-    only_lost = drill.was_read and findings.numbers["lost"] > 0 and len(findings.failures) == 1
-    return any(only_lost or not setting.window for setting in unsynced)
+    return any(_has_only_lost(drill, findings) or not setting.window for setting in unsynced)
 
 
 def _lost(

@@ -129,3 +129,15 @@ def test_a_kill_that_loses_nothing_is_no_proof_and_withdraws_nothing():
 def test_a_redis_that_runs_without_the_log_of_its_manifest_is_not_said_to_sync(running, is_passed):
     before = history(REDIS, {"appendonly": running, "appendfsync": "always"})[:5]
     assert [each.status for each in judge_power_loss(before, inventory_of(REDIS))] == ["PASS"] * is_passed
+
+
+@pytest.mark.parametrize(
+    ("tag", "queue_type", "severity"),
+    [("3.13", "classic", "warning"), ("4.1", "classic", "critical"), ("3.13", "quorum", "critical")],
+)
+def test_a_classic_queue_of_another_major_version_shows_only_a_likely_loss(tag, queue_type, severity):
+    broker = on_pvc(f"rabbitmq:{tag}", "/var/lib/rabbitmq")
+    versions = {broker["spec"]["template"]["spec"]["containers"][0]["name"]: "4.0.5"}
+    start = seen(ops.START, broker, part=ops.STARTS, stand_ins=[], versions=versions)
+    model = seen(ops.QUEUE_MODEL, broker, part=ops.SURVIVES, queue="jobs", type=queue_type)
+    assert outcome(judged(broker, [start, model, *history(broker, {}, lost=7)])) == {"writes-lost": severity}
