@@ -6,7 +6,8 @@ import re
 
 _FRAME = re.compile(r'\s+(at |from |File "|\.\.\. \d+ |/\S+:\d+)|#\d+ |\s*[\^~]+$')
 _ERROR = re.compile(
-    r"(?<![\w/.-])(?i:error|fatal|panic|emerg|critical|exception|failed|invalid|denied|refused|cannot|could not|unable to)"
+    r"(?<![\w/.-])(?i:error|fatal|panic|emerg|critical|exception|failed|invalid|denied|refused"
+    r"|cannot|could not|unable to)"
     r"(?![\w/-]|\.\w)|\w(Error|Exception)\b|^\w+\.(exceptions|errors)\.\w"
 )
 _LOST_CONNECTION = re.compile(

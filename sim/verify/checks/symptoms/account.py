@@ -239,6 +239,10 @@ class _Judge:
 
     def _requests(self, symptoms: Sequence[Symptom]) -> _Finding:
         """They last if they go on to the end. Prompt failures also do if they began before all faults, and recur."""
+        if never_again := next((symptom for symptom in symptoms if symptom.lasts), None):
+            what = f"After the drills, when all pods were back, every write of {never_again.name} still failed"
+            fix = "It worked on its first pods: check what those kept only in memory or outside their volumes."
+            return _Finding(never_again, what, Severity.ERROR, fix)
         goes_on = self.end.t_s - symptoms[-1].ended_s < QUIET_DURATION_S
         prompt = [symptom for symptom in symptoms if not symptom.timeout_s]
         is_chronic = (

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from enum import StrEnum
 
@@ -12,6 +13,7 @@ from sim.verdict import Status
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.telling_lines import has_lost_a_connection
 from sim.verify.events import operations as ops
+from sim.verify.events.drills import Healing
 from sim.verify.events.symptoms import OOM_KILLED, Disturbed, Kind, Symptom, WatchEnded
 
 _LAG_S = 5.0
@@ -98,6 +100,10 @@ class Attribution:
         disturbances = Disturbed.all_in(observations)
         self._faults = [fault for fault in disturbances if fault.hit]
         self._loads = [load for load in disturbances if not load.hit]
+        self._healed_s: dict[str, list[float]] = defaultdict(list)
+        for healing in Healing.all_in(observations):
+            if healing.is_ok:
+                self._healed_s[healing.target].append(healing.t_s)
         of_start = (seen.t_s for seen in observations if seen.op in {ops.START, ops.SERVICE_PORT})
         self._started_s = max(of_start, default=0.0)
         services = running.subjects.inventory.services
@@ -160,7 +166,9 @@ class Attribution:
             return (
                 is_early and start is not None and start.is_ok and not symptom.created and symptom.reason != "Evicted"
             )
-        return is_early and symptom.kind is not Kind.REQUEST
+        return (
+            symptom.kind is not Kind.REQUEST and is_early and symptom.ended_s <= self._started_s + _RESTART_DURATION_S
+        )
 
     def _is_of_sim(self, symptom: Symptom) -> bool:
         start = self._running.starts.get(symptom.target)
@@ -194,6 +202,11 @@ class Attribution:
         """Whether the fault explains it, although it has hit nothing that the workload is known to need."""
         subject = symptom.target
         is_fatal = symptom.kind in {Kind.EXIT, Kind.PROBE_KILL, Kind.FAILED} and not symptom.timeout_s
+        if is_hit and symptom.timeout_s and symptom.kind in {Kind.UNREADY, Kind.PROBE_KILL}:
+            # The turn goes on while its clients recover, but by then the workload itself has.
+            asked_s = symptom.t_s - symptom.timeout_s
+            if any(fault.began_s < healed_s < asked_s - _LAG_S for healed_s in self._healed_s[subject]):
+                return self._may_need(subject, fault)
         if not is_fatal or has_lost_a_connection(symptom.log):
             return is_hit or self._may_need(subject, fault)
         if not is_hit or symptom.reason == "Evicted":
@@ -217,10 +230,12 @@ class Attribution:
         if not outage.t_s - _LAG_S <= symptom.t_s <= outage.ended_s + _RESTART_DURATION_S:
             return False
         needs_of = self._running.needs_of
+        if symptom.lasts and not outage.lasts:
+            return False
         if symptom.kind is Kind.REQUEST:
             return outage.target == symptom.target or outage.target in needs_of(symptom.target)
         is_downstream = outage.target in needs_of(symptom.target) and symptom.target not in needs_of(outage.target)
-        return is_downstream and symptom.reason != OOM_KILLED and (outage.lasts or not symptom.lasts)
+        return is_downstream and symptom.reason != OOM_KILLED
 
 
 def _is_during(symptom: Symptom, disturbance: Disturbed) -> bool:

@@ -10,7 +10,7 @@ from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.verify.checks.survives.requests import how_it_failed
 from sim.verify.events.clients import Request
-from sim.verify.events.journeys import JourneyTried, JourneyWrite, journey_name
+from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, journey_name
 from sim.verify.events.servers import Write
 from sim.verify.events.symptoms import Kind, LastLog, Symptom
 
@@ -37,12 +37,16 @@ def _failed_journey_writes(observations: Sequence[Observation]) -> Iterator[Symp
     """Those before a journey's first acknowledgement belong to its start, or to its own result."""
     entries = {journey.target: journey.entries[0] for journey in JourneyTried.all_in(observations) if journey.is_ok}
     working = set()
-    for write in JourneyWrite.all_in(observations):
+    writes = JourneyWrite.all_in(observations)
+    last_writes = {write.target: write for write in writes}
+    last_refusals = {count.target: count.refusal for count in JourneyCounted.all_in(observations)}
+    for write in writes:
         if write.is_ok:
             working.add(write.target)
         elif write.target in working and write.target in entries and not write.was_turned_away:
             name = f"journey {journey_name(write.target)}"
-            yield _symptom(entries[write.target], name, write.message, write.t_s - write.latency_s, write.latency_s)
+            symptom = _symptom(entries[write.target], name, write.message, write.t_s - write.latency_s, write.latency_s)
+            yield replace(symptom, lasts=write is last_writes[write.target] and bool(last_refusals.get(write.target)))
 
 
 def _symptom(workload: str, name: str, message: str, sent_s: float, latency_s: float) -> Symptom:

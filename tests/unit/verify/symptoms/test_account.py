@@ -14,7 +14,8 @@ from sim.verify.checks.survives.reconnects import NO_RECONNECT
 from sim.verify.checks.symptoms.account import judge_symptoms
 from sim.verify.events import operations as ops
 from sim.verify.events.clients import Request
-from sim.verify.events.journeys import JourneyTried, JourneyWrite
+from sim.verify.events.drills import Healing
+from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite
 from sim.verify.events.start import Guess
 from sim.verify.events.symptoms import Disturbed, Kind, Symptom, WatchEnded
 from tests.unit.verify.symptoms.histories import BLOG, DB, INVENTORY, WEB, history_of, not_passed, running_in
@@ -45,6 +46,8 @@ REQUEST = Request(
 )
 _WRITE = JourneyWrite(t_s=30, target="Journey a", outcome=Outcome.OK, id="1", latency_s=0.1, intended_s=0)
 JOURNEY = [JourneyTried(target="Journey a", outcome=Outcome.OK, entries=(WEB,)), _WRITE]
+COUNT = JourneyCounted(t_s=129, target="Journey a", outcome=Outcome.OK, hit=(DB,), when="")
+HEALED = Healing(target=WEB, outcome=Outcome.OK, name="kill", phase="heal")
 REFUSED = replace(_WRITE, t_s=40, outcome=Outcome.INDETERMINATE)
 
 
@@ -100,6 +103,8 @@ _CASES = {
     "lost in a fault": ([UNREADY, fault(DB)], ""),
     "lost for good in a fault": ([replace(UNREADY, lasts=True), fault(DB)], "error probe-fails"),
     "lost by a server in its client's fault": ([replace(SLOW, target=DB), fault(WEB)], "warning probe-fails"),
+    "lost in its own fault": ([SLOW, *at(HEALED, 112), fault(WEB)], ""),
+    "and again after its recovery": ([*at(SLOW, 125), *at(HEALED, 112), fault(WEB)], "warning probe-fails"),
     "a timeout under sim's load": ([SLOW, fault()], ""),
     "two failed probes": (at(replace(KILL, kind=Kind.PROBE_FAILURE), 50, 60), ""),
     "three": (at(replace(KILL, kind=Kind.PROBE_FAILURE), 50, 60, 70), "warning probe-fails"),
@@ -121,6 +126,8 @@ _CASES = {
     "now and then throughout": ([*at(REQUEST, 90, 150, 200), fault(DB)], "error requests-fail"),
     "that ask for a login": (at(replace(REQUEST, status=401, outcome=Outcome.INDETERMINATE), 50), ""),
     "a journey's write": ([*JOURNEY, REFUSED], "warning requests-fail"),
+    "that fails in a fault": ([*JOURNEY, *at(REFUSED, 120), COUNT, fault(DB)], ""),
+    "and ever after": ([*JOURNEY, *at(REFUSED, 120), replace(COUNT, refusal="500"), fault(DB)], "error requests-fail"),
     "whose session has expired": ([*JOURNEY, replace(REFUSED, was_turned_away=True)], ""),
 }
 

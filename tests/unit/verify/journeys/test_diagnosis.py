@@ -1,0 +1,66 @@
+"""A journey that fails before any fault is an error only if the application is at fault."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from sim.backends.kubernetes.probing.http_sender import HttpResponse
+from sim.errors import SimError
+from sim.history import Outcome
+from sim.support.journey_parsing import parse_journeys
+from sim.verify.checks.survives.journeys.judge import judge_journeys
+from sim.verify.events.journeys import JourneyTried
+from sim.verify.observers.journeys.browser import Browser
+from sim.verify.observers.journeys.diagnosis import Diagnosis
+from sim.verify.observers.journeys.session import Session
+from sim.verify.observers.journeys.trial import try_journey
+from sim.verify.observers.journeys.writer import Writer
+from tests.unit.samples.verify_cluster_sample import Sample
+from tests.unit.verify.journeys.shop import INVENTORY, WEB, WORKER, WRITE, Shop
+
+_READ = {"read": {"url": "http://web.shop/orders?note={id}"}}
+
+
+def _answering(status: int, *headers: tuple[str, str]) -> Shop:
+    """Returns a shop that gives each write that answer, and drops it."""
+    shop = Shop()
+    shop.send = lambda _request, encoded, _timeout_s: HttpResponse(
+        status=status if encoded.body else 200, headers=headers
+    )
+    return shop
+
+
+@pytest.mark.parametrize(
+    ("shop", "settings", "culprit"),
+    [
+        (_answering(500), {}, WEB),
+        (_answering(404), {}, WEB),
+        (_answering(403), {}, None),
+        (_answering(422), {}, None),
+        (Shop(has_worker=False), {}, WORKER),
+        (Shop(has_worker=False, is_broker=True), {}, WORKER),
+        (_answering(202), _READ, WORKER),
+        (_answering(202), {}, None),
+        (_answering(302, ("Location", "/login")), _READ, None),
+        (_answering(200, ("Content-Type", "text/html")), _READ, None),
+        (Shop(), {"read": _READ["read"] | {"contains": "misspelt"}}, None),
+    ],
+)
+def test_whose_fault_it_is(shop: Shop, settings: dict, culprit: str | None) -> None:
+    (journey,) = parse_journeys([{"name": "order", "write": WRITE, **settings}], Path("sim.toml"))
+    shop.platform = Sample(shared=False, answer=lambda *_: b"ERROR no such queue").run(*INVENTORY.objects.values())
+    recorder = shop.platform.recorder
+    session = Session(Browser(shop, journey, set()))
+    with pytest.raises(SimError) as raised:
+        try_journey(Writer(session), recorder, has_workers=True, caches=())
+    tried = JourneyTried(target="Journey order", outcome=Outcome.FAILED, entries=(WEB,), workers=(WORKER,))
+    recorder.record(Diagnosis(shop, session).of_failure(tried, raised.value))
+
+    (result,) = judge_journeys(list(recorder.history), INVENTORY)
+
+    if culprit:
+        assert (result.status, result.subject, result.evidence[-1]) == ("FAIL", culprit, "log: ERROR no such queue")
+    else:
+        assert (result.status, result.beyond_fidelity) == ("UNKNOWN", False)
