@@ -30,7 +30,9 @@ def bodies(client: Minio, bucket: str, prefix: str) -> Iterator[tuple[str, bytes
     def body(key: str) -> tuple[str, bytes]:
         try:
             answer = client.get_object(bucket, key)
-        except S3Error:
+        except S3Error as error:
+            if error.code == "XMinioServerNotInitialized":  # which says nothing about the object
+                raise
             return key, b""
         try:
             return key, answer.read()

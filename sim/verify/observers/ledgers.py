@@ -164,14 +164,17 @@ def _has_control(platform: Deployed, recorder: Recorder, server: Server, name: s
 def take_inventory(
     recorder: Recorder, server: Server, store: LedgerStore, event_type: type[LedgerRead] = LedgerRead
 ) -> None:
-    """Records what the store has, and then empties it."""
+    """Records what the store has, and then empties it.
+
+    One of several pods may be Ready before it reaches the peers that have an entry's parts, so it is asked again.
+    """
     subject = str(server.workload.id)
     try:
         entries = poll(
             store.inventory,
             recorder.clock,
             deadline_s=_INVENTORY_TIMEOUT_S,
-            satisfied=lambda _: True,
+            satisfied=lambda entries: server.workload.replicas == 1 or False not in entries.values(),
             retry=SimError,
             poll_s=_RETRY_INTERVAL_S,
         )
