@@ -22,6 +22,9 @@ class Problem(StrEnum):
     MEMORY_OVER_LIMIT = "memory-over-limit"
     """A server's own bound on its memory is not below its container's limit."""
 
+    FAILS_WHEN_FRESH = "fails-when-fresh"
+    """What fails after an upgrade also does on a fresh installation."""
+
     ALL_PODS_DOWN = "all-pods-down"
     DOWN_WITH_A_POD_LEFT = "down-with-a-pod-left"
     TWO_PDBS = "two-pdbs"

@@ -243,5 +243,6 @@ LINKS = (
         cause_about=_subject,
         keeps_key=True,
     ),
+    Link("upgrade-breaks-requests", "url-fails route-fails", _has(Problem.FAILS_WHEN_FRESH), keeps_key=True),
 )
 """The first that fits counts."""

@@ -70,7 +70,7 @@ def gaps_of(report: Report) -> list[Gap]:
             first = group.results[0]
             topic = Topic.AFTER_FAILED_START if _follows(first, down) else topic_of(first)
             own = tuple(dict.fromkeys(names[result.subject] for result in group.results if result.subject))
-            gaps.append(Gap(word, _title(group, own, down) + suffix, topic, own, group))
+            gaps.append(Gap(word, _title(group, own, down, suffix), topic, own, group))
     return sorted(gaps, key=lambda gap: gap.topic)
 
 
@@ -128,8 +128,8 @@ def _groups(results: Sequence[Result], down: Collection[str]) -> list[Group]:
     return groups
 
 
-def _title(group: Group, names: Sequence[str], down: Collection[str]) -> str:
+def _title(group: Group, names: Sequence[str], down: Collection[str], suffix: str) -> str:
     if group.rule.name == NOT_STARTED.name and group.results[0].subject in down:
-        return f"{some(names)} failed to start"
+        return f"{some(names)} failed to start{suffix}"
     title = group.rule.title if group.rule.name == NOT_TESTED.name else group.title
-    return f"{title} ({some(names)})" if names else title
+    return f"{title}{suffix} ({some(names)})" if names else title + suffix

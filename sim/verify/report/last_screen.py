@@ -49,6 +49,7 @@ def details_that_fit(entries: Sequence[Entry], fits: Callable[[Details], bool], 
         failing = warnings[:1]
     urgent = [rank for rank, gap in gaps.items() if gap.topic < Topic.OTHER]
     explained = [*failing, *(rank for rank, gap in gaps.items() if gap.topic is not Topic.AFTER_FAILED_START)]
+    divided = [rank for rank in failing if causes[rank].shares_key]
     worst = explained[:1]
     screen = _Screen(fits)
     if not screen.add(Detail.TITLE, [*failing, *gaps]):
@@ -60,9 +61,10 @@ def details_that_fit(entries: Sequence[Entry], fits: Callable[[Details], bool], 
     wishes = (
         (Detail.PLACE, worst),
         (Detail.FIX, worst),
+        (Detail.QUOTE, divided),
         (Detail.PLACE, [*urgent, *explained]),
         (Detail.QUOTE, [*failing, *urgent]),
-        (Detail.FIX, [*(rank for rank in failing if causes[rank].shares_key), *urgent]),
+        (Detail.FIX, [*divided, *urgent]),
         (Detail.EVIDENCE, worst),
         (Detail.TITLE, [rank for rank in warnings if causes[rank].is_measured]),
         (Detail.REPEAT, [rank for rank in worst if rank not in warnings]),

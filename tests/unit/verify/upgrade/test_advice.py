@@ -6,6 +6,8 @@ from dataclasses import asdict, replace
 
 import pytest
 
+from sim.verify.causes.tracer import Tracer
+from sim.verify.checks.rules import rules_by_name
 from sim.verify.events import operations as ops
 from sim.verify.upgrade.start_changes import start_changes
 from tests.unit.samples.verify_live_sample import deployment, inventory_of, made, seen, service
@@ -53,3 +55,5 @@ def test_a_migration_is_advised_only_if_a_fresh_installation_works(sides, answer
         shop.history.append(seen(ops.ROUTE, web, ok=status == 200, part=ops.SURVIVES, **answer))
     (result,) = (result for result in shop.run() if result.rule.name == "upgrade-breaks-requests")
     assert result.mend.startswith(advice)
+    url = rules_by_name()["url-fails"].failed(result.subject, "It answers 500.")
+    assert (Tracer([url, result], {}).root(result) is url) == (500 in answered_when_fresh.values())

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from http import HTTPStatus
 
 from sim.checks.recovery import lasted
-from sim.facts import Facts
+from sim.facts import Facts, Problem
 from sim.history import Observation, Outcome
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import counted
@@ -63,7 +63,8 @@ def judge_answers(answers: Answers, subjects: Subjects) -> Result:
     if failing.works_when_fresh is not None:
         message += f" On a fresh installation it {'works' if failing.works_when_fresh else 'fails too'}."
         details["mend"] = _MIGRATE if failing.works_when_fresh else _CORRECT_THE_RELEASE
-    details["facts"] = Facts(quotes=end_of_log(failing.log))
+    problem = Problem.FAILS_WHEN_FRESH if failing.works_when_fresh is False else None
+    details["facts"] = Facts(problem=problem, quotes=end_of_log(failing.log))
     return BREAKS_REQUESTS.failed(subject, message, *evidence, **details)
 
 
