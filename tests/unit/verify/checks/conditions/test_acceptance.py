@@ -7,6 +7,7 @@ from datetime import date
 
 import pytest
 
+from sim.errors import BadInput
 from sim.verdict import Status
 from sim.verify.checks.acceptance import parse_acceptances, with_acceptances
 from sim.verify.checks.survives.durability import WRITES_LOST
@@ -36,3 +37,11 @@ def test_every_key_of_an_entry_must_match_and_only_a_failure_is_accepted(entry, 
     failure, unknown = with_acceptances(results, entries, _TODAY, cause_of=lambda _: "no-pvc")
     assert bool(failure.accepted) == is_accepted
     assert not unknown.accepted
+
+
+@pytest.mark.parametrize(
+    "text", ["- {rule: writes-lost}", "- {reason: a cache}", "- {rule: a, cause: b, reason: c}", "- [a"]
+)
+def test_an_incomplete_entry_is_refused(text):
+    with pytest.raises(BadInput, match=r"sim-accepted\.yaml:\d"):
+        parse_acceptances(text, "sim-accepted.yaml")
