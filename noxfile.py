@@ -376,6 +376,14 @@ def bench(session: nox.Session) -> None:
     session.run("python", "-m", "tests.bench", *session.posargs)
 
 
+@nox.session(python=_optimised_python())
+def mutations(session: nox.Session) -> None:
+    """Lists the changes to the verdict's conditions that no quick test notices. ``-- PATH…`` narrows it."""
+    _install(session)
+    _install_locked(session, "mutmut")
+    session.run("python", "-m", "tests.mutations", *session.posargs)
+
+
 @nox.session
 def lock(session: nox.Session) -> None:
     """Brings constraints.txt in line with pyproject.toml. ``-- --upgrade`` or ``-- -P NAME`` raises versions."""
