@@ -72,7 +72,7 @@ class _Outcome:
 def verify(context: Verification, request: Request, tell: Callable[[Report], None]) -> Report:
     """Runs the steps and returns their report, free of secrets. After Ctrl-C it has what was found until then.
 
-    ``tell`` gets the report so far whenever there may be more in it. Not against an old side: that is verified last.
+    ``tell`` gets the report so far whenever there may be more in it. It lacks the old side, which is verified last.
     """
     prepared = _prepare(context, request, tell)
     outcome = _run(prepared)
@@ -94,13 +94,12 @@ def _prepare(context: Verification, request: Request, tell: Callable[[Report], N
             context = narrowed.applied_to(context)
             context.state.replacements += narrowed.replacements
             saved = replace(saved, heading=replace(saved.heading, since=narrowed.since), carried=narrowed.carried)
+    hooks = replace(context.hooks, on_results=_reporting_hook(context, saved, tell))
+    comparison = None
     if request.baseline:
         comparison = Comparison.of(context, request.baseline)
         upgrade = comparison.upgrade
-        hooks = replace(context.hooks, predict_upgrade=upgrade.predictions, after_last_step=upgrade.run_control)
-    else:
-        comparison = None
-        hooks = replace(context.hooks, on_results=_reporting_hook(context, saved, tell))
+        hooks = replace(hooks, predict_upgrade=upgrade.predictions, after_last_step=upgrade.run_control)
     return _Prepared(replace(context, hooks=hooks), saved, tracker, comparison)
 
 

@@ -65,6 +65,8 @@ def survives(context: Verification) -> None:
     recorder = platform.recorder.of(ops.SURVIVES)
     grouping = Grouping.as_one(platform) if options.complete else Grouping.predict(platform)
     with tried_journeys(platform, recorder, options.journeys, context.state.secrets, options.consent) as journeys:
+        if options.journeys:
+            tell_so_far(Step.SURVIVES, context)
         _run_drills(context, platform, running, journeys, grouping)
 
 
