@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import shlex
+import sys
 from pathlib import Path
 
 from sim.backends.containers.engine import connect
@@ -33,6 +34,7 @@ from tests.bench import (
     start_up,
     tracing,
 )
+from tests.bench.mistakes import command as mistakes
 
 _KINDS = ("initialising", "golden")
 _WITHOUT_ENGINE = {
@@ -73,12 +75,14 @@ def _against(options: argparse.Namespace) -> None:
     release.measure(options.against, options.work, tree, options.pairs, options.reports)
 
 
-def main() -> None:
+def _parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--pairs", type=int, default=3, help="repetitions of each side")
     parser.add_argument("--reports", type=Path, default=Path("reports"))
     alone = parser.add_mutually_exclusive_group()
-    alone.add_argument("--only", choices=(*_KINDS, *_WITHOUT_ENGINE, *_ON_A_STACK), help="one comparison alone")
+    alone.add_argument(
+        "--only", choices=(*_KINDS, *_WITHOUT_ENGINE, *_ON_A_STACK, "mistakes"), help="one comparison alone"
+    )
     alone.add_argument(
         "--against", nargs="?", const=release.RELEASED, metavar="COMMIT", help="only compare with an earlier commit"
     )
@@ -86,12 +90,23 @@ def main() -> None:
         "--work", choices=(*release.TARGETS, "blank"), default="main-job", help="what --against compares"
     )
     parser.add_argument("--tree", nargs="+", help="FOLDER ARGUMENTS [PATCH], for --work verify or applications")
+    own_options = mistakes.add_options(parser)
     options = parser.parse_args()
+    given = [option for option in own_options if getattr(options, option.dest) != option.default]
+    if given and options.only != "mistakes":
+        parser.error(f"{given[0].option_strings[0]} goes with --only mistakes")
     if len(options.tree or ()) not in ({2, 3} if options.work in {"verify", "applications"} else {0}):
         parser.error("--tree FOLDER ARGUMENTS [PATCH] and --work verify or applications go together")
+    if options.against and not release.is_commit(options.against):
+        parser.error(f"this clone has no commit {options.against}; a shallow one needs git fetch --unshallow")
+    return options
+
+
+def main() -> None:
+    options = _parse_options()
+    if options.only == "mistakes":
+        sys.exit(mistakes.run(options))
     if options.against:
-        if not release.is_commit(options.against):
-            parser.error(f"this clone has no commit {options.against}; a shallow one needs git fetch --unshallow")
         _against(options)
         return
     for name, compare_alone in _WITHOUT_ENGINE.items():

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import base64
 import json
 import os
 import secrets
-import shutil
 import subprocess
 from pathlib import Path
 from string import Template
@@ -14,13 +12,12 @@ from string import Template
 import pytest
 import yaml
 
-from sim.support.conda_forge import download_unpacked
+from tests.docker.applications import FOLDER, journey_of, write_build_context
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
 
 pytestmark = pytest.mark.alone  # on a busy machine sim leaves results unchecked
 
-_GITEA = "linux-64/gitea-1.25.5-h6950dcc_0.conda", "cc3c56f4561c7ca362adb860708c3b686ff3ecaa31d70242cd59a77dd6c820ec"
 _MISTAKES = {
     "wordpress": ("mountPath: /var/lib/mysql}", "mountPath: /var/lib/mysql-data}", "StatefulSet mistaken/db"),
     "gitea": ("persistentVolumeClaim: {claimName: data}", "emptyDir: {}", "Deployment mistaken/gitea"),
@@ -31,19 +28,15 @@ _MISTAKES = {
 
 def _write_project(folder: Path, application: str, password: str) -> None:
     """The application twice: in the namespace ``sound``, and with its mistake in ``mistaken``."""
-    image = shutil.copytree(Path(__file__).with_name("applications") / application, folder / "image")
-    if application == "gitea":
-        download_unpacked(*_GITEA, image / "program")
+    image = write_build_context(FOLDER / application, folder / "image")
     right, wrong, _ = _MISTAKES[application]
     manifests = Template((image / "manifests.yaml").read_text()).substitute(password=password)
-    journey = Template((image / "journey.toml").read_text())
-    basic = base64.b64encode(f"author:{password}".encode()).decode()
     objects, settings = [], ['build = {"example.org/application" = "image"}']
     for namespace, text in {"sound": manifests, "mistaken": manifests.replace(right, wrong)}.items():
         objects += [
             each | {"metadata": each["metadata"] | {"namespace": namespace}} for each in yaml.safe_load_all(text)
         ]
-        settings.append(journey.substitute(namespace=namespace, basic=basic))
+        settings.append(journey_of(application, namespace, password))
     (folder / "all.yaml").write_text(yaml.safe_dump_all(objects))
     (folder / "sim.toml").write_text("\n".join(settings))
 
