@@ -7,7 +7,7 @@ import os
 import secrets
 import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -16,6 +16,7 @@ from subprocess import CompletedProcess
 import docker
 
 from sim.backends.kubernetes.lifecycle import ClusterSpec, start_cluster
+from sim.backends.kubernetes.nodes.images import prepare_for_nodes
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.preparing import read_topology_file
 from sim.errors import RigError
@@ -39,6 +40,8 @@ class SharedCluster:
     pods: Sequence[Manifest] = ()
     is_calm: bool = True
     calm_s: float = 0.0
+    awaited_calm_s: float = 0.0
+    """A long wait ends only once ``calm_s`` has reached this."""
     closed: threading.Event = field(default_factory=threading.Event)
     _refreshed_s: float = field(default_factory=time.monotonic)
     _cpu_s: float = field(default_factory=machine_cpu_s)
@@ -81,6 +84,8 @@ class SharedCluster:
             failure = attempt()
             if not failure or has_waited_enough(waited_s, calm_s):
                 return failure
+            if has_waited_enough(waited_s, _MIN_CALM_S):
+                self.awaited_calm_s = max(self.awaited_calm_s, calm_before_s + _MIN_CALM_S)
             if waited_s > _MAX_WAIT_S:
                 raise RigError(f"The machine had no CPU to spare for {waited_s:.0f} s.", evidence=failure)
             if self.closed.wait(min(1 + waited_s / 2, max_pause_s)):
@@ -92,15 +97,20 @@ def has_waited_enough(waited_s: float, calm_s: float) -> bool:
 
 
 @contextmanager
-def shared_cluster(client: docker.DockerClient) -> Iterator[SharedCluster]:
+def shared_cluster(client: docker.DockerClient, images: Collection[str]) -> Iterator[SharedCluster]:
+    """Its node already has the ``images``, so that no wait of a visit includes a pull."""
     ensure_image(client, "shop")  # it has Python, for the browser
+    for image in images:
+        prepare_for_nodes(client, image, print)
     spec = ClusterSpec(f"mistakes-{secrets.token_hex(3)}", read_topology_file(None).text, nodes=1, metrics=False)
     with start_cluster(client, spec, lambda _: None) as running:
         cluster = SharedCluster(running)
         try:
             cluster.kubectl("wait", "--for=create", "serviceaccount/default", "--timeout=120s")
-            cluster.kubectl("run", "browser", f"--image={image_of('shop')}", "--command", "--", "sleep", "infinity")
-            cluster.kubectl("wait", "--for=condition=Ready", "pod/browser", "--timeout=240s")
+            pods = {f"pull-{number}": image for number, image in enumerate(images)} | {"browser": image_of("shop")}
+            for name, image in pods.items():
+                cluster.kubectl("run", name, f"--image={image}", "--command", "--", "sleep", "infinity")
+            cluster.kubectl("wait", "--for=condition=Ready", "pods", "--all", "--timeout=280s")
             yield cluster
         finally:
             cluster.closed.set()

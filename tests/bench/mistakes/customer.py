@@ -84,8 +84,10 @@ class Visit:
 
     @contextmanager
     def _deployed(self) -> Iterator[None]:
+        # The cluster has no such kind, and generates the values of an ExternalSecret.
+        manifests = [manifest for manifest in self.candidate.deployable() if manifest["kind"] != "SecretStore"]
         try:
-            done = self.cluster.create(self.candidate.deployable())
+            done = self.cluster.create(manifests)
             if done.returncode:
                 raise RigError("kubectl create has failed.", evidence=done.stderr[-300:])
             yield

@@ -61,11 +61,11 @@ class Deciding:
     def run(self, client: docker.DockerClient) -> None:
         """Raises RigError if a control does not work."""
         due = self._due()
+        images = set().union(*(control.images() for control in self.controls))
         # The cluster goes first, which ends the visits that are left.
-        with ThreadPoolExecutor(_MAX_VISITS) as pool, shared_cluster(client) as cluster:
+        with ThreadPoolExecutor(_MAX_VISITS) as pool, shared_cluster(client, images) as cluster:
             while True:
-                limit = _MAX_VISITS if cluster.is_calm else _MIN_VISITS
-                if len(self._visits) < limit and (visit := next(due, None)):
+                if len(self._visits) < _visit_limit(cluster) and (visit := next(due, None)):
                     self._visits[pool.submit(_decide, cluster, *visit)] = (visit[0], time.monotonic())
                 time.sleep(_REFRESH_S)
                 cluster.refresh()
@@ -91,6 +91,12 @@ class Deciding:
             print(json.dumps(entry | {"duration_s": round(time.monotonic() - began_s)}), file=file)
         filled = sum(map(len, self.quotas.fill(self.drawn, self.decisions).values()))
         print(f"[{filled}/{sum(self.quotas.sizes.values())}] {candidate.name}: {decision}", flush=True)
+
+
+def _visit_limit(cluster: SharedCluster) -> int:
+    if cluster.calm_s < cluster.awaited_calm_s:
+        return 1
+    return _MAX_VISITS if cluster.is_calm else _MIN_VISITS
 
 
 def _decide(cluster: SharedCluster, candidate: Candidate, may_be_harmless: bool) -> Decision:

@@ -6,7 +6,7 @@ import hashlib
 import json
 import random
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 
@@ -78,6 +78,10 @@ class Candidate:
     @property
     def pod_count(self) -> int:
         return sum(workload["spec"].get("replicas", 1) for workload in workloads_in(self.manifests))
+
+    def images(self) -> Iterator[str]:
+        for workload in workloads_in(self.deployable()):
+            yield from (container["image"] for container in workload["spec"]["template"]["spec"]["containers"])
 
     def deployable(self) -> list[Manifest]:
         return deployable(self.application, self.manifests, self.name)
