@@ -54,7 +54,9 @@ _NOT_FOLLOWED = {
     "it changes the application": "blast-radius does-not-reconnect upgrade-breaks-requests journey-loses-writes "
     "journey-repeats-writes journey-writes-stuck upgrade-repeats-writes upgrade-leaves-writes-stuck",
     "it changes a running server or the cluster": "queue-under-replicated policies-in-force",
-    "the edit depends on what a cluster has said": "server-warning not-applied does-not-start",
+    "the edit depends on what a cluster has said": "server-warning not-applied does-not-start "
+    "container-crashes probe-fails pod-fails warning-persists requests-fail url-fails route-fails route-not-served "
+    "journey-fails upgrade-leaves-pods-failing",
     "it is an option of the command": "source-unavailable",
     "it changes a chart, and only Helm renders one": "value-ignored helm-value-without-effect rendering-restarts-pods",
 }
