@@ -10,6 +10,7 @@ from sim.history import Observation, Outcome
 from sim.verify.checks.survives.cascades import judge_cascades
 from sim.verify.checks.survives.cold_start import judge_cold_start
 from sim.verify.checks.survives.dropped_requests import judge_dropped
+from sim.verify.checks.survives.readiness import judge_readiness
 from sim.verify.checks.survives.reconnects import judge_reconnects
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
@@ -184,3 +185,28 @@ def test_a_service_has_stayed_up_only_if_it_answered_promptly_after_the_fault(hi
 def test_a_cold_start_that_did_not_take_place_does_not_pass(injected, expected):
     history = changed(cold(WEB, STORE, back=True), "inject", injected)
     assert verdicts(judge_cold_start(history, SHOP), "start-up-deadlock") == expected
+
+
+def _cut_off() -> Observation:
+    path = {**request(0, "refused").detail, "is_named": False}
+    return seen(ops.READINESS, WEB, ok=False, at_s=25, container="main", cut_off=[path])
+
+
+def _without_api(*during: Observation, client: Object = WEB) -> list[Observation]:
+    return turn(
+        *during, seen(ops.HELD, API, at_s=26, held_s=21, clients={subject(client): {}}), drill="outage", hit=[API]
+    )
+
+
+@pytest.mark.parametrize(
+    ("other_turn", "expected"),
+    [
+        (_without_api(_UNAVAILABLE), "error"),
+        (_without_api(), "warning"),
+        (_without_api(_UNAVAILABLE, client=STORE), "warning"),
+        (_without_api(request(1, path="/cart"), request(12, status=503, path="/cart")), "warning"),
+        (outage(_UNAVAILABLE), "warning"),
+    ],
+)
+def test_a_path_is_more_than_a_static_page_only_if_it_fails_without_another_dependency(other_turn, expected):
+    assert verdicts(judge_readiness([*outage(_cut_off()), *other_turn], SHOP), "readiness-cascades") == expected

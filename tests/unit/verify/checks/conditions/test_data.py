@@ -8,15 +8,20 @@ import pytest
 
 from sim.checks import operations as ledger
 from sim.checks.ledger import balance, outcomes_by_id, rpo_s
-from sim.history import Outcome
-from sim.verify.checks.survives.durability import lost_with_its_pod
+from sim.facts import Facts
+from sim.history import Observation, Outcome
+from sim.result import Severity
+from sim.verdict import Status
+from sim.verify.checks.survives.availability import SINGLE_POINT
+from sim.verify.checks.survives.contents import ranked_by_contents
+from sim.verify.checks.survives.durability import WRITES_LOST, lost_with_its_pod
 from sim.verify.checks.survives.partition import judge_partition
 from sim.verify.checks.survives.power_loss import judge_power_loss
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_names import PARTITION
 from tests.unit.samples.pod_files_sample import EMPTY_DIR, web
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, seen
+from tests.unit.samples.verify_live_sample import deployment, inventory_of, seen, subject
 from tests.unit.verify.checks import test_power_loss as power
 from tests.unit.verify.checks.conditions.histories import changed, in_drill, not_recovered, verdicts
 from tests.unit.verify.checks.test_files import EMPTY, FILLED, ORDERS, journey, replaced
@@ -203,3 +208,45 @@ def test_only_a_certain_crash_after_a_power_loss_is_blamed_on_a_setting(cause, r
     results = list(judge_power_loss(not_recovered(power.history(*_NEVER_SYNCS), **cause), inventory_of(power.POSTGRES)))
     assert verdicts(results, "does-not-recover") == recovery
     assert verdicts(results, "unsafe-flush") == setting
+
+
+_CACHE_LOSS = WRITES_LOST.failed(subject(_CACHE), "lost", severity=Severity.WARNING)
+
+
+@pytest.mark.parametrize(
+    ("result", "holder", "is_raised"),
+    [
+        (_CACHE_LOSS, "db", True),
+        (_CACHE_LOSS, "other", False),
+        (replace(_CACHE_LOSS, rule=SINGLE_POINT), "db", False),
+        (replace(_CACHE_LOSS, status=Status.UNKNOWN), "db", False),
+        (replace(_CACHE_LOSS, facts=Facts(predicted=True)), "db", False),
+    ],
+)
+def test_a_job_queue_makes_only_the_measured_loss_of_its_own_server_critical(result, holder, is_raised):
+    reading = seen(ops.CONTENTS, deployment(holder), contents={"counts": {"key": 1}, "queue_signs": ["a client waits"]})
+    (ranked,) = ranked_by_contents([result], [reading], inventory_of(_CACHE))
+    assert (ranked.severity is Severity.CRITICAL) == is_raised
+
+
+def _spared(**reason: object) -> Observation:
+    return seen(
+        ops.SPARED,
+        DATABASE,
+        part=ops.SURVIVES,
+        reason={"why": "", **reason},
+        drill="kill",
+        facts={"when": ""},
+        wanted=1,
+    )
+
+
+def test_a_predicted_loss_hides_no_result_of_the_drills_that_ran():
+    results = list(judge_survives([_spared(loss={"container": "main", "fix": ""}), *_KEPT], SHOP))
+    assert verdicts(results, "writes-lost") == "critical, PASS"
+    assert verdicts(results, "does-not-recover") == "PASS"
+
+
+def test_a_skipped_drill_hides_no_loss_and_is_no_missing_evidence():
+    assert verdicts(judge_survives([_spared(), *_STAND_IN], SHOP), "writes-lost") == "critical"
+    assert verdicts(judge_survives([_spared()], SHOP), "does-not-recover") == ""

@@ -15,6 +15,7 @@ from sim.verify.checks.judge import LIVE_STEPS, Evidence, judge_step
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.symptoms.rules import EXPLAINED
 from sim.verify.events import operations as ops
+from sim.verify.events.routes import Source
 from tests.unit.samples.verify_live_sample import Object, seen, subject
 from tests.unit.verify.checks.conditions.histories import changed, in_drill, not_recovered, verdicts
 from tests.unit.verify.checks.test_survives import DATABASE, SHOP, WEB, drill, unread, with_ledger
@@ -131,3 +132,12 @@ def test_the_absence_of_symptoms_passes_only_beside_a_verdict_of_the_step(stand_
     history = [_started(WEB, stand_ins=stand_ins), _started(DATABASE, stand_ins=["main"]), watched]
     results = judge_step(Step.STARTS, LIVE_STEPS, Evidence(history, SHOP, None), finished=True)
     assert verdicts(results, EXPLAINED.name) == expected
+
+
+@pytest.mark.parametrize(("status", "expected"), [(200, "PASS"), (500, "error")])
+def test_a_url_is_judged_by_the_step_that_asked_it_even_if_the_watch_never_ended(status, expected):
+    reply = {**_ROUTE.detail, "status": status, "host": "web", "pod": ""}
+    asked = seen(ops.ROUTE_CHECKED, WEB, part=ops.STARTS, name="web/", source=Source.URL, replies=[reply])
+    evidence = Evidence([_CLUSTER, _started(WEB), asked], SHOP, None)
+    assert verdicts(judge_step(Step.STARTS, LIVE_STEPS, evidence, finished=True), "url-fails") == expected
+    assert verdicts(judge_step(Step.FAST, LIVE_STEPS, evidence, finished=True), "url-fails") == ""

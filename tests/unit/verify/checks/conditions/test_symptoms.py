@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 
 from sim.facts import Facts
+from sim.history import Outcome
 from sim.result import Result, Severity
 from sim.verdict import Status
 from sim.verify.checks.fast import SLOW_SERVER
@@ -20,6 +21,7 @@ from sim.verify.checks.symptoms.account import judge_symptoms
 from sim.verify.checks.symptoms.after_upgrade import judge_after_upgrade
 from sim.verify.checks.symptoms.rules import AFTER_UPGRADE
 from sim.verify.events.event import Event
+from sim.verify.events.servers import Write
 from tests.unit.verify.checks.conditions.histories import verdicts
 from tests.unit.verify.symptoms.histories import BLOG, DB, WEB, history_of, running_in
 from tests.unit.verify.symptoms.test_account import (
@@ -27,8 +29,10 @@ from tests.unit.verify.symptoms.test_account import (
     CUT_OFF,
     END,
     FAILED,
+    JOURNEY,
     KILL,
     OOM,
+    REFUSED,
     REQUEST,
     SLOW,
     STUCK,
@@ -195,3 +199,23 @@ _STALLED = STALLS.failed(WEB, "down", severity=Severity.ERROR)
 def test_after_an_upgrade_only_a_reported_error_or_an_old_outage_hides_a_symptom(symptoms, known, expected):
     history = history_of(*symptoms, END)
     assert verdicts(judge_after_upgrade(history, running_in(history), known), AFTER_UPGRADE.name) == expected
+
+
+_WRITE = Write(t_s=200, target=WEB, outcome=Outcome.FAILED, id="1", latency_s=0.1, intended_s=0)
+
+
+@pytest.mark.parametrize(
+    ("events", "expected"),
+    [
+        ([_WRITE], "warning"),
+        ([replace(_WRITE, outcome=Outcome.OK)], ""),
+        ([fault(WEB), replace(_WRITE, t_s=140, latency_s=20)], ""),
+        ([_LOAD, *at(REQUEST, 110)], "warning"),
+        ([_LOAD, replace(REQUEST, t_s=110, latency_s=5)], ""),
+        ([*JOURNEY, REFUSED], "warning"),
+        ([replace(REFUSED, t_s=29), *JOURNEY], ""),
+        ([replace(JOURNEY[0], outcome=Outcome.FAILED), JOURNEY[1], REFUSED], ""),
+    ],
+)
+def test_a_failed_write_or_request_is_a_symptom_from_when_it_was_sent(events, expected):
+    assert _left(*events) == expected
