@@ -72,7 +72,10 @@ class _Exposure:
 
     def has_half_the_signs(self) -> bool:
         """Whether a container was restarted, or the probe failed on every pod."""
-        return bool(self.stopped_pods()) or len({failure.pod for failure in self.failures()}) >= self.wanted
+        was_killed = any(kill.container == self.container for kill in self.turn.of(LivenessKill, self.program))
+        return (
+            was_killed or bool(self.stopped_pods()) or len({failure.pod for failure in self.failures()}) >= self.wanted
+        )
 
     def _all_failures(self) -> list[LivenessFailure]:
         failures = self.turn.of(LivenessFailure, self.program)

@@ -14,7 +14,7 @@ from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted.partitions import SPLIT_BRAIN
 from sim.verify.checks.subjects import Subjects, fidelity_of
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
-from sim.verify.checks.survives.durability import WRITES_LOST, cache_fix, entries_of, storage_facts
+from sim.verify.checks.survives.durability import WRITES_LOST, cache_fix, entries_of, judge_drill, storage_facts
 from sim.verify.events.drill_names import PARTITION
 from sim.verify.events.servers import Failover, Rejoined
 
@@ -32,7 +32,7 @@ def judge_partition(observations: Sequence[Observation], inventory: Inventory) -
             "fidelity": fidelity_of(subject, history),
         }
         yield from _judge_rejoining(server, Rejoined.all_in(history), drills, details | {"severity": Severity.ERROR})
-        if PARTITION in drills and (writes := _judge_writes(server, drills[PARTITION], details)):
+        if PARTITION in drills and (writes := _judge_writes(server, drills[PARTITION], details, subjects)):
             yield writes
 
 
@@ -72,7 +72,7 @@ def _still_split(server: Server, split: Rejoined, drill: DrillRun | None, detail
     return _RULE.unknown(split.target, message, *evidence, **details | {"shortage": shortage})
 
 
-def _judge_writes(server: Server, drill: DrillRun, details: Details) -> Result | None:
+def _judge_writes(server: Server, drill: DrillRun, details: Details, subjects: Subjects) -> Result | None:
     """What the partition did to the test writes. No crash was involved, so no setting excuses a loss."""
     findings = drill.durability(server.kind)
     if findings is None or not (drill.was_read or drill.has_recovered):
@@ -80,6 +80,8 @@ def _judge_writes(server: Server, drill: DrillRun, details: Details) -> Result |
     subject, when, noun = drill.subject, drill.facts.when, entries_of(server)
     acknowledged, lost = findings.numbers["acknowledged"], findings.numbers["lost"]
     details = details | {"aspect": drill.name, "facts": replace(storage_facts(server), drills=(drill.name,))}
+    if drill.was_read and findings.failures and not lost:
+        return judge_drill(server, drill, findings, details, subjects)
     if not drill.was_read or (findings.inconclusive and not lost):
         message = f"It is not known whether writes were lost when {when}."
         return WRITES_LOST.unknown(subject, message, *findings.failures, *findings.inconclusive, **details)

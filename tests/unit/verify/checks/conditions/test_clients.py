@@ -46,7 +46,7 @@ def test_it_takes_ten_requests_to_show_that_none_is_dropped(after_the_fault, exp
 @pytest.mark.parametrize(("failing_s", "is_blamed"), [(4, False), (6, True)])
 def test_a_liveness_probe_that_failed_before_the_outage_is_no_cascade(failing_s, is_blamed):
     results = judge_cascades(outage(*killed("web-0", failing_s=failing_s)), SHOP)
-    assert (verdicts(results, "liveness-cascades") == "error") == is_blamed
+    assert verdicts(results, "liveness-cascades") == ("error" if is_blamed else "not checked")
 
 
 def _left(workload: Object, pods: int) -> Observation:

@@ -250,3 +250,10 @@ def test_a_predicted_loss_hides_no_result_of_the_drills_that_ran():
 def test_a_skipped_drill_hides_no_loss_and_is_no_missing_evidence():
     assert verdicts(judge_survives([_spared(), *_STAND_IN], SHOP), "writes-lost") == "critical"
     assert verdicts(judge_survives([_spared()], SHOP), "does-not-recover") == ""
+
+
+@pytest.mark.parametrize(("damaged", "expected"), [(0, "PASS"), (5, "critical")])
+def test_rows_that_a_partition_has_damaged_are_no_pass(damaged, expected):
+    rows = _KEPT[-1].detail["whole"]
+    history = changed(_KEPT, ledger.INVENTORY, whole=rows[damaged:], broken=rows[:damaged])
+    assert verdicts(judge_partition(in_drill(history, PARTITION), SHOP), "writes-lost") == expected
