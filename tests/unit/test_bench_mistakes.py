@@ -14,6 +14,7 @@ import yaml
 from sim.result import Result, Rule, Severity, Step
 from sim.verdict import Status
 from tests.bench.mistakes.applications import ROOT, healthy_manifests, password, workloads_in
+from tests.bench.mistakes.batches import batches_to_drill, batches_to_start
 from tests.bench.mistakes.blame import right_subjects
 from tests.bench.mistakes.changes import Change, Fields, values_in
 from tests.bench.mistakes.cluster import has_waited_enough
@@ -22,7 +23,6 @@ from tests.bench.mistakes.deciding import to_visit
 from tests.bench.mistakes.sample import Candidate, Decision, Outcome, Quotas, control_of, draw
 from tests.bench.mistakes.scoring import Score, verdicts_of
 from tests.bench.mistakes.summary import customer_lines, sim_lines
-from tests.bench.mistakes.verifying import batches_of
 
 _RULE = Rule("writes-lost", Step.SURVIVES, Severity.ERROR, "Writes are lost")
 _BROKEN = Decision(Outcome.BROKEN_READY, "5 writes are missing")
@@ -134,11 +134,13 @@ def test_each_deployment_is_in_one_batch(drawn: list[Candidate]) -> None:
     candidates = [*drawn[:60], Candidate("shop-a", "shop", _shop())]
     names = [candidate.name for candidate in candidates]
     batched = []
-    for batch in batches_of(candidates, dict.fromkeys(names, _HARMLESS)):
+    for batch in batches_to_drill(candidates, dict.fromkeys(names, _HARMLESS)):
         batched += [candidate.name for candidate in batch]
-        assert len(batch) <= 20
+        assert sum(candidate.application == "wordpress" for candidate in batch) <= 3
     assert sorted(batched) == sorted(names)
     assert batch == candidates[-1:]
+    assert max(map(len, batches_to_start(candidates))) <= 20
+    assert batches_to_start([]) == []
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import os
 import secrets
 import sys
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import chain
 from pathlib import Path
@@ -18,11 +18,12 @@ from sim.backends.images import offline
 from sim.errors import EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, BadInput, RigError, SimError
 from sim.verdict import Status
 from tests.bench.mistakes.applications import APPLICATIONS, ROOT, digest_of, ensure_image
+from tests.bench.mistakes.batches import batches_to_drill, batches_to_start
 from tests.bench.mistakes.deciding import Deciding, kept_decisions
 from tests.bench.mistakes.sample import Candidate, Decision, Quotas, control_of, draw
 from tests.bench.mistakes.scoring import Score
 from tests.bench.mistakes.summary import customer_lines, sim_lines
-from tests.bench.mistakes.verifying import batches_of, kept_verdicts, verify_batch
+from tests.bench.mistakes.verifying import DRILL_OPTIONS, START_OPTIONS, kept_verdicts, verify_batch
 
 _TIMES = "seconds.txt"
 
@@ -115,19 +116,34 @@ def _ask_customer(deciding: Deciding) -> None:
 
 
 def _ask_sim(chosen: Sequence[Candidate], decisions: Mapping[str, Decision], judgement: Path, seed: int) -> list[Score]:
-    verdicts = kept_verdicts(judgement)
-    for batch in batches_of([candidate for candidate in chosen if candidate.name not in verdicts], decisions):
-        if not judgement.name.endswith(digest_of(ROOT / "sim")):
-            raise RigError("sim's source has changed during the run.", next_step=f"--seed {seed} verifies anew")
+    """One with a pod that was never Ready is drilled only if step 3 does not name it: no drill undoes that error."""
+
+    def scores_in(stage: str) -> dict[str, Score]:
+        verdicts = kept_verdicts(judgement / stage)
+        verified = {candidate.name: candidate for candidate in chosen if candidate.name in verdicts}
+        return {name: Score(candidate, decisions[name], verdicts[name]) for name, candidate in verified.items()}
+
+    def other_than(names: Collection[str]) -> list[Candidate]:
+        return [candidate for candidate in chosen if candidate.name not in names]
+
+    to_start = [candidate for candidate in other_than(scores_in("started")) if decisions[candidate.name].never_started]
+    _verify_all(batches_to_start(to_start), judgement / "started", *START_OPTIONS, f"--seed={seed}")
+    found = {name: score for name, score in scores_in("started").items() if score.right_errors}
+    to_drill = other_than(found | scores_in("drilled"))
+    _verify_all(batches_to_drill(to_drill, decisions), judgement / "drilled", *DRILL_OPTIONS, f"--seed={seed}")
+    return list((found | scores_in("drilled")).values())
+
+
+def _verify_all(batches: Iterable[Sequence[Candidate]], stage: Path, *options: str) -> None:
+    for batch in batches:
+        if not stage.parent.name.endswith(digest_of(ROOT / "sim")):
+            raise RigError("sim's source has changed during the run.", next_step="the same seed, to verify anew")
         _ensure_images(batch)
         try:
-            with _timed(judgement):
-                verify_batch(batch, judgement, seed)
+            with _timed(stage.parent):
+                verify_batch(batch, stage, *options)
         except RigError as error:
             print(error, file=sys.stderr)
-    verdicts = kept_verdicts(judgement)
-    verified = [candidate for candidate in chosen if candidate.name in verdicts]
-    return [Score(candidate, decisions[candidate.name], verdicts[candidate.name]) for candidate in verified]
 
 
 def _ensure_images(candidates: Sequence[Candidate]) -> None:

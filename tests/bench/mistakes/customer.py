@@ -54,7 +54,8 @@ class Visit:
                 # A container without a probe is Ready between its crashes.
                 is_ready = not self._unready_pods() and not any(status["restartCount"] for status in self._containers())
                 when = "after every pod was replaced" if self._replaced else "from the start"
-                return Decision(Outcome.BROKEN_READY if is_ready else Outcome.BROKEN_NOT_READY, f"{when}: {error}")
+                outcome = Outcome.BROKEN_READY if is_ready else Outcome.BROKEN_NOT_READY
+                return Decision(outcome, f"{when}: {error}", never_worked=not self._replaced)
         if self._restarted:
             return Decision(Outcome.UNDECIDED, f"it worked, but {', '.join(sorted(self._restarted))} restarted")
         return Decision(Outcome.HARMLESS, f"all {len(self._acknowledged)} writes were read")

@@ -10,6 +10,7 @@ from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
 import docker
+import msgspec
 
 from sim.errors import RigError
 from tests.bench.mistakes.cluster import SharedCluster, shared_cluster
@@ -25,10 +26,7 @@ _REFRESH_S = 1.5
 
 def kept_decisions(file: Path) -> dict[str, Decision]:
     lines = file.read_text().splitlines() if file.exists() else []
-    return {
-        entry["name"]: Decision(Outcome(entry["outcome"]), entry["evidence"], entry["step_1_rejects"])
-        for entry in map(json.loads, lines)
-    }
+    return {entry["name"]: msgspec.convert(entry, Decision) for entry in map(json.loads, lines)}
 
 
 def to_visit(

@@ -34,6 +34,11 @@ class Decision:
     outcome: Outcome
     evidence: str = ""
     step_1_rejects: bool = False
+    never_worked: bool = False
+
+    @property
+    def never_started(self) -> bool:
+        return self.never_worked and self.outcome is Outcome.BROKEN_NOT_READY
 
     def __str__(self) -> str:
         return f"{self.outcome}; step 1 rejects it" if self.step_1_rejects else self.outcome.value

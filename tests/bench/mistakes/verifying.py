@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import math
 import os
 import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 import yaml
@@ -16,13 +15,11 @@ import yaml
 from sim.errors import EXIT_INTERRUPTED, EXIT_PLATFORM_FAILED, RigError
 from sim.verify.report.document import stored_steps
 from tests.bench.mistakes.applications import ROOT, accepted_findings, journey
-from tests.bench.mistakes.sample import Candidate, Decision, Outcome
+from tests.bench.mistakes.sample import Candidate
 from tests.bench.mistakes.scoring import Verdict, verdicts_of
 
-_LIVE_OPTIONS = ("--only", "1,3,4,5", "--drills", "delete")
-_MAX_PODS = 40
-_MAX_DEPLOYMENTS = 20
-"""sim.toml has at most that many journeys."""
+START_OPTIONS = ("--only", "1,3")
+DRILL_OPTIONS = ("--only", "1,3,4,5", "--drills", "delete")
 _OUTPUT = "output.json"
 _FINISHED = "finished.txt"
 """The names of a batch's deployments, once sim has ended."""
@@ -34,39 +31,19 @@ def step_1_rejects(candidate: Candidate) -> bool:
         return _verify([candidate], Path(folder), "--only", "1", "--no-server") == EXIT_PLATFORM_FAILED
 
 
-def batches_of(candidates: Sequence[Candidate], decisions: Mapping[str, Decision]) -> Iterator[list[Candidate]]:
-    """Shops stay among themselves: only they have CPU requests, and so would starve the others.
-
-    Those with a pod that is not Ready come together, since the whole batch waits for such a pod.
-    """
-    ordered = sorted(candidates, key=lambda candidate: decisions[candidate.name].outcome is Outcome.BROKEN_NOT_READY)
-    yield from _evenly([candidate for candidate in ordered if candidate.application != "shop"])
-    yield from _evenly([candidate for candidate in ordered if candidate.application == "shop"])
-
-
-def _evenly(candidates: list[Candidate]) -> Iterator[list[Candidate]]:
-    while candidates:
-        pods_left = sum(candidate.pod_count for candidate in candidates)
-        share = pods_left / math.ceil(pods_left / _MAX_PODS)
-        batch: list[Candidate] = []
-        while candidates and len(batch) < _MAX_DEPLOYMENTS and sum(member.pod_count for member in batch) < share:
-            batch.append(candidates.pop(0))
-        yield batch
-
-
-def verify_batch(batch: Sequence[Candidate], judgement: Path, seed: int) -> None:
-    """Leaves the project and sim's report in a new folder below ``judgement``. Raises RigError without a report."""
-    numbers = [int(folder.name.removeprefix("batch-")) for folder in judgement.glob("batch-*")]
-    folder = judgement / f"batch-{max(numbers, default=0) + 1:02}"
+def verify_batch(batch: Sequence[Candidate], stage: Path, *options: str) -> None:
+    """Leaves the project and sim's report in a new folder below ``stage``. Raises RigError without a report."""
+    numbers = [int(folder.name.removeprefix("batch-")) for folder in stage.glob("batch-*")]
+    folder = stage / f"batch-{max(numbers, default=0) + 1:02}"
     folder.mkdir(parents=True)
     print(f"sim verifies {len(batch)} deployments in {folder}", flush=True)
-    _verify(batch, folder, *_LIVE_OPTIONS, "--seed", str(seed))
+    _verify(batch, folder, *options)
     (folder / _FINISHED).write_text("\n".join(candidate.name for candidate in batch))
 
 
-def kept_verdicts(judgement: Path) -> dict[str, Verdict]:
+def kept_verdicts(stage: Path) -> dict[str, Verdict]:
     verdicts = {}
-    for finished in sorted(judgement.glob(f"*/{_FINISHED}")):
+    for finished in sorted(stage.glob(f"*/{_FINISHED}")):
         results = []
         for step in stored_steps(finished.with_name(_OUTPUT)):
             results += step.results
