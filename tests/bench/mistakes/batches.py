@@ -10,7 +10,7 @@ from tests.bench.mistakes.sample import Candidate, Decision
 
 _MAX_STARTING_PODS = 60
 _MAX_LOAD = 14
-_LOADS = {"wordpress": 4, "gitea": 3, "celery": 2, "shop": 2}
+_LOADS = {"wordpress": 4, "gitea": 3, "celery": 2, "shop": 3}
 """Estimates. sim sends requests and writes to all deployments at once, and a load of about 30 has swamped two cores."""
 _LOAD_WITHOUT_WRITES = 1.5
 _MAX_DEPLOYMENTS = 20

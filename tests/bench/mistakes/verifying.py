@@ -36,7 +36,7 @@ def verify_batch(batch: Sequence[Candidate], stage: Path, *options: str) -> None
     numbers = [int(folder.name.removeprefix("batch-")) for folder in stage.glob("batch-*")]
     folder = stage / f"batch-{max(numbers, default=0) + 1:02}"
     folder.mkdir(parents=True)
-    print(f"sim verifies {len(batch)} deployments in {folder}", flush=True)
+    print(f"sim verifies a batch of {len(batch)} in {folder}", flush=True)
     _verify(batch, folder, *options)
     (folder / _FINISHED).write_text("\n".join(candidate.name for candidate in batch))
 
