@@ -148,8 +148,10 @@ def _crash_cause(pod: str, container: Object, ended: Object, probe: str, *, has_
     how = f"container {name} ended with exit code {ended['exitCode']}, restarts: {restarts}"
     is_definite = restarts >= _CRASH_LOOP_RESTARTS or has_failed
     began_s = 0.0
-    if is_definite and ended.get("startedAt"):
-        began_s = datetime.fromisoformat(ended["startedAt"]).timestamp()
+    # A command that could not be executed has a startedAt of 1970.
+    began_at = ended.get("finishedAt" if ended.get("reason") == "StartError" else "startedAt")
+    if is_definite and began_at:
+        began_s = datetime.fromisoformat(began_at).timestamp()
     return Cause(
         reason=_crash_reason(ended, probe),
         message=_joined(how, ended.get("message"), probe if _is_ended_by_probe(ended, probe) else ""),

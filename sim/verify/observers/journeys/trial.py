@@ -106,6 +106,11 @@ def _send_first_writes(writer: Writer, recorder: Recorder, setup_failures: Seque
         elif site.clock.now_s() < ends_s and (session.has_failed_for_now or setup_failures):
             site.pause(2.0)
             setup_failures = session.set_up() if setup_failures else []
+        elif setup_failures and not session.last_failure_status:  # the write may only lack what the setup gives it
+            first, *others = setup_failures
+            raise NotAcknowledgedError(
+                first, evidence="\n".join([*others, session.last_failure]), next_step=_CHECK_REQUESTS
+            )
         else:
             raise NotAcknowledgedError(
                 session.last_failure, evidence="\n".join(setup_failures), next_step=_CHECK_REQUESTS

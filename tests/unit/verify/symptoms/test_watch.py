@@ -9,6 +9,7 @@ from sim.result import Step
 from sim.support.contention import Contention, Period
 from sim.verify.checks.contention import doubt_of
 from sim.verify.checks.telling_lines import shortened, telling_lines
+from sim.verify.cluster.not_ready import cause_of
 from sim.verify.events.symptoms import Kind, Symptom
 from sim.verify.observers.http_requests import Routes
 from sim.verify.observers.last_look import take_last_look
@@ -154,3 +155,16 @@ def test_the_exception_is_quoted_and_not_its_frames_or_the_access_log() -> None:
     assert telling_lines(log, 2) == [exception, "GET /error 200"]
     assert shortened(log, 200).startswith(exception)
     assert len(shortened(log, 200)) <= 200
+
+
+@pytest.mark.parametrize(("restarts", "is_definite"), [(3, True), (0, False)])
+def test_a_command_that_never_executes_is_a_crash_loop_like_any_other(restarts: int, *, is_definite: bool) -> None:
+    ended = {
+        "exitCode": 128,
+        "reason": "StartError",
+        "startedAt": "1970-01-01T00:00:00Z",
+        "finishedAt": "2026-01-01T00:00:00Z",
+    }
+    status = _status(restarts, ready=False)
+    status["containerStatuses"][0]["state"] = {"terminated": ended}
+    assert bool(cause_of({}, [pod_of(WEB, 0, **status)], []).seen_at_s) is is_definite
