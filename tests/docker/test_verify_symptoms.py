@@ -12,6 +12,7 @@ import yaml
 
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
+from tests.recordings.kept_runs import keep_run
 
 pytestmark = [pytest.mark.gate, pytest.mark.alone]
 
@@ -164,3 +165,4 @@ def test_each_symptom_is_reported_and_no_twin_has_an_error(tmp_path: Path) -> No
     assert ("clean-exit", "container-crashes") in by_outcome["warning"] | by_outcome.get("note", {})
     assert by_outcome["PASS"].keys() >= {("sound", "url-fails"), ("sound", "route-fails")}
     assert {namespace for namespace, _ in by_outcome["UNKNOWN"]} == {"probe-host"}
+    keep_run("symptoms", tmp_path / "reports/verify/latest")
