@@ -101,8 +101,11 @@ def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finishe
     # That nothing went wrong is no evidence for a step that has none of its own.
     has_verdict = any(result.status is not Status.UNKNOWN for result in results)
     for result in about_applications(general, evidence.observations, evidence.inventory) if general else ():
-        if has_verdict or counted_status(result, strict=False) in {Status.FAIL, Status.UNKNOWN}:
-            results.append(replace(result, rule=replace(result.rule, step=step)))
+        own = replace(result, rule=replace(result.rule, step=step))
+        if has_verdict or counted_status(own, strict=False) is not Status.PASS:
+            results.append(own)
+        elif own.status is Status.FAIL:  # as a warning, it would let the step pass
+            results.append(replace(own, status=Status.UNKNOWN, beyond_fidelity=True))
     return results
 
 

@@ -11,9 +11,9 @@ _ERROR = re.compile(
     r"(?![\w/-]|\.\w)|\w(Error|Exception)\b|^\w+\.(exceptions|errors)\.\w"
 )
 _LOST_CONNECTION = re.compile(
-    r"connect(?!ed)|disconnect|timed? ?out|refused|unreachable|unavailable|reset by|broken ?pipe|gone away|heartbeat"
-    r"|shut(ting)? ?down|read.?only|closed|\beof\b|\bE(CONN|PIPE)|\bdial\b|no route|no such host|not known|resol[vu]"
-    r"|communications link|stream ?lost",
+    r"connect(?!ed)|disconnect|timed? ?out|refused|unreachable|unavailable|reset by|broken ?pipe|gone away"
+    r"|shut(ting)? ?down|read.?only(?! file)|closed(?! file)|\beof\b|\bE(CONN|PIPE)|\bdial\b"
+    r"|no route|no such host|not known|resol[vu]|communications link|stream ?lost|missed heartbeat",
     re.IGNORECASE,
 )
 

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from http import HTTPStatus
 
 from sim.history import Outcome
 from sim.verify.events.event import NOT_WRITTEN, Event, Record, inline_for
 
+TURNED_AWAY = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.TOO_MANY_REQUESTS})
+"""A program may decide at any time that sim asks too often."""
 DEADLOCK = "Deadlock"
 """The ``reason`` of a server that has said that it waited in vain for its peers."""
 

@@ -60,6 +60,8 @@ class Symptom(Event):
     is_old: bool = False
     """Its pod existed before this run."""
     exit_code: int = 0
+    status: int = 0
+    """Of a GET request that no probe sends."""
     ran_s: float = 0.0
     probe: str = ""
     """The field of the container, such as ``livenessProbe``."""

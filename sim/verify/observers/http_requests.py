@@ -22,6 +22,7 @@ from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.events.clients import FirstAnswer, Request, RouteTried
+from sim.verify.events.common import TURNED_AWAY
 from sim.verify.observers.availability import open_ports
 from sim.verify.observers.request_paths import Route, routes_of
 from sim.verify.options import LiveOptions
@@ -38,12 +39,10 @@ _MIN_BASELINE_ANSWERS = 2
 _ROUTING_TIMEOUT_S = 10.0
 _WARM_UP_TIMEOUT_S = 30.0
 _THREAD_JOIN_TIMEOUT_S = 10.0
-_TURNED_AWAY = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.TOO_MANY_REQUESTS})
-"""A program may decide at any time that sim asks too often."""
 
 
 def outcome_of_answer(answer: HttpAnswer) -> Outcome:
-    if answer.status in _TURNED_AWAY:
+    if answer.status in TURNED_AWAY:
         return Outcome.INDETERMINATE
     return outcome_of(not answer.failure and answer.status < HTTPStatus.BAD_REQUEST)
 

@@ -60,7 +60,7 @@ def _judge_power_cut(
 
 
 def _with_queue_type(loss: Result, tuned: TunedServer) -> Result:
-    """Whether a classic queue syncs before it confirms depends on the major version, and no setting changes that."""
+    """Advises quorum queues for a classic one's loss, which is only likely if another major version has run."""
     if all(model.type != "classic" for model in QueueModel.all_in(tuned.history)):
         return loss
     loss = replace(

@@ -8,7 +8,7 @@ from collections.abc import Collection, Sequence
 from sim.history import Observation
 from sim.verify.checks.outcome import JourneyWrites
 from sim.verify.checks.survives.drill_runs import by_workload
-from sim.verify.checks.survives.journeys.accounting import balances_of
+from sim.verify.checks.survives.journeys.accounting import balances_of, hit_before
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import JobState, TurnEnd
 from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, journey_name
@@ -56,6 +56,5 @@ def _added_up(
 
 def _has_hit(journey: JourneyTried, count: JourneyCounted, ends: Sequence[TurnEnd]) -> bool:
     """Whether the fault before that count took effect on the journey's path. Otherwise there was nothing to survive."""
-    own = (end for end in ends if (end.part, end.drill_group) == (count.part, count.drill_group))
-    hit = next((end.hit for end in own if end.t_s >= count.t_s), count.hit)
+    hit = hit_before(count, ends)
     return not set(hit).isdisjoint(journey.path)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from enum import StrEnum
+from http import HTTPStatus
 
 from sim.history import Observation
 from sim.result import Result
@@ -233,7 +234,9 @@ class Attribution:
         if symptom.lasts and not outage.lasts:
             return False
         if symptom.kind is Kind.REQUEST:
-            return outage.target == symptom.target or outage.target in needs_of(symptom.target)
+            # A pod that is away gives no answer, and a proxy in front of it gives another status.
+            is_own = outage.target == symptom.target and symptom.status != HTTPStatus.INTERNAL_SERVER_ERROR
+            return is_own or outage.target in needs_of(symptom.target)
         is_downstream = outage.target in needs_of(symptom.target) and symptom.target not in needs_of(outage.target)
         return is_downstream and symptom.reason != OOM_KILLED
 

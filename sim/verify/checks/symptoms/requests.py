@@ -27,7 +27,7 @@ def failed_requests(observations: Sequence[Observation], inventory: Inventory) -
             symptom = _symptom(
                 behind[request.target], f"GET {request.path}", how_it_failed(request), request.t_s, request.latency_s
             )
-            yield replace(symptom, log=logs[symptom.target])
+            yield replace(symptom, log=logs[symptom.target], status=0 if request.probe else request.status)
     for write in Write.all_in(failures):
         yield _symptom(write.target, "a test write", write.message, write.t_s - write.latency_s, write.latency_s)
     yield from _failed_journey_writes(observations)

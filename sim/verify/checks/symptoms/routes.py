@@ -13,11 +13,11 @@ from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.starts.running import TO_SETTLE, Running
 from sim.verify.checks.subjects import NOT_CHECKED, end_of_log, last_error_line
 from sim.verify.checks.survives.requests import how_it_failed
-from sim.verify.checks.symptoms.rules import NOT_SERVED, REQUESTS_FAIL, ROUTE_FAILS, URL_FAILS
+from sim.verify.checks.symptoms.rules import NOT_SERVED, PODS_DIFFER, REQUESTS_FAIL, ROUTE_FAILS, URL_FAILS
+from sim.verify.events.common import TURNED_AWAY
 from sim.verify.events.routes import Reply, RouteChecked, Source
 
 _RULES = {Source.URL: URL_FAILS, Source.INGRESS: ROUTE_FAILS, Source.GUESS: REQUESTS_FAIL}
-_TURNED_AWAY = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.TOO_MANY_REQUESTS})
 _OF_A_WRONG_HOST = frozenset({HTTPStatus.BAD_REQUEST, HTTPStatus.MISDIRECTED_REQUEST})
 _STALLING_SHARE = 0.5
 """With less contention, a request that times out would be very slow on a quiet machine too."""
@@ -63,7 +63,7 @@ def _is_client_error(reply: Reply) -> bool:
 
 
 def _is_wrong(route: RouteChecked, reply: Reply) -> bool:
-    if _is_good(reply) or reply.status in _TURNED_AWAY:
+    if _is_good(reply) or reply.status in TURNED_AWAY:
         return False
     if route.source is Source.URL or any(map(_is_good, route.replies)):
         return True
@@ -104,7 +104,7 @@ def _judge_failure(route: RouteChecked, wrong: Sequence[Reply], running: Running
     if _rejects_its_host(route, first):
         details["mend"] = f"Add {first.host} to the hosts that the application allows, or correct that name."
     elif any(reply.pod and _is_good(reply) for reply in route.replies):
-        details["mend"] = "Its pods differ: check what the Service selects, and what each pod keeps to itself."
+        details["mend"] = PODS_DIFFER
     elif first.status == HTTPStatus.NOT_FOUND:
         details["mend"] = f"Have the application serve {first.path}, for example by its base path, or correct the path."
     return rule.failed(subject, f"{what} before any fault.", *evidence, **details)

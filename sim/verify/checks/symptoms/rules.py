@@ -112,3 +112,4 @@ AFTER_UPGRADE = Rule(
 )
 ONLY_FAULTS = (CRASHES, PROBE_FAILS, POD_FAILS, WARNING_PERSISTS, REQUESTS_FAIL, NOT_SERVED)
 """Those that have no PASS of their own."""
+PODS_DIFFER = "Its pods differ: check what the Service selects, and what each pod keeps to itself."

@@ -35,6 +35,8 @@ _POLL_S = 0.5
 _HOPELESS_ATTEMPTS = 3
 """A Job that has failed this often is not given the minutes that its backoffLimit allows."""
 _SIGKILL = 137
+_KILL_DELAY_S = 30.0
+"""From a liveness probe's first failure to the kill, with the default period and threshold."""
 
 _Run = tuple[str, str | None]
 """A container's name, and the id of one of its runs."""
@@ -52,6 +54,7 @@ class _Tracked:
     began_s: dict[_Run, float] = field(default_factory=dict)
     ready_runs: set[_Run] = field(default_factory=set)
     ended_runs: set[_Run] = field(default_factory=set)
+    liveness_failed_s: dict[str, float] = field(default_factory=dict)
     being_killed: set[str] = field(default_factory=set)
 
 
@@ -180,6 +183,8 @@ class SymptomWatch:
         tracked = self._tracked.get(involved.get("uid", ""))
         message = event.get("message", "")
         cause = Cause(event.get("reason", ""), message, seen_at_s=math.inf, quoted=(message,))
+        if tracked and message.startswith("Liveness"):
+            tracked.liveness_failed_s[container_in(event)] = at_s
         is_warning = event.get("type") == "Warning"
         if involved.get("kind") != PODS.kind:
             if is_warning:
@@ -299,12 +304,14 @@ class SymptomWatch:
         else:
             sighting.has_started = sighting.ran_s >= START_DURATION_S
         failure = self._fatal_probe_failure(tracked, name)
-        if failure.startswith("Liveness") and code in STOPPED_BY_KUBELET and reason != OOM_KILLED:
+        grace_s = tracked.live["spec"].get("terminationGracePeriodSeconds", 0)
+        since_failure_s = sighting.began_s - tracked.liveness_failed_s.get(name, -math.inf)
+        if since_failure_s <= _KILL_DELAY_S + grace_s and code in STOPPED_BY_KUBELET and reason != OOM_KILLED:
             # The kubelet drops events when there are many, also the one that announces its kill.
             sighting.kind = Kind.PROBE_KILL
             sighting.cause = replace(failed_probe(cause.pod, name, failure), previous=is_previous)
             if code == _SIGKILL:
-                sighting.began_s -= tracked.live["spec"].get("terminationGracePeriodSeconds", 0)
+                sighting.began_s -= grace_s
         sighting.log = self._read_log(sighting)
         self.sightings.append(sighting)
 

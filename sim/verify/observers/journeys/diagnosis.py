@@ -15,6 +15,7 @@ from sim.manifests.discover.ingress_routes import ingress_routes, public_hosts
 from sim.manifests.discover.model import Workload
 from sim.support.journeys import Request
 from sim.support.waiting import poll
+from sim.verify.checks.symptoms.rules import PODS_DIFFER
 from sim.verify.checks.telling_lines import error_lines
 from sim.verify.cluster.view import Backend
 from sim.verify.events.journeys import JourneyTried
@@ -32,7 +33,6 @@ _READ_TIMEOUT_S = 3.0
 _LAG_TIMEOUT_S = 30.0
 _STALLING_FACTOR = 2.0
 _NOT_SERVED = frozenset({HTTPStatus.NOT_FOUND, HTTPStatus.METHOD_NOT_ALLOWED})
-_PODS_DIFFER = "Its pods differ: check what the Service selects, and what each pod keeps to itself."
 _SHARE_STATE = "Each pod keeps sessions or data to itself. Keep them in a server, or run one replica."
 _CHECK_WORKER = "Check that the worker runs, and uses the same queue and database as the application."
 
@@ -71,7 +71,7 @@ class Diagnosis:
         failed = session.last_read if isinstance(error, NotArrivedError) else session.last_failure_answer
         failed = next(iter(session.failed_setup), failed)
         tried = replace(tried, status=failed.response.status if failed else 0)
-        is_lost = isinstance(error, NotArrivedError) and self._is_lost(error)
+        is_lost = isinstance(error, NotArrivedError) and self._is_lost(error, has_workers=bool(tried.workers))
         is_wrong = self._is_wrong(failed) and (
             isinstance(error, NotAcknowledgedError) or tried.status not in _NOT_SERVED
         )
@@ -148,11 +148,11 @@ class Diagnosis:
         is_server_error = response.status >= HTTPStatus.INTERNAL_SERVER_ERROR
         return response.failure in {"refused", "cut"} or is_server_error or response.status in _NOT_SERVED
 
-    def _is_lost(self, error: NotArrivedError) -> bool:
+    def _is_lost(self, error: NotArrivedError, *, has_workers: bool) -> bool:
         """Whether the application has dropped the writes. A redirect or a page may only be asking for a login."""
         session = self.session
         if error.are_queued:
-            return True
+            return has_workers  # sim runs no CronJob, and scales nothing up from zero
         if session.failed_setup or not session.last_answer or not session.last_read or error.are_stored:
             return False
         is_page = any("html" in kind for kind in session.last_answer.response.header_values("Content-Type"))
@@ -168,7 +168,7 @@ class Diagnosis:
             entries = (workload for workload in platform.workloads if workload.id in self.site.path.entries)
             culprit = max(entries, key=lambda workload: broken[0] in self._pod_names(workload))
             log = platform.log_with_error(culprit, broken[:1])
-            return replace(tried, culprit=str(culprit.id), log=log, fix=_PODS_DIFFER)
+            return replace(tried, culprit=str(culprit.id), log=log, fix=PODS_DIFFER)
         if not any(self._try_once(reads=True) for _ in range(2 * _WRITES_PER_POD)):
             return replace(tried, fix="It works by now. Have its pods be Ready only once they can take a write.")
         return self._of_own_state(tried)

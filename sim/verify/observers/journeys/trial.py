@@ -246,10 +246,13 @@ class _Arrivals:
         return max(_MIN_RATE_PER_S, min(MAX_RATE_PER_S, _UTILISATION / gap_s)) if gap_s else MAX_RATE_PER_S
 
     def are_queued(self, before: Backlogs) -> bool:
-        """Whether all the writes still wait for a worker."""
+        """Whether all the writes still wait for a worker. An audit queue may keep copies of what one has taken."""
+        grown = set()
         for key, backlog in self.backlogs.items():
             if backlog.waiting - (before[key].waiting if key in before else 0) >= len(self.ids):
-                return True
+                grown.add(key)
+        if grown:
+            return all((queue.workload, queue.location.name) in grown for queue in self.queues_of_brokers(before))
         return any(place.location.role is Role.QUEUED and self.usual(place) for place in self._places())
 
     def failure(self, acknowledged_as: str) -> NotArrivedError:

@@ -9,6 +9,7 @@ import pytest
 from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.errors import SimError
 from sim.history import Outcome
+from sim.servers.usage import Backlog
 from sim.support.journey_parsing import parse_journeys
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.events.journeys import JourneyTried
@@ -18,7 +19,7 @@ from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.journeys.trial import try_journey
 from sim.verify.observers.journeys.writer import Writer
 from tests.unit.samples.verify_cluster_sample import Sample
-from tests.unit.verify.journeys.shop import INVENTORY, WEB, WORKER, WRITE, Shop
+from tests.unit.verify.journeys.shop import INVENTORY, STORE, WEB, WORKER, WRITE, Shop
 
 _READ = {"read": {"url": "http://web.shop/orders?note={id}"}}
 
@@ -32,6 +33,14 @@ def _answering(status: int, *headers: tuple[str, str]) -> Shop:
     return shop
 
 
+def _with_audit_queue() -> Shop:
+    """Returns a shop whose worker leaves no trace that sim can find, and that keeps a copy of each job."""
+    shop = Shop(is_broker=True)
+    shop.search_everywhere = lambda _prefix: {}
+    shop.backlogs = lambda: Shop.backlogs(shop) | {(STORE, "audit"): Backlog("audit", len(shop.posted), 0, 0, None)}
+    return shop
+
+
 @pytest.mark.parametrize(
     ("shop", "settings", "culprit"),
     [
@@ -42,6 +51,8 @@ def _answering(status: int, *headers: tuple[str, str]) -> Shop:
         (Shop(has_worker=False), {}, WORKER),
         (Shop(has_worker=False, is_broker=True), {}, WORKER),
         (_answering(202), _READ, WORKER),
+        (_with_audit_queue(), {}, None),
+        (Shop(has_worker=False), {"name": "by-cronjob"}, None),
         (_answering(202), {}, None),
         (_answering(302, ("Location", "/login")), _READ, None),
         (_answering(200, ("Content-Type", "text/html")), _READ, None),
@@ -55,7 +66,8 @@ def test_whose_fault_it_is(shop: Shop, settings: dict, culprit: str | None) -> N
     session = Session(Browser(shop, journey, set()))
     with pytest.raises(SimError) as raised:
         try_journey(Writer(session), recorder, has_workers=True, caches=())
-    tried = JourneyTried(target="Journey order", outcome=Outcome.FAILED, entries=(WEB,), workers=(WORKER,))
+    workers = () if journey.name == "by-cronjob" else (WORKER,)
+    tried = JourneyTried(target="Journey order", outcome=Outcome.FAILED, entries=(WEB,), workers=workers)
     recorder.record(Diagnosis(shop, session).of_failure(tried, raised.value))
 
     (result,) = judge_journeys(list(recorder.history), INVENTORY)

@@ -44,6 +44,7 @@ REQUEST = Request(
     kept_alive=False,
     retried=False,
 )
+NO_ANSWER = replace(REQUEST, status=0, failure="refused")
 _WRITE = JourneyWrite(t_s=30, target="Journey a", outcome=Outcome.OK, id="1", latency_s=0.1, intended_s=0)
 JOURNEY = [JourneyTried(target="Journey a", outcome=Outcome.OK, entries=(WEB,)), _WRITE]
 COUNT = JourneyCounted(t_s=129, target="Journey a", outcome=Outcome.OK, hit=(DB,), when="")
@@ -70,7 +71,7 @@ _CRASHES = "error container-crashes"
 _CASES = {
     "nothing": ([], ""),
     "a crash": ([CRASH], _CRASHES),
-    "with the unreadiness and the requests that follow": ([CRASH, UNREADY, *at(REQUEST, 111)], _CRASHES),
+    "with the unreadiness and the requests that follow": ([CRASH, UNREADY, *at(NO_ANSWER, 111)], _CRASHES),
     "with its client's": ([replace(CRASH, target=DB), CUT_OFF], _CRASHES),
     "while its database is down": ([CRASH, fault(DB)], ""),
     "before that": ([*at(CUT_OFF, 99), fault(DB)], _CRASHES),
@@ -79,6 +80,16 @@ _CASES = {
     "after that, on a new one": ([*at(CUT_OFF, 250), fault(DB)], _CRASHES),
     "during an unrelated fault": ([CRASH, fault(BLOG)], _CRASHES),
     "of a host that only its image names": ([CUT_OFF, fault(BLOG)], ""),
+    "of a file system, which is no server": (
+        [replace(CRASH, log="OSError: Read-only file system"), fault(BLOG)],
+        _CRASHES,
+    ),
+    "of a replica": ([replace(CRASH, log="error: read-only transaction"), fault(BLOG)], ""),
+    "server errors beside a flapping probe": (
+        [*at(UNREADY, 279), *at(REQUEST, 280, 290, 298)],
+        "warning probe-fails, error requests-fail",
+    ),
+    "refusals beside it": ([*at(UNREADY, 279), *at(NO_ANSWER, 280, 290, 298)], "warning probe-fails"),
     "in another drill group": ([CUT_OFF, replace(fault(BLOG), near=(BLOG,))], _CRASHES),
     "during its rollout": ([CRASH, fault(WEB, is_routine=True)], _CRASHES),
     "of a new pod in its rollout": ([EARLY, fault(WEB, is_routine=True)], ""),
@@ -92,7 +103,7 @@ _CASES = {
     "and that never does": ([replace(EARLY, log=CUT_OFF.log, lasts=True)], _CRASHES),
     "a clean exit": ([replace(CRASH, exit_code=0)], "note container-crashes"),
     "one that costs requests": (
-        [*at(replace(CRASH, exit_code=0), 279), *at(REQUEST, 280, 290, 298)],
+        [*at(replace(CRASH, exit_code=0), 279), *at(NO_ANSWER, 280, 290, 298)],
         "warning container-crashes",
     ),
     "a loop of them": (at(replace(EARLY, exit_code=0), 50, 60, 70), "warning container-crashes"),
@@ -202,3 +213,8 @@ def test_a_crash_after_the_upgrade_is_the_upgrades_unless_a_fresh_installation_h
     assert _step(Step.SURVIVES, *upgraded) == "error upgrade-leaves-pods-failing"
     assert _step(Step.SURVIVES, upgraded[1]) == ""
     assert _step(Step.SURVIVES, CRASH, replace(END, step=5), *upgraded) == _CRASHES
+
+
+def test_a_warning_is_kept_in_a_step_without_evidence_and_does_not_pass_it() -> None:
+    assert _step(Step.SURVIVES, UNREADY, replace(END, step=5)) == "unchecked probe-fails"
+    assert _step(Step.STARTS, UNREADY, END) == "warning probe-fails"

@@ -168,3 +168,17 @@ def test_a_command_that_never_executes_is_a_crash_loop_like_any_other(restarts: 
     status = _status(restarts, ready=False)
     status["containerStatuses"][0]["state"] = {"terminated": ended}
     assert bool(cause_of({}, [pod_of(WEB, 0, **status)], []).seen_at_s) is is_definite
+
+
+@pytest.mark.parametrize(("later_s", "kind"), [(10, Kind.PROBE_KILL), (100, Kind.EXIT)])
+def test_a_clean_exit_long_after_a_failed_probe_is_no_kill(later_s: int, kind: Kind) -> None:
+    sample = Sample(shared=False)
+    watch = sample.run(WEB).symptoms
+    watch.start()
+    sample.put(EVENTS, _event("web-0", "Unhealthy", "Liveness probe failed: statuscode: 503"))
+    sample.time.at_s += later_s
+    status = _status(1)
+    status["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] = 0
+    sample.put(PODS, pod_of(WEB, 0, **status))
+    watch.look()
+    assert watch.sightings[-1].kind is kind

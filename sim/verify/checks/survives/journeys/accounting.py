@@ -9,6 +9,7 @@ from sim.checks.ledger import Ledger, balance
 from sim.history import Outcome
 from sim.servers.usage import Role
 from sim.verify.events import operations as ops
+from sim.verify.events.drills import TurnEnd
 from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyWrite, Tally
 
 
@@ -125,3 +126,9 @@ def _held_in_queues(count: JourneyCounted, missing: Sequence[str], held_before: 
     if not count.is_flowing and not count.unfinished:  # they may be in a queue that sim does not know
         stuck.update(missing)
     return stuck, delayed
+
+
+def hit_before(count: JourneyCounted, ends: Sequence[TurnEnd]) -> tuple[str, ...]:
+    """Returns the workloads on which the fault before that count took effect."""
+    own = (end for end in ends if (end.part, end.drill_group) == (count.part, count.drill_group))
+    return next((end.hit for end in own if end.t_s >= count.t_s), count.hit)

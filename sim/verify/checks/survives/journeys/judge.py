@@ -16,7 +16,7 @@ from sim.result import Details, Origin, Result, Rule, Severity
 from sim.verify.checks.starts.running import TO_SETTLE, Running
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, last_error_line
 from sim.verify.checks.survives.drill_runs import by_workload, drills_in
-from sim.verify.checks.survives.journeys.accounting import TurnBalance, balances_of
+from sim.verify.checks.survives.journeys.accounting import TurnBalance, balances_of, hit_before
 from sim.verify.checks.survives.journeys.blame import Blame, Suspects
 from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_UPGRADE, JOURNEY_FAILS, NOT_TESTED, RuleSet
 from sim.verify.events import operations as ops
@@ -103,8 +103,7 @@ def _turns_of(
     ends = TurnEnd.all_in(observations)
     for balance in balances_of(JourneyWrite.all_in(history), JourneyCounted.all_in(history), tried_s=journey.t_s):
         count = balance.count
-        own = (end for end in ends if (end.part, end.drill_group) == (count.part, count.drill_group))
-        hit = next((end.hit for end in own if end.t_s >= count.t_s), count.hit)
+        hit = hit_before(count, ends)
         lossy = _servers_that_lost_writes(hit, count.part, observations, subjects) if balance.lost else []
         if hit:
             yield _Turn(balance, Suspects(journey, hit, lossy, subjects))
