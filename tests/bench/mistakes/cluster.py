@@ -20,7 +20,6 @@ from sim.backends.kubernetes.nodes.images import prepare_for_nodes
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.preparing import read_topology_file
 from sim.errors import RigError
-from tests.bench.measuring import machine_cpu_s
 from tests.bench.mistakes import browser
 from tests.bench.mistakes.applications import Manifest, ensure_image, image_of
 
@@ -30,6 +29,11 @@ _BUSY_SECOND_S = 0.2
 _MIN_CALM_S = 5.0
 _MAX_WAIT_S = 360.0
 _SPARE_CORES = 0.3
+
+
+def _machine_idle_s() -> float:
+    """Of all cores since the boot. One that waits for the disk, or that the hypervisor has taken, is not idle."""
+    return int(Path("/proc/stat").read_text().split()[4]) / os.sysconf("SC_CLK_TCK")
 
 
 @dataclass(slots=True)
@@ -44,7 +48,7 @@ class SharedCluster:
     """A long wait ends only once ``calm_s`` has reached this."""
     closed: threading.Event = field(default_factory=threading.Event)
     _refreshed_s: float = field(default_factory=time.monotonic)
-    _cpu_s: float = field(default_factory=machine_cpu_s)
+    _idle_s: float = field(default_factory=_machine_idle_s)
 
     def kubectl(self, *arguments: str, stdin: str = "") -> str:
         """Returns its output. Raises RigError."""
@@ -64,10 +68,10 @@ class SharedCluster:
         """Reads all pods, and the machine's load since the last call."""
         self.pods = json.loads(self.kubectl("get", "--raw", "/api/v1/pods"))["items"]
         elapsed_s = time.monotonic() - self._refreshed_s
-        used_s = machine_cpu_s() - self._cpu_s
+        idle_s = _machine_idle_s() - self._idle_s
         self._refreshed_s += elapsed_s
-        self._cpu_s += used_s
-        self.is_calm = (os.cpu_count() or 1) - used_s / elapsed_s >= _SPARE_CORES
+        self._idle_s += idle_s
+        self.is_calm = idle_s / elapsed_s >= _SPARE_CORES
         if self.is_calm:
             self.calm_s += elapsed_s
 

@@ -61,12 +61,12 @@ class Visit:
         return Decision(Outcome.HARMLESS, f"all {len(self._acknowledged)} writes were read")
 
     def _use(self) -> None:
-        self._require(self._unready_pods, max_pause_s=1)
+        self._await_readiness()
         self._write_and_read()
         self._replaced = {pod["metadata"]["uid"] for pod in self._pods()}
         self.cluster.kubectl("delete", "pods", "--all", "--wait=false", "-n", self.candidate.name)
         self._await_deletion()
-        self._require(self._unready_pods, max_pause_s=1)
+        self._await_readiness()
         self._write_and_read()
 
     def _write_and_read(self) -> None:
@@ -105,6 +105,15 @@ class Visit:
         # A grace period alone is as long as one wait.
         if all(self.cluster.lasting_failure(old_pod, max_pause_s=1) for _ in range(3)):
             raise RigError(f"The deleted pod {old_pod()} is still there.")
+
+    def _await_readiness(self) -> None:
+        """A healthy broker can take longer than one wait to start, so a container that still runs gets a second."""
+        try:
+            self._require(self._unready_pods, max_pause_s=1)
+        except _BrokenError:
+            if self._restarted or not all("running" in status["state"] for status in self._containers()):
+                raise
+            self._require(self._unready_pods, max_pause_s=1)
 
     def _require(self, attempt: Callable[[], str], max_pause_s: float = 8) -> None:
         def unless_crashing() -> str:
