@@ -274,6 +274,19 @@ def test_one_slow_stop_among_others_is_doubted_on_a_busy_machine(second: str, bu
     assert outcomes(judge_stopping(history, SHOP), "sigterm-ignored") == [(expected, "web")]
 
 
+@pytest.mark.parametrize(("second_busy", "expected"), [(BUSY, "UNKNOWN"), (0, "warning")])
+def test_one_kill_on_a_quiet_machine_is_enough(second_busy: float, expected: str) -> None:
+    first = turn(pod("killed", 20, grace_s=10), pod("stopped", 25, "web-1", grace_s=10), busy=BUSY)
+    second = [replace(line, t_s=line.t_s + 100) for line in turn(pod("killed", 20, grace_s=10), busy=second_busy)]
+    assert outcomes(judge_stopping([*first, *second], SHOP), "sigterm-ignored") == [(expected, "web")]
+
+
+def test_a_kill_that_was_reported_in_time_counts_beside_a_late_one() -> None:
+    late = pod("ending", 5), pod("killed", 28, grace_s=5)
+    history = turn(*late, pod("ending", 20, "web-1"), pod("killed", 26, "web-1", grace_s=5), busy=BUSY)
+    assert outcomes(judge_stopping(history, SHOP), "sigterm-ignored") == [("warning", "web")]
+
+
 @pytest.mark.parametrize(
     ("killed_s", "busy", "expected"), [(28, BUSY, "UNKNOWN"), (12, BUSY, "warning"), (28, 0, "warning")]
 )
@@ -333,6 +346,9 @@ _REFUSED, _EXISTS = "Can't connect to MySQL server on 'store'", "Table 'visits' 
         ("", _REFUSED, "Complete", {}, "warning"),
         (_REFUSED, _REFUSED, "Complete", {"helm_hook": True}, "warning"),
         (_REFUSED, _REFUSED, "Complete", {"in_place": True, "backoff_limit": 4}, "UNKNOWN"),
+        (_REFUSED, _REFUSED, "", {}, "UNKNOWN"),
+        (_REFUSED, _REFUSED, "Complete", {"backoff_limit": 6}, "error"),
+        (_REFUSED, _REFUSED, "Complete", {"in_place": True}, "error"),
     ],
 )
 def test_a_job_gives_up_only_if_the_order_is_why_it_failed(

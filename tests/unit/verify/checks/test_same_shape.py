@@ -10,6 +10,7 @@ from sim.history import Observation
 from sim.result import Result, Step
 from sim.verify.checks.coverage import coverage_of
 from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.survives.durability import WRITES_LOST
 from sim.verify.checks.survives.same_shape import judge_with_same_shapes
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
@@ -47,7 +48,9 @@ def test_a_twin_of_a_healthy_server_passes_and_does_not_count_as_drilled() -> No
 
 
 def test_a_twin_of_a_server_without_evidence_is_unknown() -> None:
-    results = judged([with_ledger(loses=False)[0], stood_for()])
+    history = [with_ledger(loses=False)[0], stood_for()]
+    assert not coverage_of([seen(ops.CLUSTER, "", shared=False, command=""), *history], BOTH).same_servers
+    results = judged(history)
     assert [(each.status, each.subject) for each in results] == [
         ("UNKNOWN", subject(each)) for each in (DATABASE, TWIN)
     ]
@@ -67,6 +70,15 @@ def test_a_drill_that_the_twin_had_itself_is_not_copied() -> None:
     own = [replace(each, target=subject(TWIN)) for each in with_ledger(loses=False)[1:]]
     results = judged([*with_ledger(loses=True), stood_for(DRAINED), *own])
     assert outcomes(results, "writes-lost") == [("critical", "db"), ("PASS", "twin")]
+
+
+@pytest.mark.parametrize("failing", [DATABASE, TWIN])
+def test_a_twin_keeps_the_worse_of_its_own_result_and_the_others(failing) -> None:
+    own = [
+        (WRITES_LOST.failed if body is failing else WRITES_LOST.passed)(subject(body), "") for body in (DATABASE, TWIN)
+    ]
+    results = judge_with_same_shapes(lambda _inventory: own, [stood_for()], BOTH)
+    assert outcomes(results, "writes-lost")[1] == ("critical", "twin")
 
 
 @pytest.mark.parametrize(("unready_s", "downtime_s"), [(47.0, 47.0), (8.0, 10.0)])

@@ -128,6 +128,22 @@ _CASES = {
     "and because of it": ([replace(FAILED, log=CUT_OFF.log), fault(DB)], ""),
     "one that still retries": ([replace(FAILED, is_definite=False)], "warning pod-fails"),
     "a pod whose like completes": ([replace(FAILED, created="Pod shop/mail-*")], "warning pod-fails"),
+    "a created pod that crashes while sim kills its creator": (
+        [replace(CRASH, created="Pod shop/job-*"), fault(WEB)],
+        _CRASHES,
+    ),
+    "one that crashes while its database is down": ([replace(CRASH, created="Pod shop/job-*"), fault(DB)], ""),
+    "an event that comes from the host": (at(replace(EVENT, reason="DNSConfigForming"), 200, 260), ""),
+    "requests after a restart that a fault explains": (
+        [*at(CRASH, 129), *at(NO_ANSWER, 140), fault(DB)],
+        "warning requests-fail",
+    ),
+    "requests during their database's crash": ([replace(CRASH, target=DB), *at(REQUEST, 111)], _CRASHES),
+    "requests during a created pod's crash": (
+        [replace(CRASH, created="Pod shop/job-*"), *at(NO_ANSWER, 111)],
+        f"{_CRASHES}, warning requests-fail",
+    ),
+    "a slow probe beside a crash": ([CRASH, SLOW], f"{_CRASHES}, warning probe-fails"),
     "an event that recurs": (at(EVENT, 200, 260), "warning warning-persists"),
     "one that does not": (at(EVENT, 258, 260), ""),
     "one that has stopped": (at(EVENT, 40, 80), ""),
