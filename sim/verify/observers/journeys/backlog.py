@@ -1,7 +1,13 @@
-"""Gives a journey's workers work before a fault. One that is hit between two jobs has nothing to lose."""
+"""Gives a journey's workers work before a fault, and no more than they finish in seconds.
+
+One that is hit between two jobs has nothing to lose, and each further job is one that the count must wait for.
+"""
 
 from __future__ import annotations
 
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 
 from sim.errors import SimError
@@ -15,6 +21,9 @@ _POLL_S = 0.25
 _SIGNAL_DELAY_S = 2.0
 """From the deletion of several pods until a busy kubelet has sent them SIGTERM."""
 _DEEPENING_ATTEMPTS = 3
+_MAX_BACKLOG_S = 4.0
+"""Of the workers' work. It outlasts a signal's delay."""
+_LIMIT_POLL_S = 0.5
 
 
 @dataclass(slots=True)
@@ -53,6 +62,30 @@ class BacklogBuilder:
             if self._are_on_their_way(latest):
                 return True
         return False
+
+    @contextmanager
+    def limiting(self, pod_count: int) -> Iterator[None]:
+        """Slows the writer down while the backlog is full. A server that hangs keeps only its own thread waiting."""
+        stop = threading.Event()
+        first = len(self.writer.acknowledged)
+
+        def keep_looking() -> None:
+            while not stop.wait(_LIMIT_POLL_S):
+                is_full = self.is_full(pod_count, first)
+                self.writer.has_full_backlog = is_full and not stop.is_set()
+
+        threading.Thread(target=keep_looking, name="backlog", daemon=True).start()
+        try:
+            yield
+        finally:
+            stop.set()
+            self.writer.has_full_backlog = False
+
+    def is_full(self, pod_count: int, first: int = 0) -> bool:
+        """Whether the writes from number ``first`` on fill it. Those that cannot be counted are taken to wait."""
+        limit = max(pod_count + 2, round(self.baseline.jobs_per_s * _MAX_BACKLOG_S))
+        latest = self.writer.acknowledged[first:][-limit:]
+        return len(latest) == limit and (self._are_on_their_way(latest[:1]) or bool(self.count_failure))
 
     def _are_on_their_way(self, ids: list[str]) -> bool:
         try:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field, replace
@@ -16,7 +16,7 @@ from sim.errors import BadInput, SimError
 from sim.history import Outcome
 from sim.support.journeys import Journey
 from sim.support.waiting import poll
-from sim.support.wording import listed
+from sim.support.wording import counted, listed
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
@@ -38,8 +38,8 @@ from sim.verify.observers.journeys.writer import Writer
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
 
 _BASELINE_TIMEOUT_S = 15.0
-_SLOW_DRAIN_S = 15.0
-"""A backlog that took this long to arrive after a drill halves the rate, down to a quarter of the first."""
+_PROMPT_ARRIVAL_S = 1.0
+"""Writes that take longer are jobs, also if sim knows of no worker."""
 _FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE."
 _T = TypeVar("_T")
 _R = TypeVar("_R")
@@ -81,6 +81,7 @@ class Journeys(TurnObserver):
     resources: ExitStack
     consent: Consent | None
     _running: list[_Running] = field(default_factory=list)
+    _on_first_copy: Mapping[str, _Running] = field(default_factory=dict)
     _interrupted: threading.Event = field(default_factory=threading.Event)
 
     @property
@@ -101,6 +102,14 @@ class Journeys(TurnObserver):
         if journeys:
             self.platform.say(f"trying {listed(f'journey {journey.name}' for journey in journeys)}")
         self._running = [running for running in self._in_parallel(partial(self._try, recorder), journeys) if running]
+
+    def try_like(self, first: Journeys, recorder: Recorder) -> list[str]:
+        """Tries the journeys that work on the first copy. Returns the names of those that do not work here."""
+        self._on_first_copy = {running.path.journey.name: running for running in first._running}
+        self.try_all([path.journey for path in first.paths], recorder)
+        for running in self._running:
+            running.settler.in_vain = self._on_first_copy[running.path.journey.name].settler.in_vain
+        return sorted(self._on_first_copy.keys() - {path.journey.name for path in self.paths})
 
     def _try(self, recorder: Recorder, journey: Journey) -> _Running | None:
         platform = self.platform
@@ -149,6 +158,8 @@ class Journeys(TurnObserver):
         """Tries the journey as it is written, and then under the public host. Raises SimError."""
         path = diagnosis.site.path
         attempt = partial(try_journey, writer, recorder, has_workers=bool(path.workers), caches=_caches(self.platform))
+        if first := self._on_first_copy.get(path.journey.name):
+            attempt = partial(attempt, expected=first.settler.baseline)
         try:
             return attempt()
         except NotAcknowledgedError as error:
@@ -184,6 +195,10 @@ class Journeys(TurnObserver):
             for running in self._reached_by(turn):
                 running.acknowledged_before = len(running.writer.acknowledged)
                 stack.enter_context(running.writer.writing(turn.recorder))
+                workers = (workload for workload in self.platform.workloads if workload.id in running.path.workers)
+                pod_count = sum(worker.replicas for worker in workers)
+                if pod_count or running.settler.baseline.latency_s > _PROMPT_ARRIVAL_S:
+                    stack.enter_context(BacklogBuilder(running.writer, running.settler.baseline).limiting(pod_count))
             yield
 
     def before_fault(self, turn: Disturbance) -> None:
@@ -230,7 +245,7 @@ class Journeys(TurnObserver):
                 counter.follow_migration(running.settler.arrived)
 
     def _count(self, turn: Disturbance, down: Collection[ObjectId], running: _Running) -> None:
-        settler, baseline = running.settler, running.settler.baseline
+        settler = running.settler
         hit = sorted(str(workload.id) for workload in turn.targets)
         target = journey_target(running.path.journey.name)
         count = JourneyCounted(target=target, outcome=Outcome.INDETERMINATE, hit=tuple(hit), when=turn.facts.when)
@@ -241,7 +256,7 @@ class Journeys(TurnObserver):
             return
         try:
             count = replace(count, refusal=running.resumption.why_refused(turn))
-            settled = settler.count(turn.recorder)
+            settled = settler.count(turn.recorder, partial(self._say_remaining, turn, running))
         except SimError as error:
             self.platform.cluster.raise_if_stopped()
             settler.forget()
@@ -260,8 +275,10 @@ class Journeys(TurnObserver):
                 message=running.backlog_count_failure,
             )
         )
-        if settled.waited_s > baseline.latency_s + _SLOW_DRAIN_S and not settler.given_up:
-            running.writer.rate_per_s = max(running.writer.rate_per_s / 2, baseline.rate_per_s / 4)
+
+    def _say_remaining(self, turn: Disturbance, running: _Running, remaining: int) -> None:
+        writes = counted(remaining, "write")
+        self.platform.say(f"{turn.recorder.part}: waiting for {writes} of journey {running.path.journey.name}")
 
     def _in_parallel(self, work: Callable[[_T], _R], items: Sequence[_T]) -> list[_R]:
         with ThreadPoolExecutor(max(1, len(items)), thread_name_prefix="journey") as pool:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+import math
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from sim.errors import RigError, SimError
@@ -16,6 +17,7 @@ from sim.verify.observers.journeys.writer import Writer
 
 _POLL_S = 0.3
 _QUEUE_POLL_S = 2.0
+_PROGRESS_INTERVAL_S = 3.0
 _UNREADABLE_TIMEOUT_S = 30.0
 _QUIET_S = 3.0
 """Without progress for this long, sim sends further writes to see whether any get through."""
@@ -67,11 +69,11 @@ class Settler:
         self._take_new_ids()
         self.arrived, self.given_up = [], []
 
-    def count(self, recorder: Recorder) -> Settled:
-        """Raises SimError if the writes cannot be counted."""
+    def count(self, recorder: Recorder, on_wait: Callable[[int], None] = lambda _remaining: None) -> Settled:
+        """Raises SimError if the writes cannot be counted. ``on_wait`` is told now and then how many are missing."""
         clock = recorder.clock
         began_s = clock.now_s()
-        count = _Count(self.writer, self.baseline, self.limited)
+        count = _Count(self.writer, self.baseline, self.limited, on_wait)
         new_ids = self._take_new_ids()
         count.read([*new_ids, *self._at_most(_SAMPLED_READS, self.arrived)])
         if count.is_unusual(self.arrived):
@@ -144,6 +146,8 @@ class _Count:
     writer: Writer
     baseline: Baseline
     limited: Collection[Source]
+    on_wait: Callable[[int], None]
+    _told_s: float = -math.inf
     _found: dict[Source, dict[str, int]] = field(default_factory=dict)
 
     @property
@@ -198,6 +202,9 @@ class _Count:
             if clock.now_s() - moved_s > quiet_s * self._site.pause(_POLL_S):
                 return
             missing = self.missing()
+            if clock.now_s() - self._told_s > _PROGRESS_INTERVAL_S:
+                self._told_s = clock.now_s()
+                self.on_wait(len(missing))
             self.read(_from_both_ends(missing, _POLLED_READS) if self.baseline.counter.reads_one_by_one else missing)
             if self.missing() != missing:
                 moved_s = clock.now_s()

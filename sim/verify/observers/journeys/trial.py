@@ -60,9 +60,19 @@ class Baseline:
     latency_s: float
     rate_per_s: float
 
+    @property
+    def jobs_per_s(self) -> float:
+        """What the workers get done at least."""
+        return _FIRST_WRITES / max(self.latency_s, _POLL_S)
 
-def try_journey(writer: Writer, recorder: Recorder, *, has_workers: bool, caches: Collection[str]) -> Baseline:
-    """Raises SimError, which says what keeps sim from counting. ``caches``: the servers that keep nothing on disk."""
+
+def try_journey(
+    writer: Writer, recorder: Recorder, *, has_workers: bool, caches: Collection[str], expected: Baseline | None = None
+) -> Baseline:
+    """Raises SimError, which says what keeps sim from counting. ``caches``: the servers that keep nothing on disk.
+
+    ``expected``: that of another copy. Once the writes are where they came to rest there, nothing more is awaited.
+    """
     session = writer.session
     site, journey = session.browser.site, session.browser.journey
     setup_failures = session.set_up()
@@ -73,7 +83,7 @@ def try_journey(writer: Writer, recorder: Recorder, *, has_workers: bool, caches
     arrivals = _Arrivals(site, writer.prefix, tuple(writer.acknowledged), reader)
     if reader:
         _require_absence(reader, writer)
-    arrivals.wait(_QUIET_WITH_WORKERS_S if has_workers else _QUIET_S)
+    arrivals.wait(_QUIET_WITH_WORKERS_S if has_workers else _QUIET_S, expected)
     stores = _without_caches(arrivals.resting_places(), caches)
     sources: Sequence[Source] = [None] if reader else stores
     if not arrivals.have_arrived():
@@ -87,10 +97,12 @@ def try_journey(writer: Writer, recorder: Recorder, *, has_workers: bool, caches
         counter=reader or StoreCounter(site, writer.prefix, stores),
         usual={source: arrivals.usual(source) for source in sources},
         stores=stores,
-        queues=sorted([*arrivals.queues(pushed_to), *arrivals.queues_of_brokers(backlogs_before)]),
+        queues=expected.queues
+        if expected
+        else sorted([*arrivals.queues(pushed_to), *arrivals.queues_of_brokers(backlogs_before)]),
         idle={key: backlog for key, backlog in arrivals.backlogs.items() if backlog.consumers or not backlog.waiting},
         latency_s=max(arrivals.changed_s.values()) - arrivals.began_s,
-        rate_per_s=arrivals.rate_per_s(),
+        rate_per_s=expected.rate_per_s if expected else arrivals.rate_per_s(),
     )
 
 
@@ -157,13 +169,15 @@ class _Arrivals:
     _read_error: str = ""
     _reads_missed: int = 0
 
-    def wait(self, quiet_s: float) -> None:
+    def wait(self, quiet_s: float, expected: Baseline | None) -> None:
         """Returns once the writes are at rest, or nothing has moved for too long."""
         clock = self.site.clock
         self.began_s = moved_s = clock.now_s()
         while clock.now_s() - self.began_s < _MAX_WAIT_S:
             before = self.counts, self._work_in_brokers()
             self._look()
+            if expected and self._are_as_in(expected):
+                return
             if self._reads_missed >= _MAX_MISSED_READS and not self.have_arrived():
                 return
             if (self.counts, self._work_in_brokers()) != before:
@@ -174,6 +188,10 @@ class _Arrivals:
                 allowed_s = _ARRIVAL_TIMEOUT_S
             if clock.now_s() - moved_s > allowed_s * self.site.pause(_POLL_S):
                 return
+
+    def _are_as_in(self, baseline: Baseline) -> bool:
+        is_whole = all(self.usual(source) == times for source, times in baseline.usual.items())
+        return is_whole and all(map(self.usual, baseline.stores)) and not self._is_busy()
 
     def _look(self) -> None:
         found: dict[Source, Mapping[str, int]] = {}

@@ -43,6 +43,8 @@ class Writer:
     prefix: str = field(default_factory=new_prefix)
     rate_per_s: float = MAX_RATE_PER_S
     acknowledged: list[str] = field(default_factory=list)
+    has_full_backlog: bool = False
+    """The workers have enough to do, so it sends only a few."""
     _sent: int = 0
     _last_unpaced: int = 0
     _surge_ends_s: float = 0.0
@@ -120,6 +122,8 @@ class Writer:
                 self.write(recorder)
 
     def _current_rate_per_s(self, now_s: float) -> float:
+        if self.has_full_backlog:
+            return self.rate_per_s * _LATE_FACTOR
         if now_s < self._surge_ends_s:
             return self.rate_per_s * _SURGE_FACTOR
         if now_s > self._full_rate_ends_s:

@@ -109,6 +109,8 @@ def test_a_worker_passes_only_the_drills_in_which_it_was_busy(idleness):
     (unknown,) = (result for result in drilled.results() if result.subject == WORKER)
     assert (unknown.status, unknown.beyond_fidelity) == ("UNKNOWN", True)
     assert unknown.message == "The journey order does not show that worker held a job (pod killed)."
+    may_have_one_alone = idleness in {Idleness.NO_BACKLOG, Idleness.BACKLOG_NOT_COUNTED}
+    assert bool(unknown.facts.drills) is may_have_one_alone
 
     drilled.drill("pod deleted", [WORKER, STORE])
     passed = {(result.subject, result.facts.drills) for result in drilled.results() if result.status == "PASS"}
@@ -120,3 +122,27 @@ def test_a_loss_counts_without_a_backlog():
     drilled = Drilled(Shop())
     drilled.drill("pod killed", [WORKER], lambda shop: shop.jobs.pop(0), Idleness.NO_BACKLOG)
     assert drilled.not_passed() == [("journey-loses-writes", "worker", "critical")]
+
+
+@pytest.mark.parametrize(("job_s", "most_jobs"), [(3.0, 3), (0.5, 8), (0.2, 20)])
+def test_a_backlog_is_full_at_a_few_seconds_of_work_and_keeps_every_pod_busy(job_s, most_jobs):
+    drilled = Drilled(Shop(job_s=job_s))
+    drilled.shop.has_worker = False
+    while not _builder(drilled).is_full(1) and len(drilled.shop.jobs) < 100:
+        drilled.writer.write(drilled.recorder)
+    assert max(2, 2.5 / job_s) <= len(drilled.shop.jobs) <= most_jobs
+
+    drilled.shop.has_worker = True
+    drilled.shop.sleep_s(2 * job_s)
+    assert not _builder(drilled).is_full(1)
+
+
+def test_a_wait_says_how_many_writes_remain():
+    drilled = Drilled(Shop(job_s=4.0))
+    for _ in range(3):
+        drilled.writer.write(drilled.recorder)
+    remaining = []
+
+    drilled.settler.count(drilled.recorder, remaining.append)
+
+    assert list(dict.fromkeys(remaining)) == [3, 2, 1]

@@ -28,6 +28,7 @@ _REDELIVER_SOONER = (
     "Shorten the time after which the broker redelivers a job, such as Celery's visibility_timeout, or have a worker"
     " take back the abandoned jobs when it starts."
 )
+_WITHOUT_BACKLOG = frozenset({Idleness.NO_BACKLOG, Idleness.BACKLOG_NOT_COUNTED})
 _WHY_IDLE = {
     Idleness.NO_BACKLOG: "sim saw too few writes waiting for it when the fault began",
     Idleness.BACKLOG_NOT_COUNTED: "sim could not count the waiting writes when the fault began",
@@ -182,6 +183,9 @@ class _Judge:
                 what = f"does not show that {self.subjects.name(worker)} held a job ({', '.join(by_drill)})."
                 reasons = sorted(set(by_drill.values()))
                 details = NOT_CHECKED | {"mend": " ".join(_KEEP_BUSY[reason] for reason in reasons)}
+                details["facts"] = Facts(
+                    drills=tuple(drill for drill in by_drill if by_drill[drill] in _WITHOUT_BACKLOG)
+                )
                 count_failures = {turn.balance.count.message for turn in turns if turn.idleness_of(worker)} - {""}
                 evidence = [*(_WHY_IDLE[reason] for reason in reasons), *sorted(count_failures)]
                 yield self._unknown(what, details, *evidence, subject=worker)
