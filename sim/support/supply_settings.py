@@ -13,6 +13,7 @@ from sim.support.keys import TEXT, Key, Schema, table_of
 from sim.support.toml_lines import KeyPath
 
 SERVER_KINDS = ("postgresql", "mysql", "mariadb", "redis", "rabbitmq")
+OPTIONAL_OPERATORS = ("cert-manager", "prometheus-operator")
 _MAX_PORT = 65535
 _VERSION = r"^[0-9]{1,3}(\.[0-9]{1,3}){0,2}$"
 _OBJECT_KEY = r"^[-._a-zA-Z0-9]{1,253}$"
@@ -57,6 +58,11 @@ SUPPLY_KEYS: Mapping[str, Key] = {
         '{DB_HOST = {kind = "mariadb"}}',
         "The servers outside the cluster, each by its host name or by a variable that has its address.",
     ),
+    "operators": Key(
+        {"type": "array", "items": {"enum": list(OPTIONAL_OPERATORS)}},
+        '["cert-manager"]',
+        f"Operators to compile although no workload needs them: {', '.join(OPTIONAL_OPERATORS)}.",
+    ),
 }
 SUPPLY_SCHEMA: Schema = table_of(SUPPLY_KEYS)
 
@@ -82,6 +88,7 @@ class SupplySettings:
     values: Mapping[str, Mapping[str, str]] = field(default_factory=dict, repr=False)
     env_file: Path | None = None
     servers: Mapping[str, ServerSettings] = field(default_factory=dict)
+    operators: tuple[str, ...] = ()
 
 
 def parse_supply(given: object, where: KeyPath) -> SupplySettings:
@@ -93,7 +100,14 @@ def parse_supply(given: object, where: KeyPath) -> SupplySettings:
         values={name: _values(entry, where.at("values").at(name)) for name, entry in values.items()},
         env_file=_path(table["env_file"], where.at("env_file")) if "env_file" in table else None,
         servers={name: _server(entry, where.at("servers").at(name)) for name, entry in servers.items()},
+        operators=_operators(table.get("operators", []), where.at("operators")),
     )
+
+
+def _operators(given: object, where: KeyPath) -> tuple[str, ...]:
+    if not isinstance(given, list) or any(name not in OPTIONAL_OPERATORS for name in given):
+        raise where.error(f"cannot be {given!r}", f"a list with {' or '.join(OPTIONAL_OPERATORS)}")
+    return tuple(given)
 
 
 def _table(given: object, where: KeyPath, keys: Collection[str] = ()) -> dict[str, Any]:

@@ -54,6 +54,7 @@ def ensure_images(
     named: Mapping[str, str] | None = None,
     versions: ServerVersions | None = None,
     ask_again: bool = False,
+    may_build: bool = True,
 ) -> Mapping[str, ResolvedImage]:
     """Every requested component's image, pulled or built when it is missing.
 
@@ -70,6 +71,8 @@ def ensure_images(
         name: eligible_candidates(candidates(lock, name, given.get(name, ""), versions), from_source)
         for name in dict.fromkeys(components)
     }
+    if not may_build:
+        wanted = {name: tuple(way for way in ways if way.pull) for name, ways in wanted.items()}
     _check_requests(lock, from_source)
     client = client or connect()
     offline = offline or is_offline()

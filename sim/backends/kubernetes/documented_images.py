@@ -43,6 +43,7 @@ def resolve_documented(
     cluster: Cluster | None = None,
     *,
     is_trusted: bool = False,
+    may_build: bool = True,
 ) -> ResolvedImage | None:
     """The image to run, pulled or built if it is missing; None for a reference that sim does not know.
 
@@ -64,7 +65,14 @@ def resolve_documented(
     offline = lock.components[component].is_repository_of(reference) and not is_trusted
     with _BUSY[component]:
         found = ensure_images(
-            [component], say=say, client=client, lock=lock, named=named, versions=versions, offline=offline
+            [component],
+            say=say,
+            client=client,
+            lock=lock,
+            named=named,
+            versions=versions,
+            offline=offline,
+            may_build=may_build,
         )
         return like_official(client, found[component], reference, say)
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from itertools import product
 
+from sim.backends.kubernetes.operators.real import cert_manager, prometheus_operator
 from sim.backends.kubernetes.operators.real.operator import RealOperator
 from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.manifests.discover.containers import at
@@ -46,6 +47,43 @@ def operators_to_install(inventory: Inventory) -> list[RealOperator]:
         and used.intersection(operator.groups)
         and own.isdisjoint(operator.groups)
     ]
+
+
+def side_operators(inventory: Inventory, asked_for: Collection[str]) -> set[str]:
+    """Returns the names of those to install that no workload needs, and that are therefore not worth a compilation."""
+    names = {operator.name for operator in operators_to_install(inventory)}
+    return {name for name in names & _IS_NEEDED.keys() if name not in asked_for and not _IS_NEEDED[name](inventory)}
+
+
+def _uses_a_certificate(inventory: Inventory) -> bool:
+    """Whether a pod, or a resource that leads to pods, names a Certificate's Secret. An Ingress does not count."""
+    secrets = {str(at(body, "spec", "secretName")) for _, body in inventory.of("Certificate")}
+    specs: list[Plain] = [dict(workload.spec) for workload in inventory.workloads]
+    specs += (body.get("spec") for resource, body in inventory.objects.items() if may_lead_to_pods(resource))
+    return any(name in secrets for name in _names_in(specs))
+
+
+def _names_in(value: Plain) -> Iterator[str]:
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _names_in(item)
+
+
+def _calls_a_monitoring_server(inventory: Inventory) -> bool:
+    """Whether a workload has a host for which only the operator would create a Service or pods."""
+    if not any(inventory.of("Prometheus", "Alertmanager")):
+        return False
+    unserved = (host.host for host in inventory.hosts if host.in_cluster and not host.targets)
+    return any("prometheus" in host or "alertmanager" in host for host in unserved)
+
+
+_IS_NEEDED = {
+    cert_manager.OPERATOR.name: _uses_a_certificate,
+    prometheus_operator.OPERATOR.name: _calls_a_monitoring_server,
+}
+"""Any other operator runs a server that is drilled, or needs no compiler."""
 
 
 def may_create_workloads(inventory: Inventory) -> bool:

@@ -13,7 +13,7 @@ from sim.backends.kubernetes.operators.real.preparing import Prepared, preparing
 from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.errors import SimError
 from sim.verify.context import Verification
-from sim.verify.deployment.operators.choice import operators_to_install
+from sim.verify.deployment.operators.choice import operators_to_install, side_operators
 
 
 @dataclass(slots=True)
@@ -26,7 +26,11 @@ class Installed:
 
 def operators_under_way(context: Verification) -> AbstractContextManager[Mapping[str, Future[Prepared]]]:
     """For ``context.once``."""
-    return preparing(operators_to_install(context.inventory), context.say)
+    return preparing(operators_to_install(context.inventory), context.say, not_compiled=_side_operators(context))
+
+
+def _side_operators(context: Verification) -> set[str]:
+    return side_operators(context.inventory, context.options.supply.operators)
 
 
 def install_operators(context: Verification, api: KubernetesApi) -> Installed:
@@ -40,6 +44,12 @@ def install_operators(context: Verification, api: KubernetesApi) -> Installed:
             context.say(f"installing {operator.product} {prepared.image.version}")
             install(api, prepared)
         except SimError as error:
+            if under_way.exception() and name in _side_operators(context):
+                context.note(
+                    f"a stand-in runs for {operator.product}, which could not be pulled, and which no workload needs;"
+                    f' to compile it, set operators = ["{name}"] under [supply] in sim.toml'
+                )
+                continue
             why = f"{operator.product} was not installed: {error.what} {error.evidence}".strip()
             installed.why_not |= dict.fromkeys(operator.groups, why)
         else:

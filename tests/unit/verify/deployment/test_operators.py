@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from concurrent.futures import Future
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -21,10 +22,16 @@ from sim.verify.checks.survives.failover import judge_failover
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.operators.adapting import adapt_to_operators
-from sim.verify.deployment.operators.choice import may_create_workloads, operators_to_install, own_operators
+from sim.verify.deployment.operators.choice import (
+    may_create_workloads,
+    operators_to_install,
+    own_operators,
+    side_operators,
+)
 from sim.verify.deployment.operators.preparation import install_operators
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_names import DRAINED
+from sim.verify.options import LiveOptions
 from sim.verify.saved.inventory import Places, reduced
 from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, known, made, outcomes, seen, service
 from tests.unit.verify.checks.test_survives import drill
@@ -101,12 +108,27 @@ def test_the_build_of_an_operator_stands_only_for_its_own_version(tag, fits):
     assert entry.is_repository_of(f"mirror.example/cloudnative-pg/cloudnative-pg:{tag}") is fits
 
 
-def test_an_operator_that_cannot_be_built_gives_its_reason():
-    def refuse():
-        raise RigError("No image.", evidence="403 Forbidden")
+def _without_an_image(name, resource, notes):
+    under_way = Future()
+    under_way.set_exception(RigError("No image.", evidence="403 Forbidden"))
+    context = SimpleNamespace(
+        once=lambda _: {name: under_way},
+        say=print,
+        note=notes.append,
+        inventory=inventory_of(resource),
+        options=LiveOptions(),
+    )
+    return install_operators(context, None)
 
-    context = SimpleNamespace(once=lambda _: {"cloudnative-pg": SimpleNamespace(result=refuse)}, say=print)
-    installed = install_operators(context, None)
+
+def test_an_operator_that_was_not_compiled_has_its_stand_in_and_a_note():
+    notes = []
+    assert not _without_an_image("cert-manager", _CERTIFICATE, notes).why_not
+    assert 'operators = ["cert-manager"]' in notes[0]
+
+
+def test_an_operator_that_cannot_be_built_gives_its_reason():
+    installed = _without_an_image("cloudnative-pg", cluster(), [])
     assert not installed.running
     assert installed.why_not == {GROUP: "CloudNativePG was not installed: No image. 403 Forbidden"}
 
@@ -224,3 +246,21 @@ def test_advice_is_about_the_custom_resource():
     *_, single = with_operators_advice(judge_survives(drill(cluster(replicas=1), gap_s=10), inventory), inventory)
     assert (single.rule.name, single.place.file) == ("single-point-of-failure", "pg/spec/instances")
     assert single.mend.startswith("Set spec.instances to 3")
+
+
+_CERTIFICATE = made("Certificate", "site", "cert-manager.io/v1", spec={"secretName": "site-tls"})
+_PROMETHEUS = made("Prometheus", "main", "monitoring.coreos.com/v1", spec={})
+_WITH_TLS = deployment("api", pod={"volumes": [{"name": "tls", "secret": {"secretName": "site-tls"}}]})
+
+
+@pytest.mark.parametrize(
+    ("objects", "asked_for", "not_compiled"),
+    [
+        ([_CERTIFICATE, _PROMETHEUS, deployment("api"), cluster()], (), {"cert-manager", "prometheus-operator"}),
+        ([_CERTIFICATE, _PROMETHEUS], ("cert-manager",), {"prometheus-operator"}),
+        ([_CERTIFICATE, _WITH_TLS], (), set()),
+        ([_PROMETHEUS, deployment("api", env=env(METRICS_URL="http://prometheus-operated:9090"))], (), set()),
+    ],
+)
+def test_an_operator_is_compiled_only_for_a_workload_or_on_request(objects, asked_for, not_compiled):
+    assert side_operators(inventory_of(*objects), asked_for) == not_compiled

@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import tarfile
 import tempfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -21,7 +21,7 @@ from sim.backends.images.layers import exported
 from sim.backends.images.leftovers import task_labels
 from sim.backends.images.lock import Lock, load_lock
 from sim.backends.images.resolution import ImageUnavailableError, find_present
-from sim.backends.images.store import LocalImages
+from sim.backends.images.store import LocalImages, local_images
 from sim.backends.kubernetes.applying import in_order
 from sim.backends.kubernetes.cluster import MACHINE_HOST, Cluster
 from sim.backends.kubernetes.documented_images import component_of, resolve_documented
@@ -44,20 +44,28 @@ class Prepared:
     image: ResolvedImage
 
 
-def prepare(client: docker.DockerClient, operator: RealOperator, say: Say) -> Prepared:
+def prepare(client: docker.DockerClient, operator: RealOperator, say: Say, *, may_compile: bool = True) -> Prepared:
     """Pulls the images that its makers' manifests name, or builds them. Raises RigError."""
     try:
-        return _prepared(client, operator, say)
+        return _prepared(client, operator, say, may_compile=may_compile)
     except OSError as error:  # the engine's API errors are OSErrors, too
         what = f"The manifests or images of {operator.product} could not be read."
         raise RigError(what, evidence=str(error), next_step="sim doctor") from error
 
 
 @contextmanager
-def preparing(operators: Sequence[RealOperator], say: Say) -> Iterator[Mapping[str, Future[Prepared]]]:
-    """In the background, one after the other, because a Go build takes all cores."""
+def preparing(
+    operators: Sequence[RealOperator], say: Say, *, not_compiled: Collection[str] = ()
+) -> Iterator[Mapping[str, Future[Prepared]]]:
+    """In the background, one after the other, because a Go build takes all cores.
+
+    The operators with a name in ``not_compiled`` fail unless their images are present or can be pulled.
+    """
     pool = ThreadPoolExecutor(1, thread_name_prefix="operators")
-    under_way = {operator.name: pool.submit(prepare, connect(), operator, say) for operator in operators}
+    under_way = {
+        operator.name: pool.submit(prepare, connect(), operator, say, may_compile=operator.name not in not_compiled)
+        for operator in operators
+    }
     try:
         yield under_way
     finally:
@@ -66,8 +74,10 @@ def preparing(operators: Sequence[RealOperator], say: Say) -> Iterator[Mapping[s
             stop_builds()
 
 
-def _prepared(client: docker.DockerClient, operator: RealOperator, say: Say) -> Prepared:
+def _prepared(client: docker.DockerClient, operator: RealOperator, say: Say, *, may_compile: bool) -> Prepared:
     lock, topology = load_lock(), load_topology()
+    is_from_source = bool(lock.component(operator.components[0]).build[0].go_files)
+    may_build = may_compile or not is_from_source or present_image(operator, lock, local_images(client)) is not None
     with tempfile.TemporaryDirectory(prefix="sim-operator-") as folder:
         _copy_manifests(client, lock, operator, Path(folder))
         objects = in_order(operator.objects(Path(folder)))
@@ -75,7 +85,7 @@ def _prepared(client: docker.DockerClient, operator: RealOperator, say: Say) -> 
     images = []
     for component in operator.components:
         reference = references.get(component, f"sim/{component}")
-        if image := resolve_documented(client, topology, reference, say, is_trusted=True):
+        if image := resolve_documented(client, topology, reference, say, is_trusted=True, may_build=may_build):
             exported(client, image.digest)
             images.append(image)
     return Prepared(operator, objects, images[0])
