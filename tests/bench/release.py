@@ -3,20 +3,39 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Collection, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import asdict, dataclass, replace
+from itertools import takewhile
 from pathlib import Path
 
 from tests.bench.measuring import Figure, keep
 
-RELEASED = "e76f9a7a"
-TARGETS = {"main-job": 0.75, "full": 1.0, "shop": 0.5, "applications": 0.4, "verify": 1.0}
+RELEASED = "f96bcfd5"
+TARGETS = {
+    "main-job": 1.15,
+    "full": 1.0,
+    "shop": 0.5,
+    "faulty-shop": 0.5,
+    "tutorial": 0.6,
+    "slow-worker": 0.4,
+    "applications": 1.0,
+    "verify": 1.0,
+}
 """``applications`` is ``verify`` on several unrelated ones."""
+_ON_THE_SHOP = {
+    "shop": ("overlays/corrected",),
+    "faulty-shop": ("overlays/faulty",),
+    "tutorial": ("overlays/faulty", "--drills", "kill,drain,outage,memory", "--fix"),
+    "slow-worker": ("overlays/corrected",),
+}
+_SLOW_JOB_S = 3
 _SINCE, _SINCE_TARGET = "verify --since", 0.2
 _REPOSITORY = Path(__file__).parents[2]
 _PASSED, _JUDGED = (0,), (0, 1)
@@ -37,6 +56,10 @@ class Tree:
 class _Cost:
     wall_s: float
     peak_bytes: int
+    """Of sim's own process."""
+    taken_bytes: int
+    """The most that the whole run has taken of the machine's ``free_bytes``."""
+    free_bytes: int
 
 
 _Costs = Mapping[str, _Cost]
@@ -53,8 +76,10 @@ def measure(commit: str, work: str, tree: Tree | None, pairs: int, reports: Path
         sides = {"now": Path(sys.executable), commit: install(commit, folder)}
         for python in sides.values():
             _sim(python, folder, ("images", "ensure"), _PASSED)
-        if work == "shop":  # as it was at that commit
-            tree = Tree(folder / "source/docs/examples/shop", ("overlays/corrected", "--build"))
+        if work in _ON_THE_SHOP:  # as it was at that commit
+            tree = Tree(folder / "source/docs/examples/shop", ("--build", *_ON_THE_SHOP[work]))
+        if work == "slow-worker":
+            _slow_down_worker(tree.folder / "app/shipping.py")
         if tree:
             for side, python in sides.items():
                 _get_images(python, folder / f"{side}-images", tree)
@@ -74,6 +99,12 @@ def measure(commit: str, work: str, tree: Tree | None, pairs: int, reports: Path
     keep(f"Release {work}", _figures(commit, work, measured["now"], measured[commit]), raw, reports)
 
 
+def _slow_down_worker(program: Path) -> None:
+    text, count = re.subn(r"(?m)^BOOKING_S = .*", f"BOOKING_S = {_SLOW_JOB_S}", program.read_text())
+    assert count == 1, f"{program} does not say how long a job takes"
+    program.write_text(text)
+
+
 def _figures(commit: str, work: str, now: Sequence[_Costs], then: Sequence[_Costs]) -> list[Figure]:
     targets = TARGETS | {_SINCE: _SINCE_TARGET}
     both = [(ours, theirs[work]) for ours, theirs in zip(now, then, strict=True)]
@@ -82,7 +113,12 @@ def _figures(commit: str, work: str, now: Sequence[_Costs], then: Sequence[_Cost
         for key in now[0]
     ]
     peaks = [ours[work].peak_bytes / old.peak_bytes for ours, old in both]
-    return [*times, Figure(f"peak memory of {work} ÷ that of {commit}", "≤", 1.0, peaks)]
+    shares = [ours[work].taken_bytes / ours[work].free_bytes for ours in now]
+    return [
+        *times,
+        Figure(f"peak memory of {work} ÷ that of {commit}", "≤", 1.0, peaks),
+        Figure(f"peak memory of {work} with its containers ÷ what was free", "≤", 0.5, shares),
+    ]
 
 
 def install(commit: str, folder: Path) -> Path:
@@ -98,7 +134,8 @@ def install(commit: str, folder: Path) -> Path:
 def _get_images(python: Path, copy: Path, tree: Tree) -> None:
     """Starts the workloads once, so that no timed run builds an image of theirs or of the cluster."""
     shutil.copytree(tree.folder, copy, symlinks=True)
-    _sim(python, copy, ("verify", *tree.arguments, "--drills", "kill"), _JUDGED)
+    arguments = takewhile(lambda argument: argument != "--drills", tree.arguments)
+    _sim(python, copy, ("verify", *arguments, "--drills", "kill"), _JUDGED)
 
 
 def _verify(python: Path, copy: Path, tree: Tree, reports: Path, work: str) -> _Costs:
@@ -126,12 +163,24 @@ def _sim(python: Path, folder: Path, words: Sequence[str], good: Collection[int]
 def _cost_of(command: Sequence[str], folder: Path, good: Collection[int]) -> _Cost | None:
     """None if its exit code is not a ``good`` one."""
     began_s = time.monotonic()
-    with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, text=True) as process:
-        assert process.stdout
-        said = process.stdout.read()
+    free_bytes = [_free_bytes()]
+    with (
+        ThreadPoolExecutor(1) as pool,
+        subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, text=True) as process,
+    ):
+        reading = pool.submit(process.stdout.read)
+        while wait([reading], timeout=1).not_done:
+            free_bytes.append(_free_bytes())
+        said = reading.result()
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)
     if process.returncode not in good:
         print(f"{said}\n{' '.join(command)} exited with {process.returncode}; its time is void.", file=sys.stderr)
         return None
-    return _Cost(round(time.monotonic() - began_s, 1), usage.ru_maxrss * 1024)
+    return _Cost(
+        round(time.monotonic() - began_s, 1), usage.ru_maxrss * 1024, free_bytes[0] - min(free_bytes), free_bytes[0]
+    )
+
+
+def _free_bytes() -> int:
+    return int(re.search(r"MemAvailable: *(\d+)", Path("/proc/meminfo").read_text())[1]) * 1024
