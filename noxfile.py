@@ -225,8 +225,9 @@ def _selection(session: nox.Session, arguments: Sequence[str]) -> list[str]:
 
 
 def _run_gate(session: nox.Session, selection: Sequence[str]) -> None:
-    """One test at a time, because its drills measure times. A skipped test fails it: its capability went untested."""
-    if skipped := _run_long_tests(session, selection, {_GATE: ()}):
+    """A skipped test fails it: its capability went untested."""
+    passes = {_GATE: (*_SIDE_BY_SIDE, "-m", f"{_GATE} and not alone"), f"{_GATE}-alone": ("-m", f"{_GATE} and alone")}
+    if skipped := _run_long_tests(session, selection, passes):
         session.error(f"The gate has not passed: {skipped} of its tests were skipped. The reasons are above.")
 
 
