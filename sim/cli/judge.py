@@ -14,7 +14,6 @@ from rich.console import Console
 from sim.checks.judging import exit_code, judge_run, same_result
 from sim.checks.merging import ShardFolder, check_mergeable, merge
 from sim.cli.known_scenarios import known_scenarios, scenarios_option
-from sim.errors import BadInput
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, ScenarioResult, plain, read_record, read_text
 from sim.report.merged import write_merged
 from sim.report.terminal import print_record
@@ -40,7 +39,7 @@ _OF_A_VERIFICATION = "verify.json"
     "reports",
     type=click.Path(path_type=Path, file_okay=False),
     metavar="DIR",
-    help="Where the merged report of shards goes.  [default: reports, if there are several]",
+    help="Where the merged report of shards goes.  [default: reports or reports/verify, if there are several]",
 )
 @click.pass_context
 def judge(
@@ -54,18 +53,20 @@ def judge(
 ) -> None:
     """Re-evaluate the run or verification in DIR from its files. It needs no container engine and changes no file.
 
-    The folders of sim run --shard are merged into one report, in which a missing shard is UNKNOWN.
+    The folders of --shard are merged into one report, in which a missing shard is UNKNOWN.
     """
     runs = [find_run(directory) for directory in directories]
     if len(runs) > 1:
-        runs, reports = _without_unfinished(runs), reports or Path("reports")
-    for run in runs:
-        if (run / _OF_A_VERIFICATION).is_file():
-            if reports is not None:
-                raise BadInput(f"{run} is a verification, so it cannot be merged.", next_step=f"sim judge {run}")
-            from sim.cli.judge_verification import judge_verification  # noqa: PLC0415 - slow to load
+        runs = _without_unfinished(runs)
+    if any((run / _OF_A_VERIFICATION).is_file() for run in runs):
+        from sim.cli.judge_verification import judge_verification, merge_verifications  # noqa: PLC0415 - slow to load
 
-            context.exit(judge_verification(run, strict=strict, as_json=as_json, everything=everything))
+        if len(directories) == 1 and reports is None:
+            context.exit(judge_verification(runs[0], strict=strict, as_json=as_json, everything=everything))
+        reports = reports or Path("reports/verify")
+        context.exit(merge_verifications(runs, reports, strict=strict, as_json=as_json, everything=everything))
+    if len(directories) > 1:
+        reports = reports or Path("reports")
     recorded = [read_record(run / RECORD_FILE) for run in runs]
     shards = []
     if reports is not None or recorded[0].shard:
@@ -110,7 +111,7 @@ def _without_unfinished(runs: Sequence[Path]) -> list[Path]:
     if len(unfinished) == len(runs):
         return list(runs)
     for run in unfinished:
-        click.echo(f"{run} is skipped: its run ended before it wrote {RECORD_FILE}.", err=True)
+        click.echo(f"{run} is skipped: its run ended before it wrote its results.", err=True)
     return [run for run in runs if run not in unfinished]
 
 

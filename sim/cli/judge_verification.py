@@ -1,23 +1,26 @@
-"""``sim judge`` for a folder of ``sim verify``."""
+"""``sim judge`` for a folder of ``sim verify``, or those of its shards."""
 
 from __future__ import annotations
 
 import json
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from datetime import UTC, datetime
 from pathlib import Path
 
 import click
 
 from sim.checks.judging import exit_code
 from sim.cli.verify.output import print_report
-from sim.errors import EXIT_INTERRUPTED
+from sim.errors import EXIT_INTERRUPTED, BadInput, RigError
 from sim.report.printable import one_line
+from sim.report.write import new_run_directory, point_latest
 from sim.result import Result
 from sim.verdict import Status
 from sim.verify.report.document import render_json, stored_steps
-from sim.verify.report.write import JSON_FILE, PAGE_FILE
-from sim.verify.saved.folder import judge_folder
+from sim.verify.report.write import JSON_FILE, PAGE_FILE, write_report
+from sim.verify.saved.folder import judge_folder, save
+from sim.verify.saved.merging import merge_folders
 
 
 def judge_verification(folder: Path, *, strict: bool, as_json: bool, everything: bool = False) -> int:
@@ -25,6 +28,8 @@ def judge_verification(folder: Path, *, strict: bool, as_json: bool, everything:
     report = judge_folder(folder, strict=strict)
     recorded = [result for run in stored_steps(folder / JSON_FILE) for result in run.results]
     changes = differences(recorded, report.results)
+    if report.shards and not report.shards.is_merged:  # a pattern that matches only one folder must not pass
+        report = merge_folders([folder], strict=strict).report()
     if as_json:
         verdict = json.loads((folder / JSON_FILE).read_bytes()).get("verdict")
         document = json.loads(render_json(report, folder)) | {"recorded_verdict": verdict, "differences": changes}
@@ -39,6 +44,29 @@ def judge_verification(folder: Path, *, strict: bool, as_json: bool, everything:
                 "files changed."
             )
     return EXIT_INTERRUPTED if report.interrupted else exit_code(report.status)
+
+
+def merge_verifications(
+    folders: Sequence[Path], reports: Path, *, strict: bool, as_json: bool, everything: bool
+) -> int:
+    """Writes one report of these shards into a new folder of ``reports``, and prints it. Returns the exit code."""
+    for folder in folders:
+        if not (folder / JSON_FILE).is_file():
+            raise BadInput(f"{folder} is no verification, so it cannot be merged with one.", next_step="leave it out")
+    merged = merge_folders(folders, strict=strict)
+    report = merged.report()
+    folder = new_run_directory(reports, datetime.now(UTC))
+    try:
+        save(folder, merged.saved, merged.evidence, merged.topology_text, redact=str)  # each shard has redacted its own
+    except OSError as error:
+        raise RigError(f"The shards could not be merged into {folder}.", evidence=str(error)) from error
+    files = write_report(report, folder)
+    point_latest(reports, folder)
+    if as_json:
+        click.echo(files[JSON_FILE], nl=False)
+    else:
+        print_report(report, folder / PAGE_FILE, everything=everything)
+    return exit_code(report.status)
 
 
 def differences(recorded: Iterable[Result], again: Iterable[Result]) -> list[dict[str, str]]:

@@ -27,9 +27,9 @@ from sim.run.execution import Keep
 from sim.run.pipeline import RunRequest, run_scenarios
 from sim.run.policy_options import given_policies
 from sim.run.selection import lasting, select
-from sim.run.sharding import ShardChoice
 from sim.scenario import Scenario
 from sim.scenarios import coverage
+from sim.support.shard_choice import ShardChoice
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.resolver import by_deployment
 

@@ -20,9 +20,10 @@ from sim.run.execution import Keep, Output, Run
 from sim.run.placement import Place, assign, places_for
 from sim.run.remaining_time import RemainingTime
 from sim.run.scheduler import Scheduler
-from sim.run.sharding import ShardChoice, split
+from sim.run.sharding import split
 from sim.run.verdict_feed import VerdictFeed
 from sim.scenario import Scenario
+from sim.support.shard_choice import ShardChoice
 from sim.topology.model import Topology
 
 

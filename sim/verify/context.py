@@ -8,12 +8,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
+from sim.clock import InterruptibleClock
 from sim.errors import SimError
+from sim.history import History
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.units.finding import Unit
 from sim.result import Replacement, Result, Step, has_live_step
 from sim.topology.model import EnvironmentName, Topology
+from sim.verify.events.event import FIRST_COPY
 from sim.verify.options import LiveOptions
 from sim.verify.scope import Scope
 from sim.verify.stopwatch import Stopwatch
@@ -55,6 +58,17 @@ class RunState:
     """For :attr:`Verification.supplies`: those that have been worked out."""
     evidence: Callable[[], Evidence] | None = None
     """Returns what the live steps have seen so far; None until one of them has a cluster."""
+    copy: int = FIRST_COPY
+    """Which copy of the deployment this is the state of."""
+    yields_cpu: bool = False
+    """Its cluster starts beside one that is being measured."""
+    clusters_beside: int = 0
+    """Those that another verification of the same run has meanwhile."""
+    histories: list[History] = field(default_factory=list, repr=False)
+    """Those of all copies, which share this list."""
+    clock: InterruptibleClock = field(default_factory=InterruptibleClock)
+    origin_s: float | None = None
+    """The time of the clock from which all copies' histories count."""
     is_deployed: bool = False
     """Whether each workload has started, or has its cause in the history."""
     kept_cluster: str = ""

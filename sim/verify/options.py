@@ -16,6 +16,7 @@ from sim.backends.kubernetes.drilled import (
 )
 from sim.support.journeys import Journey
 from sim.support.objectives import Objective
+from sim.support.shard_choice import ShardChoice
 from sim.support.supply_settings import SupplySettings
 from sim.topology.object_id import ObjectId
 from sim.verify.images import ImageOptions
@@ -58,6 +59,9 @@ class LiveOptions:
     """Those that ``--workload`` names; empty for all."""
     complete: bool = False
     """Whether the drills do without shortcuts: every workload is drilled, and every fault has its full length."""
+    jobs: int | None = None
+    """How many copies of the deployment share the drills; None lets sim choose."""
+    shard: ShardChoice | None = None
     urls: tuple[str, ...] = ()
     """The project's URLs, which the drills request."""
     journeys: tuple[Journey, ...] = ()

@@ -22,6 +22,7 @@ from sim.verify.report.redacted_paths import with_redacted_paths
 from sim.verify.report.repeat_command import Command
 from sim.verify.report.rows import server_rows, unit_rows
 from sim.verify.saved.folder import OldSide, Saved, save
+from sim.verify.sharding import describe_shard, steps_of_shard
 from sim.verify.sources import Sources
 from sim.verify.steps.results import unfinished_run
 from sim.verify.steps.table import run_steps
@@ -87,6 +88,10 @@ def verify(context: Verification, request: Request, tell: Callable[[Report], Non
 def _prepare(context: Verification, request: Request, tell: Callable[[Report], None]) -> _Prepared:
     """Narrows the run for ``--since``, reads the old side for ``--against``, and sets the hooks. Raises BadInput."""
     saved = Saved(_heading(context, request), steps=(), acceptances=request.acceptances, today=_today(), old=None)
+    if shard := context.options.shard:
+        shards = describe_shard(context, shard, _redactor_of([context]).text)
+        saved = replace(saved, heading=replace(saved.heading, shards=shards))
+        context = replace(context, steps=steps_of_shard(context.steps, shard))
     tracker = _tracker(context, request)
     if tracker:
         context = replace(context, hooks=replace(context.hooks, on_images_supplied=tracker.note_images))
@@ -132,7 +137,7 @@ def _conclude(prepared: _Prepared, outcome: _Outcome) -> Report:
     evidence = context.state.evidence() if context.state.evidence else None
     notes = list(_notes(prepared, outcome, evidence, today))
     inputs = None
-    why_no_inputs = "that run had no live step"
+    why_no_inputs = "that run was divided into shards" if context.options.shard else "that run had no live step"
     if prepared.tracker and not outcome.interrupted:
         inputs, why_no_inputs = prepared.tracker.inputs()
     saved = replace(
@@ -172,7 +177,7 @@ def _heading(context: Verification, request: Request) -> Report:
 
 def _tracker(context: Verification, request: Request) -> Tracker | None:
     """What records the inputs of the live steps; None if none of them runs."""
-    if not request.tracks_inputs:
+    if not request.tracks_inputs or context.options.shard:
         return None
     if not has_live_step(context.steps):
         if request.since:
@@ -200,7 +205,7 @@ def _reporting_hook(
 def _redactor_of(sides: Sequence[Verification]) -> Redactor:
     inventories = [unit.inventory for side in sides for unit in side.units]
     inventories += (each for side in sides for each in side.state.deployed_inventories if each.created)
-    return Redactor.of(inventories, {secret for side in sides for secret in side.state.secrets})
+    return Redactor.of(inventories, set[str]().union(*(side.state.secrets for side in sides)))
 
 
 def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, today: date) -> Iterator[str]:
@@ -210,7 +215,8 @@ def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, to
         yield from unit.manifests.notes
     yield from context.supplies.notes
     yield from context.state.notes
-    ran_everything = len(context.steps) == len(Step) and not outcome.interrupted and not context.options.drills
+    has_all_drills = not context.options.drills and not context.options.shard
+    ran_everything = len(context.steps) == len(Step) and not outcome.interrupted and has_all_drills
     runs = saved.joined(outcome.runs, evidence)
     cause_of = cause_keys(replace(saved.heading, steps=tuple(settled(runs))))
     yield from notes_on(saved.acceptances, _results(runs), today, all_steps=ran_everything, cause_of=cause_of)

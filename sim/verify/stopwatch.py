@@ -49,6 +49,7 @@ class Stopwatch:
     _origin_s: float | None = None
     _spans: list[Span] = field(default_factory=list)
     _lap: _Lap | None = None
+    copy: int = 0
 
     @property
     def phase(self) -> Phase | None:
@@ -58,7 +59,11 @@ class Stopwatch:
 
     def for_group(self, group: str) -> Stopwatch:
         """One for the thread of a drill group, whose spans join this one's."""
-        return Stopwatch(self.read, group, self._origin_s, self._spans)
+        return Stopwatch(self.read, group, self._origin_s, self._spans, copy=self.copy)
+
+    def for_copy(self, copy: int) -> Stopwatch:
+        """One for a copy of the deployment, likewise."""
+        return Stopwatch(self.read, self.group, self._origin_s, self._spans, copy=copy)
 
     def begin(self, phase: Phase, what: str) -> None:
         if self._lap and (self._lap.phase, self._lap.what) == (phase, what):
@@ -96,5 +101,7 @@ class Stopwatch:
         if to_s > from_s:
             busy = now.busy_share_since(began)
             self._spans.append(
-                Span(phase=phase, what=what, from_s=from_s, to_s=to_s, group=self.group, busy_share=busy)
+                Span(
+                    phase=phase, what=what, from_s=from_s, to_s=to_s, group=self.group, copy=self.copy, busy_share=busy
+                )
             )

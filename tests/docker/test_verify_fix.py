@@ -72,7 +72,7 @@ def test_fixes_are_proved_over_the_old_version_and_its_data(tmp_path):
     manifests = _REDIS + _NOT_ROOT + _UNSYNCED
     (tmp_path / "store.yaml").write_text(manifests)
     drill = ["--only", "1,3,5", "--drills", "rollout", "--workload", "store"]
-    command = [*SIM, "verify", "store.yaml", "--no-topology", *drill, "--fix"]
+    command = [*SIM, "verify", "store.yaml", "--no-topology", *drill, "--fix", "--jobs", "2"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     folder = tmp_path / "reports/verify/latest"
 

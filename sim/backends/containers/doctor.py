@@ -70,7 +70,7 @@ def _facts(client: docker.DockerClient, address: Address) -> Facts:
         memory_bytes=int(info["MemTotal"]),
         available_memory_bytes=available_bytes,
         disk_path=root,
-        disk_free_bytes=_free_bytes(Path(root)) if local else None,
+        disk_free_bytes=free_disk_bytes(Path(root)) if local else None,
         free_subnets=len(free_subnets((*engine_networks(client), *host_routes()))),
         subnet_range=str(RANGE),
         storage_driver=str(info["Driver"]),
@@ -86,7 +86,7 @@ def _facts(client: docker.DockerClient, address: Address) -> Facts:
     )
 
 
-def _free_bytes(root: Path) -> int | None:
+def free_disk_bytes(root: Path) -> int | None:
     """Free space of the nearest readable parent folder: the engine's own folder is often readable only by root."""
     for folder in (root, *root.parents):
         try:

@@ -13,6 +13,7 @@ from sim.support.open_files import OPEN_FILES
 # learn of OOM kills; the default of 128 was used up by 39 pods. On v1 only the nodes' daemons take some.
 _INSTANCES_A_POD, _MOST_PODS = 3, 220
 _LEAST_INSTANCES_V1 = 128
+_INSTANCES_A_CLUSTER = 30
 _RAISED_INSTANCES = 1024
 # A kubelet watches every cgroup. The default grows with the memory since Linux 5.11, and was 8192 before.
 _LEAST_WATCHES, _RAISED_WATCHES = 16_384, 524_288
@@ -33,6 +34,14 @@ class HostLimits:
 
 def judge_limits(limits: HostLimits) -> tuple[Check, ...]:
     return _instances(limits), _watches(limits), _engine_files(limits), _own_files(limits), _apparmor(limits)
+
+
+def max_clusters(limits: HostLimits, *, pods: int) -> int | None:
+    """Returns how many clusters of that size the inotify instances allow, with half of them to spare."""
+    if limits.inotify_instances is None:
+        return None
+    needed = _INSTANCES_A_CLUSTER + (pods * _INSTANCES_A_POD if limits.cgroup_v2 else 0)
+    return limits.inotify_instances // (2 * needed)
 
 
 def _instances(limits: HostLimits) -> Check:

@@ -36,6 +36,7 @@ from sim.backends.kubernetes.control_plane.prerequisites import (
     require_local_engine,
 )
 from sim.backends.kubernetes.control_plane.programs import API_SERVER, CONTROLLERS, ETCD
+from sim.backends.kubernetes.machine_share import set_cpu_weight
 from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.migration import finish_migration, is_migrating, migrate
 from sim.backends.kubernetes.nodes.power import is_off
@@ -71,6 +72,8 @@ class ClusterSpec:
     zones: tuple[str, ...] = ("a", "b", "c")
     metrics: bool = True
     """Whether it has metrics-server, which autoscalers and ``kubectl top`` need."""
+    yields_cpu: bool = False
+    """See :func:`.machine_share.set_cpu_weight`."""
 
     @property
     def node_zones(self) -> dict[str, str]:
@@ -98,7 +101,7 @@ def start_cluster(client: docker.DockerClient, spec: ClusterSpec, progress: Prog
                 cluster = _create(client, spec, images)
                 ControlPlane(client, cluster).create()
                 running = RunningCluster(cluster, KubernetesApi(cluster.context))
-                _start(client, running, progress, is_new=True)
+                _start(client, running, progress, new=spec)
             yield running
         finally:
             if running is not None and running.keep:
@@ -186,7 +189,9 @@ def _create(client: docker.DockerClient, spec: ClusterSpec, images: Mapping[str,
     raise AssertionError("unreachable: the last attempt returns or raises")
 
 
-def _start(client: docker.DockerClient, running: RunningCluster, progress: Progress, *, is_new: bool = False) -> None:
+def _start(
+    client: docker.DockerClient, running: RunningCluster, progress: Progress, *, new: ClusterSpec | None = None
+) -> None:
     cluster, plane = running.cluster, ControlPlane(client, running.cluster)
     progress("starting etcd and the API server")
     plane.start((ETCD, API_SERVER))
@@ -196,8 +201,10 @@ def _start(client: docker.DockerClient, running: RunningCluster, progress: Progr
     agent = spawn_agent(cluster) if cluster_state.agent_pid(cluster.id) is None else None
     clock = SystemClock()
     checked_s, nodes, powered = clock.now_s(), Nodes(client, cluster), list[str]()
-    if is_new:
+    if new:
         nodes.create()  # the API server takes seconds
+        if new.yields_cpu:
+            set_cpu_weight(client, cluster.id, yields=True)
 
     def unless_exited(missing: str | None, programs: tuple[str, ...]) -> str | None:
         nonlocal checked_s

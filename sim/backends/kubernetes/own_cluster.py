@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import secrets
+import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from typing import TYPE_CHECKING
@@ -18,6 +19,7 @@ from sim.backends.kubernetes.api import CONFLICT
 from sim.backends.kubernetes.control_plane.prerequisites import require_supported_machine
 from sim.backends.kubernetes.drilled import ON_OWN_CLUSTER, KeptCluster, Provided, Undo, Work, is_stand_in
 from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, open_cluster, resume_cluster, start_cluster
+from sim.backends.kubernetes.machine_share import Footprint, measure_footprint, running_containers, set_cpu_weight
 from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.files import NodeFiles
 from sim.backends.kubernetes.nodes.images import NodeImages
@@ -27,7 +29,7 @@ from sim.backends.kubernetes.nodes.volatile_disks import PodDisks
 from sim.backends.kubernetes.resources import NAMESPACES, PODS, Object, Resource, name_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
-from sim.errors import Refused
+from sim.errors import Refused, RigError
 from sim.servers.endpoint import Endpoint
 from sim.support.contention import Meter
 
@@ -35,13 +37,20 @@ if TYPE_CHECKING:
     import docker
 
 _HOME = "sim-verify"
+_LOOK_INTERVAL_S = 5.0
 _PURPOSE, _IN_USE = "verified-for", "verifying"
 """Files in the cluster's folder."""
 
 
 @contextmanager
 def own_cluster(
-    topology: str, progress: Progress, *, keep: bool = False, purpose: str = "", reuse: bool = False
+    topology: str,
+    progress: Progress,
+    *,
+    keep: bool = False,
+    purpose: str = "",
+    reuse: bool = False,
+    yields_cpu: bool = False,
 ) -> Iterator[OwnCluster]:
     """``topology`` is the topology file's text. If this process is killed, the watchdog removes a new cluster.
 
@@ -53,11 +62,12 @@ def own_cluster(
     with ExitStack() as held:
         running = _kept(client, purpose, progress, held) if reuse else None
         if running is None:
-            spec = ClusterSpec(f"verify-{secrets.token_hex(3)}", topology, metrics=False)
+            spec = ClusterSpec(f"verify-{secrets.token_hex(3)}", topology, metrics=False, yields_cpu=yields_cpu)
             running = held.enter_context(start_cluster(client, spec, progress))
         running.api.apply(NAMESPACES, {"metadata": {"name": _HOME}})
         folder, cluster = running.cluster.folder, OwnCluster(client, running, progress, stays=keep or running.keep)
         (folder / _IN_USE).touch()
+        cluster.guard()
         yield cluster
         if cluster.kept:
             for pod in running.api.items(PODS, _HOME):
@@ -103,6 +113,26 @@ class OwnCluster:
         self._running = running
         self._images = NodeImages(client, running.cluster, progress)
         self._pods = NodePods(client, running.cluster)
+        self._needed_containers: set[str] = set()
+        self._next_look_s = 0.0
+
+    def footprint(self) -> Footprint:
+        """Raises RigError."""
+        return measure_footprint(self._client, self._running)
+
+    def stop_yielding_cpu(self) -> None:
+        """Raises RigError."""
+        set_cpu_weight(self._client, self._running.cluster.id, yields=False)
+
+    def guard(self) -> None:
+        """From now on the verification stops if one of the cluster's containers does. Raises RigError."""
+        self._needed_containers = running_containers(self._client, self._running.cluster.id)
+
+    def require_intact(self) -> None:
+        """Raises RigError if a node or a part of the control plane has stopped: that is no fault of a workload."""
+        if stopped := self._needed_containers - running_containers(self._client, self._running.cluster.id):
+            raise RigError(f"sim's container {min(stopped)} has stopped.", next_step="sim doctor")
+        self._next_look_s = time.monotonic() + _LOOK_INTERVAL_S
 
     def create(self, resource: Resource, new: Object) -> Object:
         """An earlier run may have left it on a kept cluster."""
@@ -135,7 +165,8 @@ class OwnCluster:
         pass
 
     def raise_if_stopped(self) -> None:
-        pass
+        if self._needed_containers and time.monotonic() > self._next_look_s:
+            self.require_intact()
 
     def allows(self, effect: Effect, namespace: str) -> bool:  # noqa: ARG002 - any
         return True
@@ -156,7 +187,7 @@ class OwnCluster:
         return host.load(self._client)
 
     def metering(self) -> AbstractContextManager[Meter]:
-        return metering(self._running.cluster.id, os.getpid(), origin_s=0.0)
+        return metering(self._running.cluster.id, os.getpid(), origin_s=0.0, by_itself=True)
 
     def disks_of(self, pods: Sequence[Object], container: str) -> PodDisks:
         return PodDisks(self._client, self._running, pods, container)

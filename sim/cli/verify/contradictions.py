@@ -18,6 +18,8 @@ def refuse_contradictions(options: VerifyOptions, steps: Sequence[Step]) -> None
         raise BadInput("--no-topology contradicts --topology and --env.", next_step="omit one of them")
     _refuse_misuse_of_deploy(options, steps)
     _refuse_misuse_of_since(options)
+    _refuse_misuse_of_jobs(options)
+    _refuse_misuse_of_shard(options, steps)
     context_options.refuse_misuse(options.context_name, ("keep", "reuse"))
     _refuse_unused_images(options, steps)
     _refuse_load_without_url(options)
@@ -59,6 +61,30 @@ def _refuse_misuse_of_since(options: VerifyOptions) -> None:
     ):
         if options.since and is_set:
             raise BadInput(f"--since does not work with {flag}: {why}.", next_step="omit one of them")
+
+
+def _refuse_misuse_of_jobs(options: VerifyOptions) -> None:
+    for flag, is_set, why in (
+        ("--context", options.is_for_users_cluster, "each copy needs a cluster of its own"),
+        ("--reuse", options.reuse, "a new copy would lack the data of the kept cluster"),
+    ):
+        if options.jobs not in {None, 1} and is_set:
+            raise BadInput(f"--jobs {options.jobs} does not work with {flag}: {why}.", next_step="omit --jobs")
+
+
+def _refuse_misuse_of_shard(options: VerifyOptions, steps: Sequence[Step]) -> None:
+    if options.shard is None:
+        return
+    if Step.SURVIVES not in steps:
+        raise BadInput("--shard divides the drills of step 5, which is skipped.", next_step="omit --shard")
+    for flag, is_set, why in (
+        ("--context", options.is_for_users_cluster, "the shards would disrupt the same workloads at once"),
+        ("--against", bool(options.against), "a comparison needs all results of both versions"),
+        ("--fix", options.fix, "a patch is made for all findings together"),
+        ("--since", bool(options.since), "each shard would carry over the others' results"),
+    ):
+        if is_set:
+            raise BadInput(f"--shard does not work with {flag}: {why}.", next_step="omit one of them")
 
 
 def _refuse_unused_images(options: VerifyOptions, steps: Sequence[Step]) -> None:

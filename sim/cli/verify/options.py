@@ -45,6 +45,8 @@ class VerifyOptions:
     drills: tuple[str, ...]
     workloads: tuple[str, ...]
     complete: bool
+    jobs: int | None
+    shard: str | None
     url: str
     locustfile: Path | None
     workers: int | None
@@ -88,6 +90,7 @@ class VerifyOptions:
         return {form: path for form, path in paths.items() if path is not None}
 
 
+_MAX_JOBS = 16
 _FILE = click.Path(path_type=Path, dir_okay=False)
 _EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
 COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != write.PAGE_FILE}
@@ -138,6 +141,18 @@ _OPTIONS = (
         is_flag=True,
         help="Drill every workload, also identical ones, in one group. Hold each fault in full, and keep the real"
         " readiness delays.",
+    ),
+    click.option(
+        "--jobs",
+        type=click.IntRange(1, _MAX_JOBS),
+        metavar="N",
+        show_default="as many as pay off on this machine",
+        help="Divide the drills among N copies of the deployment, each on a cluster of its own.",
+    ),
+    click.option(
+        "--shard",
+        metavar="I/N",
+        help="Run only part I of N of the drills, for N machines; sim judge merges their folders.",
     ),
     click.option(
         "--against",

@@ -24,6 +24,7 @@ from sim.manifests.units.finding import Unit
 from sim.result import Step, has_live_step
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.project import Project, find_project
+from sim.support.shard_choice import ShardChoice
 from sim.verify.checks import acceptance
 from sim.verify.images import with_repositories
 from sim.verify.options import LiveOptions
@@ -142,6 +143,8 @@ def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Projec
         shortens_delays=not needs_real_probes,
         drills=chosen_drills(options, steps),
         complete=options.complete or bool(options.workloads),
+        jobs=options.jobs,
+        shard=None if options.shard is None else ShardChoice.parse(options.shard),
         # A journey's setup may create what a URL shows, and only step 5 sends it.
         urls=project.urls if Step.SURVIVES in steps or not any(journey.setup for journey in project.journeys) else (),
         journeys=project.journeys if Step.SURVIVES in steps else (),

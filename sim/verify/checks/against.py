@@ -16,7 +16,7 @@ from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.predicted import upgrade
 from sim.verify.checks.starts.objects import NOT_APPLIED
 from sim.verify.checks.starts.workloads import CRASHED_FIRST, RESTARTED
-from sim.verify.checks.survives import availability, drain, durability
+from sim.verify.checks.survives import availability, drain, durability, recovery
 from sim.verify.checks.survives.journeys.rules import JOURNEY_FAILS
 from sim.verify.checks.symptoms.rules import ONLY_FAULTS
 from sim.verify.earlier_releases import released_wording
@@ -35,6 +35,7 @@ _NEVER_PASS = frozenset(
     for rule in rules
 )
 """The rules of the live steps that report faults only."""
+_ENDS_THE_DRILLS = frozenset({durability.WRITES_LOST.name, recovery.NO_RETURN.name})
 
 
 @dataclass(frozen=True, slots=True)
@@ -187,8 +188,9 @@ def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whol
     new_doubts = [result for result in new if result.status is Status.UNKNOWN and _is_news(result, old_side)]
     comparison = _Comparison(old_side, _Side(new), undecided=new_doubts)
     pairs, gone = _paired_failures(old, new, by_message=by_message)
+    echoes = _echoes(pairs, old_side)
     for before, now in pairs:
-        if now.accepted:
+        if now.accepted or now in echoes:
             continue
         if now.severity is Severity.NOTE:
             comparison.add_note(before, now)
@@ -238,6 +240,25 @@ def _paired_failures(
             same = unpaired.get(_key(result, by_message=by_message))
             pairs.append((same.pop(0) if same else None, result))
     return pairs, [failure for failures in unpaired.values() for failure in failures]
+
+
+def _echoes(pairs: Sequence[tuple[Result | None, Result]], old: _Side) -> list[Result]:
+    """Lists the new failures that only repeat, in a later drill, what has ended a workload's drills on both sides.
+
+    Another copy of the deployment may or may not have begun that drill by then.
+    """
+    ended: dict[tuple[str, str], Result] = {}
+    echoes = []
+    for before, now in pairs:
+        if now.rule.name not in _ENDS_THE_DRILLS:
+            continue
+        if before:
+            ended.setdefault(now.key[:2], now)
+        elif (first := ended.get(now.key[:2])) and not _exceeds(now, first):
+            passes = old.results_like(now, Status.PASS)
+            if all(passed.facts.drills and now.aspect not in passed.facts.drills for passed in passes):
+                echoes.append(now)
+    return echoes
 
 
 def _is_news(unknown: Result, old: _Side) -> bool:

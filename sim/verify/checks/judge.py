@@ -28,6 +28,7 @@ from sim.verify.checks.survives.attempts import all_attempt_observations, judge_
 from sim.verify.checks.survives.cascades import judge_cascades
 from sim.verify.checks.survives.cold_start import judge_cold_start
 from sim.verify.checks.survives.contents import ranked_by_contents
+from sim.verify.checks.survives.copies import join_copies
 from sim.verify.checks.survives.dropped_requests import judge_dropped
 from sim.verify.checks.survives.failover import judge_failover
 from sim.verify.checks.survives.files import judge_files
@@ -50,6 +51,7 @@ from sim.verify.checks.symptoms.account import judge_symptoms
 from sim.verify.checks.symptoms.after_upgrade import judge_after_upgrade
 from sim.verify.checks.symptoms.routes import judge_routes
 from sim.verify.events import operations as ops
+from sim.verify.events.drills import DrillsPlanned
 from sim.verify.events.isolation import Parts
 from sim.verify.events.start import LeftOut, Start
 from sim.verify.events.symptoms import WatchEnded
@@ -83,6 +85,18 @@ class Evidence:
     observations: Sequence[Observation]
     inventory: Inventory
     topology: Topology | None
+    aside: Sequence[Observation] = ()
+    """What further copies have recorded apart from their drills. Only the account of symptoms reads it."""
+
+    @classmethod
+    def from_history(cls, history: Iterable[Observation], inventory: Inventory, topology: Topology | None) -> Evidence:
+        joined, aside = join_copies(tuple(history))
+        return cls(joined, inventory, topology, aside)
+
+    @property
+    def history(self) -> Sequence[Observation]:
+        """All that any copy has recorded."""
+        return (*self.observations, *self.aside)
 
     def of(self, step: Step) -> list[Observation]:
         return self.of_part(step.value)
@@ -123,7 +137,7 @@ def _general_results(step: Step, steps: Sequence[Step], evidence: Evidence, own:
     known = [*own, *results]
     for other in set(steps) - {step}:
         known += _own_results(other, steps, evidence, finished=False)
-    symptoms = list(judge_symptoms(observations, running, known))
+    symptoms = list(judge_symptoms([*observations, *evidence.aside], running, known))
     if watched.get(ops.SYMPTOMS) == step.number:
         results += symptoms
     if watched.get(ops.UPGRADE) == step.number:
@@ -216,12 +230,16 @@ def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, resu
             return "none of your applications ran"
         if step in _steps_that_need_programs(steps) and _have_all_failed_on_guesses(evidence):
             return "none of your applications started with what sim has guessed"
-        if step is Step.SURVIVES and not coverage.disrupted:
+        if step is Step.SURVIVES and not coverage.disrupted and not _leaves_drills_to_other_shards(evidence):
             return "none of your applications was disrupted"
     is_owed = any(omission.owed for omission in LeftOut.all_in(evidence.of(step)))
     if is_owed and all(result.status is Status.UNKNOWN for result in results):
         return "all of its checks were skipped"
     return ""
+
+
+def _leaves_drills_to_other_shards(evidence: Evidence) -> bool:
+    return any(plan.drills != plan.of_this_shard for plan in DrillsPlanned.all_in(evidence.observations))
 
 
 def _have_all_failed_on_guesses(evidence: Evidence) -> bool:

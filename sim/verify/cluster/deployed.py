@@ -85,13 +85,11 @@ class Deployed:
     """For each workload that an operator has created, the workloads of that operator."""
     stopwatch: Stopwatch = field(default_factory=Stopwatch)
     nodes: SharedNodes = field(default_factory=SharedNodes)
-    interrupt_threads: Callable[[], None] = lambda: None
-    """Passes Ctrl-C on to the threads that wait on the recorder's clock."""
     started_s: float = 0.0
     """When the last workload became Ready."""
     replication: Replication = field(init=False)
     symptoms: SymptomWatch = field(init=False)
-    """Whoever has made this platform starts it. That of a copy is not started."""
+    """Whoever has made this platform starts it. That of a drill group is not started."""
     _probe_hosts: ProbeHosts = field(init=False)
     _waiting_since_s: float = 0.0
 

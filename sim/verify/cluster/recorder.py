@@ -10,7 +10,7 @@ from sim.clock import Clock
 from sim.history import TIME_DECIMALS, History, Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.verify.checks.telling_lines import shortened
-from sim.verify.events.event import DRILL_GROUP, FREE_TEXT, Event
+from sim.verify.events.event import COPY, DRILL_GROUP, FIRST_COPY, FREE_TEXT, Event, LaneId
 from sim.verify.events.start import LeftOut
 from sim.verify.redaction import Redactor
 
@@ -31,8 +31,17 @@ class Recorder:
     part: str = ""
     inventories: Sequence[Inventory] = field(default=(), repr=False)
     drill_group: int = 0
+    copy: int = FIRST_COPY
     _redacted: dict[str, str] = field(default_factory=dict, repr=False)
     """A server that is down repeats one message thousands of times."""
+
+    @property
+    def lane(self) -> LaneId:
+        return LaneId(self.copy, self.drill_group)
+
+    def elapsed_s(self) -> float:
+        """The present time, as the history has it."""
+        return self._since_origin_s(self.clock.now_s())
 
     def of(self, part: str) -> Recorder:
         """A recorder for another step or drill."""
@@ -44,7 +53,7 @@ class Recorder:
     def record(self, event: Event, *, at_s: float | None = None, actor: str = "rig") -> None:
         """Appends the event. ``at_s``: the time of the clock at which it happened, if that is not now."""
         t_s = self._since_origin_s(self.clock.now_s() if at_s is None else at_s)
-        detail = self._with_group(event.to_detail(self._redact))
+        detail = self._with_lane(event.to_detail(self._redact))
         self.history.append(Observation(t_s, self.part, actor, event.op, event.target, event.outcome, detail))
 
     def leave_out(self, what: str, why: str, *, on_purpose: bool = True, owed: bool = False) -> None:
@@ -61,12 +70,14 @@ class Recorder:
         for key in FREE_TEXT.intersection(detail):
             detail[key] = self._redact(detail[key])
         t_s = self._since_origin_s(now_s)
-        self.history.append(Observation(t_s, self.part, actor, op, target, outcome, self._with_group(detail)))
+        self.history.append(Observation(t_s, self.part, actor, op, target, outcome, self._with_lane(detail)))
 
     def _since_origin_s(self, at_s: float) -> float:
         return round(at_s - self.origin_s, TIME_DECIMALS)  # as in the file, so that sim judge gives the same figures
 
-    def _with_group(self, detail: dict[str, Any]) -> dict[str, Any]:
+    def _with_lane(self, detail: dict[str, Any]) -> dict[str, Any]:
+        if self.copy != FIRST_COPY:
+            detail = detail | {COPY: self.copy}
         return detail | {DRILL_GROUP: self.drill_group} if self.drill_group else detail
 
     def _redact(self, text: str) -> str:

@@ -46,7 +46,14 @@ def _chosen_cluster(context: Verification) -> AbstractContextManager[DrilledClus
     context.once(operators_under_way)
     # A new cluster reads from its topology only which images sim builds, so the usual one serves.
     topology = read_topology_file(None, context.say).text
-    return own_cluster(topology, context.say, keep=options.keep, purpose=options.purpose, reuse=options.reuse)
+    return own_cluster(
+        topology,
+        context.say,
+        keep=options.keep,
+        purpose=options.purpose,
+        reuse=options.reuse,
+        yields_cpu=context.state.yields_cpu,
+    )
 
 
 def installed_operators(context: Verification) -> AbstractContextManager[Installed]:

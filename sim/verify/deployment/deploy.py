@@ -5,11 +5,11 @@ from __future__ import annotations
 import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
+from itertools import chain
 
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.probing.relay import relay_in
 from sim.backends.kubernetes.resources import NETWORK_POLICIES
-from sim.clock import InterruptibleClock
 from sim.history import History
 from sim.record import HISTORY_FILE
 from sim.verify.checks.judge import Evidence
@@ -40,6 +40,7 @@ from sim.verify.deployment.reuse import Earlier, mark_inputs
 from sim.verify.deployment.service_ports import try_services
 from sim.verify.deployment.startup import Startup
 from sim.verify.events import operations as ops
+from sim.verify.events.event import FIRST_COPY
 from sim.verify.report.time_spent import Phase
 from sim.verify.saved.inventory import Places, reduced
 
@@ -57,15 +58,20 @@ def deployed(context: Verification) -> Iterator[Deployed]:
     state.kept_cluster = cluster.kept.id if cluster.kept else ""
     state.stopwatch.begin(Phase.STARTING, "sim's own pods")
     with ExitStack() as undo:
-        history = undo.enter_context(closing(History(context.folder / HISTORY_FILE)))
+        # The file gets the lines of further copies when the report is saved.
+        file = context.folder / HISTORY_FILE if state.copy == FIRST_COPY else None
+        history = undo.enter_context(closing(History(file)))
+        state.histories.append(history)
         stopping = threading.Event()
         undo.callback(stopping.set)
         view = View(Cache(cluster.api, stopping, cluster.namespaces))
         view.wait_until_synced()
         cluster.image_for(cluster.probe_image)  # now, or the kubelet's pull may give up on a busy machine
-        clock = InterruptibleClock()
+        state.origin_s = state.origin_s or state.clock.now_s()
         state.deployed_inventories.append(context.inventory)
-        recorder = Recorder(history, clock, clock.now_s(), state.secrets, ops.STARTS, state.deployed_inventories)
+        recorder = Recorder(
+            history, state.clock, state.origin_s, state.secrets, ops.STARTS, state.deployed_inventories, copy=state.copy
+        )
         platform = Deployed(
             cluster=cluster,
             relay=undo.enter_context(relay_in(cluster)),
@@ -77,11 +83,12 @@ def deployed(context: Verification) -> Iterator[Deployed]:
             note=context.note,
             supplies=context.supplies,
             stopwatch=state.stopwatch,
-            interrupt_threads=clock.interrupt_other_threads,
             meter=undo.enter_context(cluster.metering()),
         )
         places = Places(lambda object_id, path: platform.inventory.locate(object_id, *path))
-        state.evidence = lambda: Evidence(tuple(history), reduced(platform.inventory, places), context.topology)
+        state.evidence = lambda: Evidence.from_history(
+            chain(*state.histories), reduced(platform.inventory, places), context.topology
+        )
         undo.enter_context(platform.symptoms.in_background())
         if cluster.capabilities.deploys_workloads:
             _deploy(context, platform)

@@ -121,6 +121,7 @@ def _finish_jobs(attempt: Attempt, recovered: Collection[ObjectId]) -> None:
 DRILL = Drill(
     name="cold start",
     option="cold-start",
+    usual_turn_s=40,
     facts=DrillFacts("everything was stopped and started again", stops_all_pods=True, judges_recovery=False),
     does="Stops the applications and their servers, and starts the applications and the Jobs first",
     suits=_can_start_again,

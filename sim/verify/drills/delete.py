@@ -45,6 +45,7 @@ def _delete(attempt: Attempt) -> Hits:
 DRILL = Drill(
     name="pod deleted",
     option="delete",
+    usual_turn_s=10,
     permissions=Disruption("delete a pod", (*permissions("", "pods", "delete"), *READ_PDBS)),
     effect=Effect.DISRUPTS_PODS,
     facts=DrillFacts("its pod was deleted", is_routine=True),

@@ -75,18 +75,28 @@ def _node_use(attempt: Attempt) -> NodeUse:
 
 
 def _drain_each_node(attempt: Attempt) -> Hits:
-    """One after the other. There are several only if the primaries are on several."""
+    """One after the other. There are several only for primaries, or in a further attempt."""
     platform = attempt.platform
     hits: dict[ObjectId, Hit] = {}
     by_node: dict[str, list[Target]] = {}
     for target in attempt.targets:
-        if node := _node_of_primary(platform, target.workload) if target.only_primary else target.node:
+        if node := _node_to_drain(platform, target):
             by_node.setdefault(node, []).append(replace(target, node=node))
         else:
             hits[target.workload.id] = Hit.refused(platform.recorder.clock.now_s(), "it had no primary")
     for targets in by_node.values():
         hits |= _drain(replace(attempt, targets=targets))
     return hits
+
+
+def _node_to_drain(platform: Deployed, target: Target) -> str:
+    """The planned one, unless an earlier attempt has emptied that. The user's nodes are drained only as planned."""
+    if target.only_primary:
+        return _node_of_primary(platform, target.workload)
+    nodes = sorted(pod["spec"]["nodeName"] for pod in platform.view.ready_pods(target.workload))
+    if target.node in nodes or not platform.cluster.capabilities.controls_nodes:
+        return target.node
+    return str(max(nodes, key=nodes.count, default=target.node))
 
 
 def _node_of_primary(platform: Deployed, workload: Workload) -> str:
@@ -237,6 +247,8 @@ class _Eviction:
         if self.waits_for:
             why = f"its PDB waited for pods that were not Ready while {self.waits_for} was unschedulable"
             return Hit(self.began_s, evidence, is_over, refusal=why, left_out=True)
+        if not self.evicted and not self.refusal:
+            return Hit.refused(self.began_s, f"it had no pod on {self.node} any more")
         by_budget = self.is_blocked and bool(_NAMES_A_PDB.search(self.refusal))
         return Hit(self.began_s, evidence, is_over, refusal=self.refusal, by_budget=by_budget, stranded=self.stranded)
 
@@ -244,6 +256,7 @@ class _Eviction:
 _DRAIN = Drill(
     name=DRAINED,
     option="drain",
+    usual_turn_s=35,
     permissions=Disruption(
         "drain a node",
         (

@@ -159,6 +159,8 @@ class Drill:
     inject: Callable[[Attempt], Hits]
     restore: Callable[[Attempt, Collection[ObjectId]], None] = lambda _attempt, _recovered: None
     node_use: Callable[[Attempt], NodeUse] = usual_node_use
+    usual_turn_s: int = 20
+    """An estimate, by which sim sizes its copies and its shards."""
     restarts_targets: bool = True
     """Otherwise it only waits, and needs no share of the cores."""
     in_two_turns: bool = False

@@ -165,6 +165,7 @@ def _scale_back(platform: Deployed, server: Workload, wanted: int) -> None:
 DRILL = Drill(
     name=_NAME,
     option=_NAME,
+    usual_turn_s=10,
     facts=DrillFacts(
         "its clients' connections went silent",
         replaces_pod=False,

@@ -162,6 +162,7 @@ class _Start:
 DRILL = Drill(
     name=FULL_STOP,
     option="full-stop",
+    usual_turn_s=40,
     facts=DrillFacts(
         "all its pods were stopped",
         not_back="It does not come back after all its pods have stopped",

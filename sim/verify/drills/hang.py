@@ -70,6 +70,7 @@ def _freeze(attempt: Attempt) -> Hits:
 DRILL = Drill(
     name=HANG,
     option="hang",
+    usual_turn_s=10,
     facts=DrillFacts("it hung", replaces_pod=False, stops_all_pods=True),
     does="Stops the server's processes, until its clients' liveness probes have had time to act",
     suits=_has_clients,

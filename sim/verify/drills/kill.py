@@ -56,6 +56,7 @@ def _kill(attempt: Attempt) -> Hits:
 DRILL = Drill(
     name="pod killed",
     option="kill",
+    usual_turn_s=15,
     permissions=Disruption("kill a container", (*IN_PODS, *READ_PDBS)),
     effect=Effect.DISRUPTS_PODS,
     facts=DrillFacts(

@@ -151,6 +151,7 @@ def _fill_all(attempt: Attempt) -> Hits:
 DRILL = Drill(
     name="memory filled",
     option="memory",
+    usual_turn_s=5,
     facts=DrillFacts("its memory was filled", replaces_pod=False, stops_all_pods=True),
     does="Writes keys until it evicts keys, rejects writes or is OOMKilled",
     suits=_suits,

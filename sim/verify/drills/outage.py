@@ -67,6 +67,7 @@ def _scaled_to_zero(platform: Deployed, workload: Workload) -> Iterator[str]:
 _REFUSAL = Drill(
     name="outage",
     option="outage",
+    usual_turn_s=10,
     facts=DrillFacts("its clients' connections were reset", replaces_pod=False, stops_all_pods=True),
     does="Refuses and resets the applications' connections to it, until their liveness probes have had time to act",
     suits=_is_needed,

@@ -172,6 +172,7 @@ class _Partition:
 DRILL = Drill(
     name=PARTITION,
     option="partition",
+    usual_turn_s=60,
     # The ledger's client stays with the pod that is cut off: that it waits there is the fault, and no finding.
     facts=DrillFacts("a partition had healed", replaces_pod=False, stops_all_pods=True, judges_writes=False),
     does="Cuts one member off from the others",

@@ -152,6 +152,7 @@ def _unrecovered_workloads(attempt: Attempt) -> set[str]:
 DRILL = Drill(
     name="power lost",
     option="power-loss",
+    usual_turn_s=40,
     facts=DrillFacts(
         "it lost power",
         replaces_pod=False,

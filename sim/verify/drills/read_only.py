@@ -46,6 +46,7 @@ def _demote_sessions(attempt: Attempt, workload: Workload) -> Hit:
 DRILL = Drill(
     name="read-only failover",
     option="read-only",
+    usual_turn_s=10,
     facts=DrillFacts(
         "its clients' connections became read-only",
         replaces_pod=False,

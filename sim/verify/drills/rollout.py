@@ -171,6 +171,7 @@ def _stuck_pods(
 DRILL = Drill(
     name=ROLLOUT,
     option="rollout",
+    usual_turn_s=25,
     permissions=Disruption(
         "restart a rollout", (*_PATCH, *permissions("", "pods", "delete"), *READ_PDBS), undoing=_PATCH
     ),

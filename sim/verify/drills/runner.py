@@ -1,11 +1,10 @@
-"""Runs the drills of one group, one turn after the other, while ledgers are written and Services get requests."""
+"""Runs a turn of a drill while ledgers are written and Services get requests."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Collection, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
-from functools import partial
 
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.shared.consent import Consent
@@ -23,7 +22,6 @@ from sim.verify.drills.drill import Attempt, Drill, Target
 from sim.verify.drills.exemptions import effect_on, needs_evidence, reason_to_spare
 from sim.verify.drills.ledgers import Ledgers
 from sim.verify.drills.loads import under_load
-from sim.verify.drills.plan import Planned, turns_of
 from sim.verify.drills.recovery import Recovery, stays_gone
 from sim.verify.drills.restart_limit import RestartLimit
 from sim.verify.drills.survey import Survey, read_pdbs
@@ -31,7 +29,6 @@ from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import Reason
 from sim.verify.events.drills import DroppedOut, Spared
 from sim.verify.observers import safeguards
-from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.observers.clients import Clients, Watch
 from sim.verify.observers.persistence import ask_servers
 from sim.verify.options import LiveOptions
@@ -95,59 +92,41 @@ class DrillRunner:
     options: LiveOptions
     _has_drilled: bool = False
 
-    def follow(self, planned: Sequence[Planned], attempts: DrillAttempts, after_drill: Callable[[], None]) -> None:
-        """Runs each turn that still has a target.
-
-        The history numbers the turns as they were planned. The progress counts those that run, so it has no gaps.
-        """
-        turns = turns_of(planned, self._replicated_programs(), set(self.platform.delays))
-        skipped = 0
-        for turn, (drill, planned_targets) in enumerate(turns, 1):
-            targets = self._still_wanted(drill, planned_targets)
-            if not targets:
-                skipped += 1
-                continue
-            self.platform.say(f"drill {turn - skipped} of {len(turns) - skipped}")
-            is_as_before = partial(self._are_all_wanted, drill, targets)
-            attempts.run_until_decided(drill.name, turn, partial(self._drill, drill, targets), is_as_before)
-            after_drill()
-        self._wait_until_ready("after the drills")
-
     @property
     def _needs_safeguards(self) -> bool:
         return not self.platform.cluster.capabilities.may_change_workloads
 
-    def _replicated_programs(self) -> set[ObjectId]:
-        return {
-            workload.id
-            for workload in self.running
-            if not self.survey.server_of(workload)
-            and not self.platform.has_stand_in(workload)
-            and workload.replicas > 1
-        }
+    def running_targets(self, targets: Sequence[Target]) -> list[Target]:
+        """Those that still run, with this copy's workloads: each copy generates its own passwords."""
+        own = {workload.id: workload for workload in self.running}
+        return [replace(target, workload=own[target.workload.id]) for target in targets if target.workload.id in own]
 
-    def _still_wanted(self, drill: Drill, targets: Sequence[Target]) -> list[Target]:
-        """The targets that still run and have not lost their data.
+    def still_wanted(self, drill: Drill, targets: Sequence[Target], *, lost_elsewhere: Collection[str]) -> list[Target]:
+        """The targets that still run and have not lost their data, here or on another copy.
 
         Replacing a pod that has lost its data would show nothing new. In the user's cluster it might lose more.
         """
-        self._wait_until_ready("before the next drill")
         lost: set[str] = set()
         if drill.facts.replaces_pod or self._needs_safeguards:
-            lost = lost_with_its_pod(drill_observations(self.platform.recorder.history), self.platform.inventory)
-        wanted = {
-            workload.id for workload in self.running if str(workload.id) not in lost or self._is_disposable(workload)
-        }
-        return [target for target in targets if target.workload.id in wanted]
+            lost = self.lost_with_its_pod().union(lost_elsewhere)
+        return [
+            target
+            for target in self.running_targets(targets)
+            if str(target.workload.id) not in lost or self._is_disposable(target.workload)
+        ]
 
-    def _are_all_wanted(self, drill: Drill, targets: Sequence[Target]) -> bool:
-        return len(self._still_wanted(drill, targets)) == len(targets)
+    def lost_with_its_pod(self) -> set[str]:
+        return lost_with_its_pod(drill_observations(self.platform.recorder.history), self.platform.inventory)
+
+    def forget_failures_of(self, subject: str) -> None:
+        """Gives that program its full time to reconnect again."""
+        self.clients.reconnecting.stuck -= {workload.id for workload in self.running if str(workload.id) == subject}
 
     def _is_disposable(self, workload: Workload) -> bool:
         """Whether ``--disposable`` names its namespace."""
         return self._needs_safeguards and self.survey.allows(Effect.CHANGES_USER_DATA, workload)
 
-    def _wait_until_ready(self, when: str) -> None:
+    def wait_until_ready(self, when: str) -> None:
         """Waits until the clients of a server that was disrupted are ready again. Those that are not drop out."""
         platform = self.platform
         platform.stopwatch.begin(Phase.RECOVERY, when)
@@ -160,7 +139,7 @@ class DrillRunner:
                 )
         self.running = [workload for workload in self.running if workload.id not in causes]
 
-    def _drill(self, drill: Drill, targets: Sequence[Target], part: str) -> None:
+    def drill(self, drill: Drill, targets: Sequence[Target], part: str) -> None:
         """Makes one attempt of the drill, which writes to that part of the history."""
         recorder = self.platform.recorder.of(part)
         if self._needs_safeguards:

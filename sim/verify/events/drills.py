@@ -19,6 +19,16 @@ from sim.verify.events.event import Event, inline_if
 
 
 @dataclass(frozen=True, kw_only=True)
+class DrillsPlanned(Event):
+    """The names of the drills that have a target, in their order."""
+
+    op = ops.PLANNED
+
+    drills: tuple[str, ...]
+    of_this_shard: tuple[str, ...]
+
+
+@dataclass(frozen=True, kw_only=True)
 class DrillSubject(Event):
     """A workload before the drills; OK if it runs."""
 
@@ -122,7 +132,7 @@ class TurnEnd(Event, Timed):
 
 @dataclass(frozen=True, kw_only=True)
 class AttemptEnd(Event):
-    """The end of one attempt of a turn that was repeated; OK if the attempt was finished."""
+    """The end of one attempt of a turn that was repeated, or ran beside other copies; OK if it was finished."""
 
     op = ATTEMPT_MARK
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, fields, is_dataclass
 from enum import Enum
 from functools import cache
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, NamedTuple, Self
 
 import msgspec
 
@@ -22,6 +22,8 @@ _Redact = Callable[[str], str]
 _INLINE = "inline"
 _SCALARS = frozenset({str, int, float, bool, type(None)})
 DRILL_GROUP = "drill_group"
+COPY = "copy"
+FIRST_COPY = 1
 FREE_TEXT = frozenset({"message", "evidence", "log"})
 """The fields that quote a server or an event. Names stay as they are, even if a password is called the same."""
 NOT_WRITTEN = {"written": False}
@@ -31,6 +33,22 @@ NOT_WRITTEN = {"written": False}
 def drill_group_of(observation: Observation) -> int:
     """See :attr:`Event.drill_group`."""
     return int(observation.detail.get(DRILL_GROUP, 0))
+
+
+def copy_of(observation: Observation) -> int:
+    """See :attr:`Event.copy`."""
+    return int(observation.detail.get(COPY, FIRST_COPY))
+
+
+class LaneId(NamedTuple):
+    """One drill group on one copy. The turns of a lane follow each other, and those of different lanes overlap."""
+
+    copy: int
+    drill_group: int
+
+
+def lane_of(observation: Observation) -> LaneId:
+    return LaneId(copy_of(observation), drill_group_of(observation))
 
 
 def inline_if(key: str) -> Mapping[str, _IsRecorded]:
@@ -55,7 +73,7 @@ class Event:
     op: ClassVar[str]
 
     t_s: float = field(default=0.0, metadata=NOT_WRITTEN)
-    """Seconds since the run began. The recorder fills it in, like ``part`` and ``drill_group``."""
+    """Seconds since the run began. The recorder fills it in, like ``part``, ``drill_group`` and ``copy``."""
     part: str = field(default="", metadata=NOT_WRITTEN)
     """The step or drill that has recorded it: the observation's ``scenario``."""
     target: str = field(metadata=NOT_WRITTEN)
@@ -64,6 +82,12 @@ class Event:
     """It has no default: one that was forgotten must not count as a success."""
     drill_group: int = field(default=0, metadata=NOT_WRITTEN)
     """Which of the groups that were drilled side by side has recorded it, from 1; otherwise 0."""
+    copy: int = field(default=FIRST_COPY, metadata=NOT_WRITTEN)
+    """The copy of the deployment on which it happened."""
+
+    @property
+    def lane(self) -> LaneId:
+        return LaneId(self.copy, self.drill_group)
 
     @property
     def is_ok(self) -> bool:

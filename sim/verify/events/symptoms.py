@@ -99,7 +99,10 @@ class LastLog(Event):
 
 @dataclass(frozen=True, kw_only=True)
 class WatchEnded(Event, Timed):
-    """All symptoms are in the history. Its ``contention`` has each period in which the run lost something."""
+    """All symptoms are in the history. Its ``contention`` has each period in which the run lost something.
+
+    FAILED for a copy that sim has given up: what happened there after this event's time is not the workloads' doing.
+    """
 
     op = ops.WATCH_ENDED
 

@@ -305,7 +305,9 @@ class Prover:
     def _run_with_upgrade(
         self, candidates: Sequence[Candidate], steps: tuple[Step, ...], drills: tuple[str, ...]
     ) -> Trial:
-        """Verifies the copy on an empty cluster. Then starts the user's version on another, and upgrades it."""
+        """Verifies the copy on an empty cluster. Then upgrades the user's version, which has started on another."""
+        from sim.verify.steps.head_start import with_head_start  # noqa: PLC0415 - slow to load
+
         self._tree.write(self._texts(candidates))
         new = self._verification(self._tree.units()[:1], steps)
         new = replace(new, options=replace(new.options, drills=drills))
@@ -313,10 +315,12 @@ class Prover:
         # A shortened delay would count as a change, and restart its server.
         old = replace(old, folder=self._folder / "old", options=replace(old.options, shortens_delays=False))
         upgrade = Upgrade(new, old, self._sources, is_proof=True)
-        runs = list(run_steps(replace(new, hooks=replace(new.hooks, after_last_step=upgrade.run_control))))
-        if upgrade.can_run:
-            old.folder.mkdir(exist_ok=True)
-            list(run_steps(replace(old, hooks=replace(old.hooks, after_last_step=upgrade.run_upgrade))))
+        old.folder.mkdir(exist_ok=True)
+        with old.state.resources:
+            with with_head_start(new, old) as first:
+                runs = list(run_steps(replace(first, hooks=replace(first.hooks, after_last_step=upgrade.run_control))))
+            if upgrade.can_run:
+                list(run_steps(replace(old, hooks=replace(old.hooks, after_last_step=upgrade.run_upgrade))))
         return self._trial(new, [upgrade.added_to(run) for run in runs])
 
     def _trial(self, copy: Verification, runs: Sequence[StepRun]) -> Trial:

@@ -203,6 +203,6 @@ def _settings(context: Verification) -> dict[str, object]:
     blank = LiveOptions()
     of_drills = ("drills", "workloads", "complete", "urls", "journeys")
     named_above = (*of_drills, "url", "locustfile", "workers", "objectives", "obtaining")
-    harmless = ("seed", "keep", "purpose", "images", "supply", "shared", "deploy", "reuse", "shortens_delays")
+    harmless = ("seed", "keep", "purpose", "images", "supply", "shared", "deploy", "reuse", "shortens_delays", "jobs")
     others = replace(options, **{name: getattr(blank, name) for name in (*named_above, *harmless)})
     return named | {"its options": repr(others)}

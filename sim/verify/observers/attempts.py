@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
 from sim.result import Result
@@ -66,14 +67,21 @@ class DrillAttempts:
                 self._record_attempt(drill, turn, 1, (began_s, ended_s), is_finished=True)
             self.platform.note(f"{drill} was repeated (attempt {attempt}): {undecided[0].shortage}")
             began_s = self._now_s()
-            is_finished = False
-            try:
-                run(part_of(drill, attempt))
-                is_finished = True
-            finally:
-                self._record_attempt(drill, turn, attempt, (began_s, self._now_s()), is_finished=is_finished)
+            with self.recorded(drill, turn, attempt) as part:
+                run(part)
             undecided = self._undecided(began_s)
         self._given_up.update(result.key for result in undecided)
+
+    @contextmanager
+    def recorded(self, drill: str, turn: int, number: int) -> Iterator[str]:
+        """Yields the part of the history for that attempt, and records its end on every way out."""
+        began_s = self._now_s()
+        is_finished = False
+        try:
+            yield part_of(drill, number)
+            is_finished = True
+        finally:
+            self._record_attempt(drill, turn, number, (began_s, self._now_s()), is_finished=is_finished)
 
     def _undecided(self, began_s: float) -> Sequence[Result]:
         """The results that contention has left undecided.

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import dataclass, replace
 
 from sim.history import Outcome
 from sim.result import Step
@@ -108,17 +108,23 @@ def _uptime_to_outlive_s(crash: Sighting) -> float:
 
 
 def take_last_look(
-    platform: Deployed, recorder: Recorder, routes: Routes, step: Step, *, given_up: Collection[str]
+    platform: Deployed,
+    recorder: Recorder,
+    routes: Routes,
+    step: Step,
+    *,
+    given_up: Collection[str],
+    min_duration_s: float = 0.0,
 ) -> None:
     """Waits under requests until each symptom has passed or has lasted, and records all. Raises SimError."""
     watch = platform.symptoms
     clock = recorder.clock
     look = _LastLook(platform, watch, platform.owners(), given_up, clock.now_s())
     programs = [program for program in platform.programs() if str(program.id) not in given_up]
-    not_before_s = look.began_s
+    not_before_s = look.began_s + min_duration_s
     if programs and platform.cluster.capabilities.may_change_workloads:
         routes = routes.leading_to(programs)
-        not_before_s = max(look.began_s + _REQUESTS_DURATION_S, platform.started_s + _MIN_UPTIME_S)
+        not_before_s = max(not_before_s, look.began_s + _REQUESTS_DURATION_S, platform.started_s + _MIN_UPTIME_S)
     else:
         routes = Routes()
     try:
@@ -133,11 +139,19 @@ def take_last_look(
         for crash in look.crashes_that_may_recur():
             crash.lasts = crash.began_s > look.began_s + _MARGIN_S and not crash.has_started
     finally:  # a crash is a finding also in a run that had to stop
-        _record_symptoms(look, recorder, step)
+        recorder.record(_record_symptoms(platform, recorder, _all_sightings(look), step))
 
 
-def _record_symptoms(look: _LastLook, recorder: Recorder, step: Step) -> None:
-    """Writes them only now, when all secrets and all that operators have created are known."""
+def record_symptoms_until(platform: Deployed, recorder: Recorder, until_s: float) -> None:
+    """Ends the account without a last look, at that time of the history."""
+    at_s = recorder.origin_s + until_s
+    sightings = [sighting for sighting in platform.symptoms.sightings if sighting.began_s <= at_s]
+    end = _record_symptoms(platform, recorder, sightings, Step.SURVIVES)
+    recorder.record(replace(end, outcome=Outcome.FAILED), at_s=at_s)
+
+
+def _all_sightings(look: _LastLook) -> list[Sighting]:
+    """Lists those that have passed, and those that are still there."""
     platform = look.platform
     sightings = list(look.watch.sightings)
     for trouble in look.watch.troubles():
@@ -146,21 +160,26 @@ def _record_symptoms(look: _LastLook, recorder: Recorder, step: Step) -> None:
             trouble.log = platform.log_of_sighting(trouble)
         if trouble.lasts or trouble.kind is not Kind.NOT_STARTED:
             sightings.append(trouble)
+    return sightings
+
+
+def _record_symptoms(platform: Deployed, recorder: Recorder, sightings: Iterable[Sighting], step: Step) -> WatchEnded:
+    """Writes them only now, when all secrets and all that operators have created are known. Returns the last event."""
+    owners = platform.owners()
+    watch = platform.symptoms
     for sighting in sightings:
-        if owner := look.owners.of(sighting.lineage):
+        if owner := owners.of(sighting.lineage):
             recorder.record(_as_symptom(platform, sighting, owner), at_s=sighting.began_s)
-    succeeded = {owner.created for owner in map(look.owners.of, list(look.watch.succeeded)) if owner}
+    succeeded = {owner.created for owner in map(owners.of, list(watch.succeeded)) if owner}
     periods = platform.meter.since(recorder.origin_s).periods
     lost = Contention(tuple(period.shifted(-recorder.origin_s) for period in periods if period.is_noticeable))
-    recorder.record(
-        WatchEnded(
-            target="",
-            outcome=Outcome.OK,
-            step=step.number,
-            pods=sum(look.owners.of(pod) is not None for pod in look.watch.pods),
-            succeeded=tuple(sorted(succeeded - {""})),
-            contention=tuple(map(tuple, lost.rows())),
-        )
+    return WatchEnded(
+        target="",
+        outcome=Outcome.OK,
+        step=step.number,
+        pods=sum(owners.of(pod) is not None for pod in list(watch.pods)),
+        succeeded=tuple(sorted(succeeded - {""})),
+        contention=tuple(map(tuple, lost.rows())),
     )
 
 

@@ -45,6 +45,7 @@ def render_json(report: Report, folder: Path) -> str:
         "steps": [_step(line) for line in step_lines(report)],
         "against": _comparison(report.against) if report.against else None,
         "since": asdict(report.since) if report.since else None,
+        "shards": {"numbers": report.shards.numbers, "count": report.shards.count} if report.shards else None,
         "causes": _all_causes(report),
         "fixes": [asdict(fix) for fix in report.fixes],
         "results": _results_with_causes(report),

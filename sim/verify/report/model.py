@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from sim.report.groups import short_name
-from sim.result import Replacement, Result, Severity, StepRun, has_live_step
+from sim.result import Replacement, Result, Severity, Step, StepRun, has_live_step
 from sim.support.wording import counted, listed
 from sim.verdict import Status
 from sim.verify.checks.against import Changes
@@ -52,6 +52,29 @@ class Since:
         return f"{text}."
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Shards:
+    """Which of ``count`` shards a report has. ``steps`` are those of all shards together.
+
+    ``digests``: what must be the same on each machine, by what a user calls it.
+    """
+
+    numbers: tuple[int, ...]
+    count: int
+    steps: tuple[Step, ...]
+    digests: Mapping[str, str]
+    is_merged: bool = False
+
+    @property
+    def missing(self) -> list[int]:
+        return [number for number in range(1, self.count + 1) if number not in self.numbers]
+
+    def __str__(self) -> str:
+        if self.is_merged:
+            return f"Merged from {len(self.numbers)} of {counted(self.count, 'shard')}."
+        return f"This is only shard {self.numbers[0]} of {self.count}: sim judge merges their folders."
+
+
 @dataclass(frozen=True, slots=True)
 class Report:
     """A verification's results, and the circumstances of its run.
@@ -92,6 +115,7 @@ class Report:
     """Lines for ``sim.toml``, if a workload did not start with what sim has guessed."""
     timeline: tuple[Span, ...] = ()
     """Empty unless a live step ran."""
+    shards: Shards | None = None
 
     @property
     def carried_note(self) -> str:

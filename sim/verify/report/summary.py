@@ -45,6 +45,7 @@ def verdict_sentence(report: Report) -> str:
         _not_tested(report),
         _writes_sentence(report, report.coverage.writes),
         supplied_sentence(report.supplied),
+        str(report.shards or ""),
     )
     return " ".join(filter(None, sentences))
 

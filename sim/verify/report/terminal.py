@@ -171,7 +171,7 @@ class View:
         """The command that applies the patch, writes one, or prints everything; empty if none of them is of use."""
         if any(fix.is_in_patch for fix in report.fixes):
             return _git_apply(folder / PATCH_FILE, report.patch_root)
-        can_fix = bool(self._command) and not report.fixes and not report.against
+        can_fix = bool(self._command) and not (report.fixes or report.against or report.shards)
         if can_fix and not all(cause.is_hygiene for cause in causes):
             return f"{self._command} --fix"
         if self._everything:

@@ -26,7 +26,7 @@ from sim.verify.report.last_screen import Detail, Entry
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import short_names
 from sim.verify.report.summary import NOT_RUN, by_severity, step_lines, verdict_sentence
-from sim.verify.report.time_spent import note_on_groups, totals_of
+from sim.verify.report.time_spent import note_on_lanes, totals_of
 from sim.verify.report.words import replacement_rows, single_points
 
 _SLOW_RECOVERY_S = 10.0
@@ -105,7 +105,7 @@ class Section(CausesText):
         self.listing("Applications", [_application_line(names[each.subject], each) for each in report.applications])
 
     def time_spent(self, report: Report) -> None:
-        lines = [*map(str, totals_of(report.timeline)), note_on_groups(report.timeline)]
+        lines = [*map(str, totals_of(report.timeline)), note_on_lanes(report.timeline)]
         self.listing("Time", list(filter(None, lines)))
 
     def journey_drafts(self, report: Report) -> None:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from sim.support.wording import counted
+from sim.verify.events.event import FIRST_COPY
 
 
 class Phase(StrEnum):
@@ -26,7 +27,7 @@ PHASE_LABELS = {
     Phase.BASELINE: "taking baselines",
     Phase.FAULT: "injecting and holding faults",
     Phase.RECOVERY: "waiting for recovery",
-    Phase.QUEUED: "waiting for cores or nodes",
+    Phase.QUEUED: "waiting for other drills",
     Phase.CLEANUP: "cleaning up",
 }
 
@@ -44,10 +45,21 @@ class Span:
     to_s: float
     group: str = ""
     busy_share: float | None = None
+    copy: int = 0
+    """The copy of the deployment, if there were several."""
+
+    @property
+    def lane(self) -> str:
+        return lane_name(self.copy, self.group)
 
     @property
     def duration_s(self) -> float:
         return self.to_s - self.from_s
+
+
+def lane_name(copy: int, group: str) -> str:
+    """Empty for the run itself."""
+    return ", ".join(filter(None, (f"copy {copy}" if copy else "", group)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,14 +74,16 @@ class Total:
 
 
 def critical_path(spans: Sequence[Span]) -> list[Span]:
-    """The spans of the run itself, and of the drill group that ended last. Together they last as long as the run."""
-    slowest = _slowest_group(spans)
-    return [span for span in spans if span.group in {"", slowest}]
+    """The spans of the run itself, and of the lane that ended last. Together they last as long as the run."""
+    slowest = _slowest_lane(spans)
+    return [span for span in spans if span.lane in {"", slowest}]
 
 
-def _slowest_group(spans: Sequence[Span]) -> str:
-    _, group = max(((span.to_s, span.group) for span in spans if span.group), default=(0.0, ""))
-    return group
+def _slowest_lane(spans: Sequence[Span]) -> str:
+    """It is one of the first copy, which waits for the others."""
+    ends = ((span.to_s, span.lane) for span in spans if span.lane and span.copy <= FIRST_COPY)
+    _, lane = max(ends, default=(0.0, ""))
+    return lane
 
 
 def totals_of(spans: Sequence[Span]) -> list[Total]:
@@ -87,12 +101,12 @@ def _busy_share(spans: Sequence[Span]) -> float | None:
     return sum(share * duration_s for share, duration_s in measured) / total_s if total_s else None
 
 
-def note_on_groups(spans: Sequence[Span]) -> str:
-    """Says whose times the totals are; empty unless several drill groups ran."""
-    groups = {span.group for span in spans if span.group}
-    if not groups:
-        return ""
-    return (
-        f"{counted(len(groups), 'group')} of workloads were drilled side by side."
-        f" The times are those of {_slowest_group(spans)}, which ended last."
-    )
+def note_on_lanes(spans: Sequence[Span]) -> str:
+    """Says whose times the totals are; empty unless drills ran side by side."""
+    sentences = []
+    if copies := {span.copy for span in spans if span.copy}:
+        sentences.append(f"{len(copies)} copies of the deployment shared the drills.")
+    if groups := {span.group for span in spans if span.group}:
+        sentences.append(f"{counted(len(groups), 'group')} of workloads were drilled side by side.")
+    slowest = _slowest_lane(spans)
+    return f"{' '.join(sentences)} The times are those of {slowest}, which ended last." if slowest else ""

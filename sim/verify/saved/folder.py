@@ -16,7 +16,7 @@ import msgspec
 from sim.errors import BadInput
 from sim.history import read_history
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE, read_text
-from sim.result import Result, StepRun
+from sim.result import Result, StepRun, unfinished
 from sim.topology.load import parse_topology
 from sim.verify.checks.acceptance import Acceptance, with_acceptances
 from sim.verify.checks.against import compare_results
@@ -40,7 +40,7 @@ _SCHEMA = 1
 _SIMS_OWN_WORDS = frozenset(
     {"phase", "of", "id", "whole", "broken", "facts", "drill", "fidelity", "reach", "resolved", "before", "after"}
     | {"option", "kind", "software", "group", "protocol", "source", "parts", "places"}
-    | {"change", "run", "closed_as", "kept_because"}
+    | {"change", "run", "closed_as", "kept_because", "drills", "of_this_shard"}
 )
 """Keys whose values never come from a Secret. Redacting one, because a password is the same word, would garble it."""
 
@@ -59,7 +59,8 @@ class Saved:
     """What a verification stores beside its history, so that its report can be made again.
 
     ``heading`` is the report without steps. ``steps`` have the results that do not follow from the history:
-    all of steps 1 and 2, which read the manifests themselves, and why a later step did not finish.
+    all of steps 1 and 2, which read the manifests themselves, why a later step did not finish, and in a merged report
+    what went wrong only on a further shard before its drills.
     ``inputs`` let a later run build on this one, and ``carried`` is what this one has taken from an earlier one.
     """
 
@@ -159,7 +160,7 @@ def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str, r
 def _write_history(path: Path, evidence: Evidence, redact: Callable[[str], str]) -> None:
     """Writes the history again, redacted value by value: a Secret's ``8080`` must not be cut out of a time."""
     with path.open("wb") as file:
-        for observation in evidence.observations:
+        for observation in evidence.history:
             detail = _redacted(dict(observation.detail), redact)
             file.write(replace(observation, detail=detail).line() + b"\n")
 
@@ -205,7 +206,7 @@ def read_folder(folder: Path) -> tuple[Saved, list[StepRun], Evidence | None]:
         if not document.get("has_facts"):
             saved = _with_facts(saved)
         evidence = _evidence(folder, document["inventory"], saved) if document["inventory"] else None
-        return saved, [_judged(run, saved, evidence) for run in saved.steps], evidence
+        return saved, [judged_again(run, saved, evidence) for run in saved.steps], evidence
 
 
 def _with_facts(saved: Saved) -> Saved:
@@ -236,13 +237,14 @@ def _damage_as_bad_input(folder: Path) -> Iterator[None]:
 def _evidence(folder: Path, inventory: dict[str, Any], saved: Saved) -> Evidence:
     file = folder / TOPOLOGY_FILE
     topology = parse_topology(read_text(file), str(file)) if saved.heading.topology else None
-    return Evidence(tuple(read_history(folder / HISTORY_FILE)), from_document(inventory), topology)
+    return Evidence.from_history(read_history(folder / HISTORY_FILE), from_document(inventory), topology)
 
 
-def _judged(run: StepRun, saved: Saved, evidence: Evidence | None) -> StepRun:
-    """The step with the results that follow from the history. A live step has saved ones only if it did not finish."""
+def judged_again(run: StepRun, saved: Saved, evidence: Evidence | None) -> StepRun:
+    """The step with the results that follow from the history. See ``Saved`` for those that are stored."""
     if evidence is None or run.step not in LIVE_STEPS:
         return run
     steps = [saved_run.step for saved_run in saved.steps]
-    from_history = judge_step(run.step, steps, evidence, finished=not run.results)
+    is_finished = all(result.rule.name != unfinished(run.step).name for result in run.results)
+    from_history = judge_step(run.step, steps, evidence, finished=is_finished)
     return replace(run, results=(*from_history, *run.results))

@@ -4,17 +4,25 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
+from itertools import chain
 
+from sim.history import History
 from sim.result import Result, Step
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.symptoms.attribution import Findings
+from sim.verify.checks.unconfirmed import excused_workloads
+from sim.verify.cluster.deployed import Deployed
 from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
 from sim.verify.observers.http_requests import Routes, first_answers, reachable_routes, usable_routes
-from sim.verify.observers.last_look import take_last_look
+from sim.verify.observers.last_look import record_symptoms_until, take_last_look
 from sim.verify.observers.route_checks import check_routes, secrets_in_urls
 from sim.verify.steps.results import accounting_step
+
+_WATCH_ALONE_S = 35.0
+"""Three periods of a probe with the default settings, after which the kubelet acts on it."""
 
 
 @contextmanager
@@ -37,7 +45,24 @@ def close_account(context: Verification, results: Sequence[Result]) -> None:
     routes = Routes()
     if step in {Step.STARTS, Step.SURVIVES} and platform.cluster.capabilities.may_change_workloads:
         routes = context.once(working_routes)
+    recorder = platform.recorder.of(ops.SYMPTOMS)
+    min_duration_s = _WATCH_ALONE_S if _have_copies_excused_symptoms(context, results) else 0.0
+    take_last_look(
+        platform, recorder, routes, step, given_up=given_up_in(platform, results), min_duration_s=min_duration_s
+    )
+
+
+def given_up_in(platform: Deployed, results: Sequence[Result]) -> set[str]:
+    """Returns the workloads whose symptoms one of these results explains."""
     running = Running(tuple(platform.recorder.history), platform.inventory)
-    findings = Findings(results, running)
-    given_up = {subject for subject in running.starts if findings.is_down(subject)}
-    take_last_look(platform, platform.recorder.of(ops.SYMPTOMS), routes, step, given_up=given_up)
+    return set(filter(Findings(results, running).is_down, running.starts))
+
+
+def _have_copies_excused_symptoms(context: Verification, results: Sequence[Result]) -> bool:
+    if len(context.state.histories) == 1:
+        return False
+    platform = context.once(deployed)
+    so_far = replace(platform.recorder.of(ops.SYMPTOMS), history=History())
+    record_symptoms_until(platform, so_far, so_far.elapsed_s())
+    running = Running(tuple(platform.recorder.history), platform.inventory)
+    return bool(excused_workloads([*chain(*context.state.histories), *so_far.history], running, results))

@@ -13,7 +13,7 @@ from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.verify.checks.judge import judge_step
 from sim.verify.context import Verification
 from sim.verify.events import operations as ops
-from sim.verify.events.event import drill_group_of
+from sim.verify.events.event import LaneId, lane_of
 
 StepFunction = Callable[[Verification], Iterable[Result]]
 
@@ -25,19 +25,20 @@ def accounting_step(context: Verification) -> Step:
     return Step.STARTS if Step.STARTS in context.steps else context.steps[-1]
 
 
-def tell_so_far(step: Step, context: Verification, until_s: Mapping[int, float] | None = None) -> None:
+def tell_so_far(step: Step, context: Verification, until_s: Mapping[LaneId, float] | None = None) -> None:
     """Passes on what a live step has found so far, since it takes minutes."""
     context.hooks.on_results(step, results_of(step, context, partial(judged_so_far, step, until_s=until_s)))
 
 
-def judged_so_far(step: Step, context: Verification, until_s: Mapping[int, float] | None = None) -> Iterable[Result]:
-    """``until_s``: the drill groups that count, and up to when. A turn in progress would be judged on half of it."""
+def judged_so_far(step: Step, context: Verification, until_s: Mapping[LaneId, float] | None = None) -> Iterable[Result]:
+    """``until_s``: the lanes that count, and up to when. A turn in progress would be judged on half of it."""
     if context.state.evidence is None:
         return ()
     evidence = context.state.evidence()
-    ends_s = {0: math.inf, **(until_s or {})}
-    settled = [seen for seen in evidence.observations if seen.t_s <= ends_s.get(drill_group_of(seen), -math.inf)]
-    return judge_step(step, context.steps, replace(evidence, observations=settled), finished=False)
+    if until_s is not None:
+        settled = [seen for seen in evidence.observations if seen.t_s <= until_s.get(lane_of(seen), -math.inf)]
+        evidence = replace(evidence, observations=settled)
+    return judge_step(step, context.steps, evidence, finished=False)
 
 
 def judged(step: Step, context: Verification, *, finished: bool) -> Iterable[Result]:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import math
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from dataclasses import replace
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from functools import partial
 
 from sim.backends.kubernetes.drilled import Activity, Work
-from sim.history import Outcome, only
+from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import node_bound_volume
 from sim.result import Step
@@ -16,12 +16,11 @@ from sim.support.wording import listed
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.repeats import shortest_name
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.cluster.pod_sources import config_maps_of
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.drills.drill import Drill
-from sim.verify.drills.groups import Grouping
+from sim.verify.drills.groups import Grouping, Members
 from sim.verify.drills.ledgers import keeping_ledgers
 from sim.verify.drills.plan import (
     Planned,
@@ -30,24 +29,30 @@ from sim.verify.drills.plan import (
     plan,
     plan_for,
     servers_hit,
+    turns_of,
     with_evidence,
 )
 from sim.verify.drills.restart_limit import RestartLimit
-from sim.verify.drills.runner import DrillRunner, record_spared, take_survey, with_answers
+from sim.verify.drills.runner import record_spared, with_answers
+from sim.verify.drills.schedule import Schedule, Turn
 from sim.verify.drills.shapes import representatives
-from sim.verify.drills.side_by_side import SideBySide
+from sim.verify.drills.shards import plan_of_shard
+from sim.verify.drills.side_by_side import LaneProgress, run_side_by_side
 from sim.verify.drills.survey import Survey
 from sim.verify.drills.table import chosen_drills, permissions_of
 from sim.verify.events import operations as ops
-from sim.verify.events.drills import DrillSubject
+from sim.verify.events.drills import DrillsPlanned, DrillSubject
 from sim.verify.observers import safeguards
-from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.observers.availability import answering_port
-from sim.verify.observers.clients import explore, needs_of, observing
+from sim.verify.observers.clients import explore
 from sim.verify.observers.journeys.observer import Journeys, tried_journeys
+from sim.verify.observers.journeys.path import paths_of
+from sim.verify.options import LiveOptions
 from sim.verify.report.time_spent import Phase
 from sim.verify.steps.account import working_routes
-from sim.verify.steps.results import judged_so_far, tell_so_far
+from sim.verify.steps.copies import Copies, count_copies, further_copies
+from sim.verify.steps.drill_site import DrillSite, still_running, survey_for_drills
+from sim.verify.steps.results import tell_so_far
 
 Representatives = Mapping[ObjectId, ObjectId]
 """A workload → the one of the same shape that is drilled in its place."""
@@ -64,82 +69,126 @@ def survives(context: Verification) -> None:
     running = still_running(platform)
     recorder = platform.recorder.of(ops.SURVIVES)
     grouping = Grouping.as_one(platform) if options.complete else Grouping.predict(platform)
-    with tried_journeys(platform, recorder, options.journeys, context.state.secrets, options.consent) as journeys:
+    progress = LaneProgress(Schedule(), context.say, partial(tell_so_far, Step.SURVIVES, context))
+    with (
+        further_copies(context, _copies_wanted(context, running, grouping), progress) as copies,
+        tried_journeys(platform, recorder, options.journeys, context.state.secrets, options.consent) as journeys,
+    ):
         if options.journeys:
             tell_so_far(Step.SURVIVES, context)
-        _run_drills(context, platform, running, journeys, grouping)
+        with _prepared_for_drills(context, running, journeys, grouping, progress.schedule) as site:
+            if site:
+                _run_lanes(site, copies, progress)
+                platform.stopwatch.begin(Phase.CHECKING, "the drills' results")
 
 
-def _run_drills(
-    context: Verification, platform: Deployed, running: list[Workload], journeys: Journeys, grouping: Grouping
-) -> None:
-    options, capabilities = context.options, platform.cluster.capabilities
+def _allowed_drills(options: LiveOptions) -> list[Drill]:
+    return allowed_drills(chosen_drills(options.drills), options.consent, own_nodes=options.capabilities.controls_nodes)
+
+
+def _copies_wanted(context: Verification, running: Sequence[Workload], grouping: Grouping) -> int:
+    """Plans as if all journeys worked, so that the copies can start while those are tried."""
+    platform = context.once(deployed)
+    if not platform.cluster.capabilities.controls_nodes or context.options.jobs == 1:
+        return 1
+    survey = survey_for_drills(platform, None, (), list(paths_of(context.options.journeys, platform.inventory)))
+    planned, _ = _plan(context, platform, survey, _allowed_drills(context.options), running)
+    turns = _turns(platform, _of_this_shard(context, planned), _numbered(grouping.predicted))
+    durations_s: Counter[int] = Counter()
+    for turn in turns:
+        durations_s[turn.drill_group] += turn.drill.usual_turn_s
+    return count_copies(context, turns=len(turns), drills_s=max(durations_s.values(), default=0))
+
+
+@contextmanager
+def _prepared_for_drills(
+    context: Verification, running: Sequence[Workload], journeys: Journeys, grouping: Grouping, schedule: Schedule
+) -> Iterator[DrillSite | None]:
+    """Fills the schedule, and yields the first copy; None if no drill has a target."""
+    platform = context.once(deployed)
+    options = context.options
     recorder = platform.recorder.of(ops.SURVIVES)
-    drills = allowed_drills(chosen_drills(options.drills), options.consent, own_nodes=capabilities.controls_nodes)
-    survey = take_survey(platform, options.consent, running if drills else ())
-    programs = {program.id for program in platform.programs()}
-    survey = replace(
-        survey,
-        needs=needs_of(platform),
-        config_maps=config_maps_of(platform.cluster.api, platform.workloads) if options.consent else (),
-        own_nodes=capabilities.controls_nodes,
-        operators={
-            operator.id for server in survey.servers for operator in platform.operators.get(server.workload.id, ())
-        },
-        holders_of_work={holder for path in journeys.paths for holder in path.holders_of_work & programs},
-        on_journeys={workload for path in journeys.paths for workload in path.workloads},
-    )
-    planned, represented = _plan(context, platform, survey, drills, running)
-    _record_plan(platform, planned, represented, {workload.id for workload in running})
+    drills = _allowed_drills(options)
+    survey = survey_for_drills(platform, options.consent, running if drills else (), journeys.paths)
+    whole_plan, represented = _plan(context, platform, survey, drills, running)
+    planned = _of_this_shard(context, whole_plan)
+    _record_plan(platform, whole_plan, planned, represented, {workload.id for workload in running})
 
-    servers = [] if Activity.LEDGERS in platform.cluster.left_out else servers_hit(planned, survey)
+    # Every shard tries all servers, since a merged report has this from only one of them.
+    servers = [] if Activity.LEDGERS in platform.cluster.left_out else servers_hit(whole_plan, survey)
     with keeping_ledgers(platform, options.consent, servers, reused=options.reuse) as ledgers:
         platform.say("testing write access")
         ledgers.try_all(recorder, servers)
         if not _hit_by(planned):
+            if _hit_by(whole_plan):
+                platform.note("no drill was left for this shard: use fewer shards")
+            yield None
             return
         routes = context.once(working_routes)
         explore(platform, recorder, options, survey.needs)
-        restarts = RestartLimit(platform.cluster.host, recorder.clock)
-
-        def drill(group: Deployed, after_turn: Callable[[], None]) -> None:
-            group.stopwatch.begin(Phase.CHECKING, "the servers' clients")
-            own_routes, own_journeys = routes.leading_to(group.workloads), journeys.hand_over_to(group)
-            with observing(group, survey.needs, own_routes, own_journeys) as clients:
-                runner = DrillRunner(
-                    platform=group,
-                    survey=survey,
-                    ledgers=ledgers,
-                    clients=clients,
-                    restarts=restarts,
-                    running=[workload for workload in running if workload.id in group.provided],
-                    options=options,
-                )
-                own_results = partial(judged_so_far, Step.SURVIVES, context, {group.recorder.drill_group: math.inf})
-                runner.follow(plan_for(group.provided, planned), DrillAttempts(group, own_results), after_turn)
-
-        groups = grouping.observed(path.workloads for path in journeys.paths)
-        tell = partial(tell_so_far, Step.SURVIVES, context)
-        if len(groups) > 1:
-            SideBySide(platform, drill, tell).run(groups)
-        else:
-            drill(platform, tell)
-        platform.stopwatch.begin(Phase.CHECKING, "the drills' results")
+        groups = _numbered(grouping.observed(path.workloads for path in journeys.paths))
+        schedule.add(_turns(platform, planned, groups))
+        yield DrillSite(
+            context=context,
+            schedule=schedule,
+            groups=groups,
+            restarts=RestartLimit(platform.cluster.host, recorder.clock),
+            platform=platform,
+            running=running,
+            survey=survey,
+            journeys=journeys,
+            ledgers=ledgers,
+            routes=routes,
+        )
 
 
-def still_running(platform: Deployed) -> list[Workload]:
-    """The workloads that can be drilled.
+def _run_lanes(site: DrillSite, copies: Copies, progress: LaneProgress) -> None:
+    """A single lane has the main thread, where Ctrl-C reaches it at once."""
+    if len(site.groups) == 1 and not site.schedule.has_copies:
+        site.run_lane(site.platform, partial(tell_so_far, Step.SURVIVES, site.context))
+        return
 
-    One that has started is waited for: a probe that timed out a moment ago must not cost it all its drills.
-    """
-    starts = only(platform.recorder.observations(ops.STARTS), ops.START)
-    ready = {start.target for start in starts if start.outcome is Outcome.OK}
-    started = [
-        workload for workload in platform.workloads if str(workload.id) in ready and not workload.runs_to_completion
-    ]
-    lost = platform.wait_for(started, platform.view.is_complete, "before the drills", goal="to be ready again")
-    running = {workload.id for workload in (*started, *platform.running())} - lost.keys()
-    return [workload for workload in platform.workloads if workload.id in running]
+    def meanwhile() -> None:
+        copies.cancel_latecomers()
+        progress.show()
+
+    def interrupt() -> None:
+        copies.cancel_all()
+        site.context.state.clock.interrupt_other_threads()
+
+    copies.first_site.set_result(site)
+    site.platform.stopwatch.stop()
+    run_side_by_side([*site.lanes(progress), copies.await_removal], meanwhile=meanwhile, interrupt=interrupt)
+
+
+def _numbered(groups: Sequence[Members]) -> dict[int, Members]:
+    return dict(enumerate(groups, 1 if len(groups) > 1 else 0))
+
+
+def _turns(platform: Deployed, planned: Sequence[Planned], groups: Mapping[int, Members]) -> list[Turn]:
+    turns = []
+    apart = _replicated_programs(platform)
+    for group, members in groups.items():
+        own = turns_of(plan_for(members, planned), apart, set(platform.delays))
+        turns += [Turn(drill, targets, group, number) for number, (drill, targets) in enumerate(own, 1)]
+    return turns
+
+
+def _replicated_programs(platform: Deployed) -> set[ObjectId]:
+    return {
+        workload.id
+        for workload in platform.workloads
+        if workload.replicas > 1 and not platform.servers_in(workload) and not platform.has_stand_in(workload)
+    }
+
+
+def _of_this_shard(context: Verification, planned: Sequence[Planned]) -> Sequence[Planned]:
+    shard = context.options.shard
+    return plan_of_shard(planned, _replicated_programs(context.once(deployed)), shard) if shard else planned
+
+
+def _names_in(planned: Sequence[Planned]) -> tuple[str, ...]:
+    return tuple(entry.drill.name for entry in planned if entry.targets)
 
 
 def notes_on_shapes(represented: Representatives, workloads: Sequence[ObjectId]) -> Iterator[str]:
@@ -182,16 +231,26 @@ def _hit_by(planned: Sequence[Planned]) -> list[Workload]:
 
 
 def _record_plan(
-    platform: Deployed, planned: Sequence[Planned], represented: Representatives, running: Collection[ObjectId]
+    platform: Deployed,
+    whole_plan: Sequence[Planned],
+    planned: Sequence[Planned],
+    represented: Representatives,
+    running: Collection[ObjectId],
 ) -> None:
-    """Records who is spared and who is a subject of step 5. A workload that every drill spares is no subject."""
+    """Records who is spared and who is a subject of step 5. A workload that every drill spares is no subject.
+
+    ``planned`` is this shard's part of the whole plan.
+    """
+    platform.recorder.of(ops.SURVIVES).record(
+        DrillsPlanned(target="", outcome=Outcome.OK, drills=_names_in(whole_plan), of_this_shard=_names_in(planned))
+    )
     spared = set()
     for entry in planned:
         for workload, reason in entry.spared:
             record_spared(platform, entry.drill, workload, reason)
             spared.add(workload.id)
     aimed_at = {workload.id for workload in _hit_by(planned)} | represented.keys()
-    always_spared = spared - aimed_at
+    always_spared = spared - aimed_at - {workload.id for workload in _hit_by(whole_plan)}
     for note in notes_on_shapes(represented, [workload.id for workload in platform.inventory.workloads]):
         platform.note(note)
     for workload in platform.workloads:

@@ -26,9 +26,9 @@ from sim.run.execution import Keep, Output
 from sim.run.pipeline import RunRequest, run_scenarios
 from sim.run.placement import assign, places_for
 from sim.run.selection import select
-from sim.run.sharding import ShardChoice
 from sim.run.sizing import WHOLE, side_groups
 from sim.scenario import Evidence, Scenario
+from sim.support.shard_choice import ShardChoice
 from sim.topology.plan.model import Plan
 from sim.topology.requirements import binary_log
 from sim.verdict import Status, Verdict, failed, passed

@@ -15,9 +15,10 @@ from sim.errors import BadInput
 from sim.run.durations import cost_s
 from sim.run.pipeline import RunRequest, Selection, selection_for
 from sim.run.selection import select
-from sim.run.sharding import ShardChoice, split
+from sim.run.sharding import split
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS
+from sim.support.shard_choice import ShardChoice
 from tests.unit.samples.plan_sample import packaged
 
 _ANY = SCENARIOS["failover/broker-leader"]

@@ -106,13 +106,15 @@ def test_an_event_is_read_from_the_file_as_it_was_recorded(kind: type[Event], tm
     """With each outcome, and so with and without the inline records that depend on it."""
     example = _example(kind)
     history = History(tmp_path / HISTORY_FILE)
-    recorder = Recorder(history, SystemClock(), 100.0, (), example.part, drill_group=example.drill_group)
+    recorder = Recorder(
+        history, SystemClock(), 100.0, (), example.part, drill_group=example.drill_group, copy=example.copy
+    )
     recorded = []
     for outcome in Outcome:
         with_all_keys = Observation(0.0, "", "", kind.op, "", outcome, example.to_detail(redact=str))
         absent = [name for name, is_recorded in kind.inline_fields().items() if not is_recorded(with_all_keys)]
         event = replace(example, outcome=outcome, **dict.fromkeys(absent))
-        recorder.record(replace(event, t_s=0.0, part="", drill_group=0), at_s=100.0 + event.t_s)
+        recorder.record(replace(event, t_s=0.0, part="", drill_group=0, copy=1), at_s=100.0 + event.t_s)
         recorded.append(event)
     history.close()
     lines = list(read_history(tmp_path / HISTORY_FILE))

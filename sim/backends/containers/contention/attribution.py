@@ -50,6 +50,8 @@ class Attribution:
 
     stack_of: Callable[[str], str]
     origin_s: float
+    only_stack: str = ""
+    """If it is set, the run's other stacks count as outside it."""
     _fastest_sync_s: float = math.inf
     _writes: deque[_Writes] = field(default_factory=lambda: deque(maxlen=_WRITEBACK_PERIODS))
 
@@ -63,8 +65,10 @@ class Attribution:
         return Period(before.at_s - self.origin_s, after.at_s - self.origin_s, cpu, stolen, disk)
 
     def _own_part(self, by_owner: Mapping[str, float], stacks: Sequence[str]) -> float:
+        own_stacks = [self.only_stack] if self.only_stack else stacks
+
         def is_own(owner: str) -> bool:
-            return owner in {RUN, SHARED} or (owner != OUTSIDE and self.stack_of(owner) in stacks)
+            return owner in {RUN, SHARED} or (owner != OUTSIDE and self.stack_of(owner) in own_stacks)
 
         return sum(amount for owner, amount in by_owner.items() if is_own(owner))
 

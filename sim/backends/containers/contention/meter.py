@@ -29,11 +29,11 @@ _CATCH_UP_DEADLINE_S = 15.0
 
 
 @contextmanager
-def metering(stack: str, run_pid: int, origin_s: float) -> Iterator[Meter]:
+def metering(stack: str, run_pid: int, origin_s: float, *, by_itself: bool = False) -> Iterator[Meter]:
     """Measure during the block, in seconds since ``origin_s`` on the monotonic clock.
 
     The run's own load is that of the process ``run_pid`` with all its children, of this stack or cluster, and of all
-    others that the run starts.
+    others that the run starts. ``by_itself`` makes those others contention, as the copies of a verification are.
 
     Nothing is measured where sim cannot see the run's containers among this machine's processes, as with Docker
     Desktop: their load would count as that of others.
@@ -45,7 +45,8 @@ def metering(stack: str, run_pid: int, origin_s: float) -> Iterator[Meter]:
         return
     with closing(client):
         if _sees_containers(client, stack):
-            with _sampling(stack, run_pid, Attribution(cache(partial(_stack_of, client)), origin_s)) as meter:
+            attribution = Attribution(cache(partial(_stack_of, client)), origin_s, stack if by_itself else "")
+            with _sampling(stack, run_pid, attribution) as meter:
                 yield meter
         else:
             yield NoMeter()

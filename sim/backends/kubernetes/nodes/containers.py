@@ -25,7 +25,7 @@ DISKS = "/disks"
 """In every node: one volume with a folder for each PersistentVolume."""
 KUBELET_FOLDER = "/var/lib/kubelet"
 _CORES, _MEMORY_KIB = 32, 128 * 2**20
-_ROLE = "node"
+NODE_ROLE = "node"
 _LOG_LINES = 200
 
 
@@ -57,7 +57,7 @@ class Nodes:
 
     def states(self) -> Mapping[str, str]:
         """Node → running, exited, …, or missing."""
-        wanted = {"label": [f"{labels.STACK}={self._cluster.id}", f"{labels.ROLE}={_ROLE}"]}
+        wanted = {"label": [f"{labels.STACK}={self._cluster.id}", f"{labels.ROLE}={NODE_ROLE}"]}
         found = {c["Labels"][labels.SERVER]: c["State"] for c in self._client.api.containers(all=True, filters=wanted)}
         return {node: found.get(node, "missing") for node in self._cluster.nodes}
 
@@ -98,7 +98,7 @@ class Nodes:
             cluster.node_image,
             name=self.container(node),
             hostname=node,
-            labels=cluster.labels() | {labels.ROLE: _ROLE, labels.SERVER: node},
+            labels=cluster.labels() | {labels.ROLE: NODE_ROLE, labels.SERVER: node},
             environment={
                 **GO_ENVIRONMENT,
                 "ADDRESS": cluster.node_address(node),

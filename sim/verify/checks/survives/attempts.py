@@ -13,7 +13,7 @@ from sim.result import Result
 from sim.verdict import Status
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import AttemptEnd
-from sim.verify.events.event import drill_group_of
+from sim.verify.events.event import lane_of
 
 _ORDINALS = {2: "second", 3: "third"}
 _OTHER_PARTS = frozenset({ops.STARTS, ops.ISOLATED, ops.FAST, ops.SYMPTOMS, ops.UPGRADE})
@@ -22,6 +22,11 @@ _OTHER_PARTS = frozenset({ops.STARTS, ops.ISOLATED, ops.FAST, ops.SYMPTOMS, ops.
 def part_of(drill: str, attempt: int) -> str:
     """The part of the history to which that attempt of a drill writes."""
     return drill if attempt == 1 else f"{drill}, {_ORDINALS[attempt]} attempt"
+
+
+def is_a_drill(part: str) -> bool:
+    """Whether that part of the history is an attempt of any drill but the upgrade."""
+    return part not in _OTHER_PARTS and part != ops.SURVIVES
 
 
 def all_attempt_observations(observations: Iterable[Observation]) -> list[Observation]:
@@ -36,14 +41,14 @@ def drill_observations(observations: Iterable[Observation]) -> list[Observation]
 
 def last_attempts(observations: Sequence[Observation]) -> list[Observation]:
     """The history as if each drill had been made only once: in its last attempt that was finished."""
-    return _keep_attempts(observations, _last_finished(observations).values())
+    return _keep_attempts(observations, last_finished(observations).values())
 
 
 def judge_all_attempts(
     judge: Callable[[Sequence[Observation]], Iterable[Result]], observations: Sequence[Observation]
 ) -> list[Result]:
     """The results of the last attempts, with what each earlier attempt gave."""
-    last = _last_finished(observations)
+    last = last_finished(observations)
     results = list(judge(_keep_attempts(observations, last.values())))
     for attempt in reversed(AttemptEnd.all_in(observations)):
         if not attempt.is_ok or attempt == last[attempt.turn_key]:
@@ -79,27 +84,28 @@ def _add_earlier(results: list[Result], earlier: Result, label: str) -> None:
         results[index] = replace(earlier, evidence=(*earlier.evidence, f"in {label}; the last gave: {later.message}"))
 
 
-def _last_finished(observations: Sequence[Observation]) -> dict[tuple[int, int], AttemptEnd]:
+def last_finished(observations: Sequence[Observation]) -> dict[tuple[int, int], AttemptEnd]:
     """The last finished attempt of each turn that was repeated."""
-    return {attempt.turn_key: attempt for attempt in AttemptEnd.all_in(observations) if attempt.is_ok}
+    in_order = sorted(AttemptEnd.all_in(observations), key=lambda attempt: attempt.number)
+    return {attempt.turn_key: attempt for attempt in in_order if attempt.is_ok}
 
 
 def _keep_attempts(observations: Sequence[Observation], chosen: Collection[AttemptEnd]) -> list[Observation]:
     """The history without the other attempts, and with the chosen ones under their drill's own name."""
     attempts = AttemptEnd.all_in(observations)
     drill_of_part = {part_of(attempt.drill, attempt.number): attempt.drill for attempt in attempts}
-    discarded = [attempt for attempt in attempts if attempt not in chosen]
     kept = []
-    for observation in observations:
-        drill = drill_of_part.get(observation.scenario)
-        if drill is None:
-            kept.append(observation)
-        elif not any(_belongs_to(observation, attempt) for attempt in discarded):
-            kept.append(replace(observation, scenario=drill))
+    for observation in without_attempts(observations, [attempt for attempt in attempts if attempt not in chosen]):
+        drill = drill_of_part.get(observation.scenario, observation.scenario)
+        kept.append(observation if drill == observation.scenario else replace(observation, scenario=drill))
     return kept
 
 
-def _belongs_to(observation: Observation, attempt: AttemptEnd) -> bool:
-    is_in_its_part = observation.scenario == part_of(attempt.drill, attempt.number)
-    is_in_its_time = attempt.began_s <= observation.t_s <= attempt.t_s
-    return is_in_its_part and is_in_its_time and drill_group_of(observation) == attempt.drill_group
+def without_attempts(observations: Iterable[Observation], attempts: Collection[AttemptEnd]) -> list[Observation]:
+    return [seen for seen in observations if not any(belongs_to(seen, attempt) for attempt in attempts)]
+
+
+def belongs_to(observation: Observation, attempt: AttemptEnd) -> bool:
+    if not attempt.began_s <= observation.t_s <= attempt.t_s or lane_of(observation) != attempt.lane:
+        return False
+    return observation.scenario == part_of(attempt.drill, attempt.number) or observation.op == ops.DROPPED_OUT

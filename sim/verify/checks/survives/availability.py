@@ -83,6 +83,10 @@ def _single_point(workload: DrillSubject, drills: Sequence[DrillRun], subjects: 
         details["mend"] = second_pod_fix(subjects.inventory, subjects.workloads[subject])
     by_drill = "; ".join(f"{name}: {_describe_downtime(outage_s)}" for name, outage_s in outages_s.items())
     evidence = [by_drill, _measured_by(workload, drills[0]), *_delay_included(drills)]
+    if (lost_s := max(drill.healing.lost_s or 0.0 for drill in drills)) >= 1 and longest_s:
+        evidence.append(
+            f"up to {lost_s:.0f} s of it may come from other work on this machine, such as sim's other copies"
+        )
     return SINGLE_POINT.failed(subject, message, *evidence, **details)
 
 

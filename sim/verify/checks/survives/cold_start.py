@@ -10,14 +10,14 @@ from sim.manifests.discover.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
 from sim.support.wording import counted
-from sim.verify.checks.contention import doubt_of
+from sim.verify.checks.contention import doubt_of, shortage_in
 from sim.verify.checks.predicted.start_order import DEADLOCK, GIVES_UP
 from sim.verify.checks.starts.doubts import NETWORK_ERROR
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines, not_ready_evidence
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
 from sim.verify.checks.survives.recovery import judge_not_recovered
 from sim.verify.events.common import NotReady
-from sim.verify.events.drills import ColdStart, JobRun, JobState
+from sim.verify.events.drills import ColdStart, JobRun, JobState, TurnEnd
 from sim.verify.events.pods import ContainerRestart
 
 _DEADLOCK, _GIVES_UP = measured(DEADLOCK), measured(GIVES_UP)
@@ -32,7 +32,13 @@ def judge_cold_start(observations: Sequence[Observation], inventory: Inventory) 
     for state in JobState.all_in(observations):
         jobs[state.target][state.run] = state
     for job, runs in jobs.items():
-        yield _judge_job(job, runs, subjects)
+        yield _judge_job(job, runs, subjects, _shortage_around(runs[JobRun.EARLY], observations))
+
+
+def _shortage_around(job: JobState, observations: Sequence[Observation]) -> str:
+    """What has slowed the servers' start in that Job's drill. An earlier release has not recorded by how much."""
+    ends = (end for end in TurnEnd.all_in(observations) if (end.part, end.lane) == (job.part, job.lane))
+    return next((shortage_in(end) for end in ends if end.lost_s), "")
 
 
 def _judge_workloads(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
@@ -90,7 +96,7 @@ def _waiting(
     return _DEADLOCK.failed(subject, message, *evidence, **details | {"severity": Severity.ERROR})
 
 
-def _judge_job(job: str, runs: Mapping[JobRun, JobState], subjects: Subjects) -> Result:
+def _judge_job(job: str, runs: Mapping[JobRun, JobState], subjects: Subjects, shortage: str) -> Result:
     early = runs[JobRun.EARLY]
     last = runs.get(JobRun.LATE, early)
     control = runs.get(JobRun.CONTROL)
@@ -112,6 +118,9 @@ def _judge_job(job: str, runs: Mapping[JobRun, JobState], subjects: Subjects) ->
     if _has_restarted_too_quickly(early, failure):
         message = "It reached its backoffLimit, but containers restart sooner on sim's nodes than on yours."
         return _GIVES_UP.unknown(job, message, *evidence, **details | NOT_CHECKED)
+    if early.state != "Failed" and shortage:
+        message = f"It failed permanently while {servers} was starting, but {shortage}."
+        return _GIVES_UP.unknown(job, message, *evidence, **details | NOT_CHECKED | {"shortage": shortage})
     return _gave_up(early, servers, evidence, details)
 
 

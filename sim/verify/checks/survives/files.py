@@ -16,6 +16,7 @@ from sim.result import Result, Rule, Severity, Step
 from sim.servers.container import FieldPath
 from sim.support.wording import counted, some
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named
+from sim.verify.events.event import copy_of
 from sim.verify.events.files import DATABASE, DIRECTORY, DataFiles, FilesCompared
 from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, journey_name
 
@@ -102,7 +103,7 @@ def _journeys_in(files: DataFiles, turn: FilesCompared, observations: Sequence[O
 
 def _are_all_back(journey: JourneyTried, turn: FilesCompared, observations: Sequence[Observation]) -> bool:
     """Whether the journey's earlier writes were all found afterwards: the files were a copy, or were restored."""
-    own = [observation for observation in observations if observation.target == journey.target]
+    own = [seen for seen in observations if seen.target == journey.target and copy_of(seen) == turn.copy]
     earlier = {write.id for write in JourneyWrite.all_in(own) if write.is_ok and write.t_s < turn.listed_s}
     counts = (count for count in JourneyCounted.all_in(own) if count.part == turn.part and count.t_s > turn.listed_s)
     count = next(counts, None)

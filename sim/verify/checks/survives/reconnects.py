@@ -77,7 +77,8 @@ def judge_reconnects(observations: Sequence[Observation], inventory: Inventory) 
             if program not in rejected:  # otherwise it has had no connection to lose
                 yield from _never_stuck(program, needs, turns, journeys, subjects)
             continue
-        (turn, stuck), *later = occasions
+        # Once one copy has waited in vain, the others wait only briefly, and theirs may be the earlier drill.
+        (turn, stuck), *later = sorted(occasions, key=lambda occasion: occasion[1].after_s < _LONGEST_BACK_OFF_S)
         if stuck.is_ok or program not in dropped_out:  # otherwise ``does-not-recover`` reports it
             result = _got_stuck(turn, stuck, needs, [later_turn.drill for later_turn, _ in later], subjects)
             emptied = [server for server in result.facts.faulted if _misses_data(stuck, server, turn, turns, subjects)]

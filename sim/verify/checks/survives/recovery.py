@@ -41,7 +41,8 @@ def judge_recoveries(workload: DrillSubject, drills: Sequence[DrillRun], subject
     subject = workload.target
     details: Details = {"place": subjects.place(subject), "fidelity": workload.fidelity}
     if recovered := [drill.name for drill in drills if drill.took_place and drill.has_recovered]:
-        yield NO_RETURN.passed(subject, f"It had all its pods again after: {', '.join(recovered)}.", **details)
+        message = f"It had all its pods again after: {', '.join(recovered)}."
+        yield NO_RETURN.passed(subject, message, **details | {"facts": Facts(drills=tuple(recovered))})
     for drill in drills:
         of_drill = details | {"aspect": drill.name, "facts": Facts(drills=(drill.name,))}
         if result := _judge_missing_recovery(drill, of_drill, subjects):

@@ -70,8 +70,9 @@ def _excusing_shortage(kills: Sequence[ContainerStop], stops: int, observations:
 
 
 def _shortage_around(kill: ContainerStop, turn_ends: Sequence[TurnEnd]) -> str:
-    own = (end for end in turn_ends if end.drill_group == kill.drill_group)
-    return next((shortage_in(end) for end in own if end.t_s >= kill.t_s), "")
+    own = (end for end in turn_ends if end.lane == kill.lane and end.t_s >= kill.t_s)
+    end = min(own, key=lambda end: end.t_s, default=None)
+    return shortage_in(end) if end else ""
 
 
 def _were_reported_late(kills: Sequence[ContainerStop], observations: Sequence[Observation]) -> bool:

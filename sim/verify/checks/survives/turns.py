@@ -16,7 +16,7 @@ from sim.verify.events import operations as ops
 from sim.verify.events.clients import Depends, Request
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drills import Healing, Held, TurnEnd
-from sim.verify.events.event import Event, drill_group_of
+from sim.verify.events.event import Event, LaneId, lane_of
 from sim.verify.events.pods import Change, PodChange
 
 _OF_CLIENTS = frozenset(
@@ -85,13 +85,13 @@ def turns_in(observations: Sequence[Observation], inventory: Inventory) -> list[
     """The turns, in the order of their ends. One that was broken off is left out."""
     services = services_by_workload(inventory)
     turns = []
-    by_group: dict[int, dict[tuple[str, str], list[Observation]]] = defaultdict(lambda: defaultdict(list))
+    by_lane: dict[LaneId, dict[tuple[str, str], list[Observation]]] = defaultdict(lambda: defaultdict(list))
     for observation in observations:
         if observation.op in _OF_CLIENTS:
-            by_group[drill_group_of(observation)][observation.op, observation.target].append(observation)
+            by_lane[lane_of(observation)][observation.op, observation.target].append(observation)
         elif observation.op == ops.TURN:
             end = TurnEnd.from_observation(observation)
-            pending = by_group.pop(end.drill_group, {})
+            pending = by_lane.pop(end.lane, {})
             during = {key: _observations_since(end.began_s, earlier) for key, earlier in pending.items()}
             turns.append(Turn(end, during, services))
     return turns

@@ -11,13 +11,17 @@ from sim.history import Observation
 from sim.result import Details, Result, Rule, Severity
 from sim.servers.container import FieldPath
 from sim.support.wording import counted, some
+from sim.verdict import Status
 from sim.verify.checks.starts.doubts import NOT_PULLED
 from sim.verify.checks.starts.running import TO_SETTLE, Running
 from sim.verify.checks.subjects import NOT_CHECKED, container_named, end_of_log, last_error_line, log_lines
+from sim.verify.checks.survives.copies import by_copy
 from sim.verify.checks.symptoms.attribution import Attribution, Explanation, Findings
 from sim.verify.checks.symptoms.requests import failed_requests
 from sim.verify.checks.symptoms.rules import CRASHES, EXPLAINED, POD_FAILS, PROBE_FAILS, REQUESTS_FAIL, WARNING_PERSISTS
 from sim.verify.checks.telling_lines import error_lines
+from sim.verify.events.drills import TurnEnd
+from sim.verify.events.event import FIRST_COPY, copy_of
 from sim.verify.events.symptoms import OOM_KILLED, QUIET_DURATION_S, Kind, Symptom, WatchEnded
 
 _RULES = {
@@ -55,13 +59,36 @@ def judge_symptoms(
     observations: Sequence[Observation], running: Running, results: Iterable[Result]
 ) -> Iterator[Result]:
     """Yields the findings, and then the account itself. ``results``: those of all other live checks."""
-    end = WatchEnded.first_in(observations)
-    if end is None or not end.pods:
+    ends = {end.copy: end for end in reversed(WatchEnded.all_in(observations))}
+    if FIRST_COPY not in ends or not ends[FIRST_COPY].pods:
         yield EXPLAINED.unknown("", "No pod was watched.", **NOT_CHECKED)
         return
-    attribution = Attribution(observations, end, running, Findings(results, running))
-    symptoms = [*Symptom.all_in(observations), *failed_requests(observations, running.subjects.inventory)]
+    findings = Findings(results, running)
     counts: Counter[Explanation] = Counter()
+    worst: dict[tuple[str, str, str], Result] = {}
+    for history in by_copy(observations):
+        copy = copy_of(history[0])
+        if copy in ends:
+            for result in _judge_copy(history, ends[copy], running, findings, counts):
+                worst[result.key] = min(worst.get(result.key, result), result, key=_gravest_first)
+        elif TurnEnd.first_in(history):
+            yield EXPLAINED.unknown("", f"The symptoms of copy {copy} were not recorded.", aspect=f"copy {copy}")
+    yield from worst.values()
+    shares = ", ".join(f"{counts[explanation]} to {explanation}" for explanation in Explanation if counts[explanation])
+    pods = counted(sum(end.pods for end in ends.values()), "pod")
+    watched = f"{pods} had {counted(counts.total(), 'symptom')} in {ends[FIRST_COPY].t_s:.0f} s"
+    numbers = {explanation.name.lower(): counts[explanation] for explanation in Explanation}
+    yield EXPLAINED.passed("", f"{watched}, which belong: {shares}." if shares else f"{watched}.", numbers=numbers)
+
+
+def _judge_copy(
+    history: Sequence[Observation], end: WatchEnded, running: Running, findings: Findings, counts: Counter[Explanation]
+) -> Iterator[Result]:
+    """Yields the findings of one copy, and adds its symptoms to ``counts``. A fault explains nothing on another."""
+    if not end.is_ok:
+        history = [observation for observation in history if observation.t_s <= end.t_s]
+    attribution = Attribution(history, end, running, findings)
+    symptoms = [*Symptom.all_in(history), *failed_requests(history, running.subjects.inventory)]
     left: dict[tuple[Rule, str, str], list[Symptom]] = defaultdict(list)
     for symptom, explanation in attribution.explain_all(sorted(symptoms, key=lambda symptom: symptom.t_s)):
         if explanation:
@@ -73,10 +100,10 @@ def judge_symptoms(
         if result := judge.result(rule, aspect, alike):
             counts[Explanation.FINDING] += len(alike)
             yield result
-    shares = ", ".join(f"{counts[explanation]} to {explanation}" for explanation in Explanation if counts[explanation])
-    watched = f"{counted(end.pods, 'pod')} had {counted(counts.total(), 'symptom')} in {end.t_s:.0f} s"
-    numbers = {explanation.name.lower(): counts[explanation] for explanation in Explanation}
-    yield EXPLAINED.passed("", f"{watched}, which belong: {shares}." if shares else f"{watched}.", numbers=numbers)
+
+
+def _gravest_first(result: Result) -> tuple[int, bool]:
+    return result.severity.rank, result.status is not Status.FAIL
 
 
 def _rule_of(symptom: Symptom) -> Rule:

@@ -17,6 +17,7 @@ from sim.verify.checks.survives.requests import requests_after_good_baseline
 from sim.verify.checks.survives.turns import Turn, all_needs, services_by_workload, turns_in
 from sim.verify.events import operations as ops
 from sim.verify.events.clients import Request, Stuck
+from sim.verify.events.event import copy_of
 from sim.verify.events.pods import Change
 from sim.verify.events.servers import LedgerRead
 from sim.verify.events.upgrade import DataRead, UpgradeBegan, Upgraded
@@ -111,7 +112,7 @@ class _TurnLanes:
         self._needs = needs
         self._loss_counts = loss_counts
         self._histories = by_workload(
-            observation for observation in part if turn.end.began_s <= observation.t_s <= turn.end.t_s
+            seen for seen in part if turn.end.began_s <= seen.t_s <= turn.end.t_s and copy_of(seen) == turn.end.copy
         )
         self._drills = {
             subject: drill

@@ -39,6 +39,13 @@ _UNASKED = _REFUSED.unknown("", "--no-server", beyond_fidelity=True)
 _CASES: dict[str, tuple[list[Result], list[Result], str]] = {
     "a loss is fixed": ([_LOST], [_KEPT], "better"),
     "a loss is new": ([_KEPT], [_LOST], "worse"),
+    "another copy shows it in a later drill": ([_LOST], [_LOST, replace(_LOST, aspect="rollout")], ""),
+    "a later drill had kept the writes": (
+        [_LOST, replace(_KEPT, aspect="rollout")],
+        [_LOST, replace(_LOST, aspect="rollout")],
+        "worse",
+    ),
+    "an earlier drill loses them too": ([_LOST], [replace(_LOST, aspect="pod killed"), _LOST], "worse"),
     "a loss stays": ([_LOST], [_LOST], ""),
     "a server became a stand-in": ([_LOST], [_NOT_WRITTEN], "undecided"),
     "a stand-in became a server that loses": ([_NOT_WRITTEN], [_LOST], "undecided"),

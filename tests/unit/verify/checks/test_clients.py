@@ -369,6 +369,11 @@ def test_a_job_gives_up_only_if_the_order_is_why_it_failed(
     ]
     assert outcomes(judge_cold_start(history, SHOP), "job-gives-up") == [(expected, "migrate")]
 
+    slowed = seen(ops.TURN, "", hit=[], contention=[[0, 30, 0.5]], lost_s=15)
+    rests_on_a_time = expected == "warning" and not early
+    (result,) = judge_cold_start([*history, slowed], SHOP)
+    assert bool(result.shortage) is rests_on_a_time
+
 
 @pytest.mark.parametrize("check", [judge_dropped, judge_reconnects, judge_cascades, judge_stopping, judge_cold_start])
 def test_nothing_passes_without_evidence(check: Any) -> None:

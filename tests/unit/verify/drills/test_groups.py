@@ -1,8 +1,7 @@
-"""Which workloads are drilled side by side, and how their threads share nodes, cores and Ctrl-C."""
+"""Which workloads are drilled side by side, and how their threads share nodes and cores."""
 
 from __future__ import annotations
 
-import threading
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 
@@ -10,24 +9,18 @@ import pytest
 
 from sim.backends.control import HostLoad
 from sim.backends.kubernetes.resources import PODS
-from sim.clock import InterruptibleClock
-from sim.errors import RigError
 from sim.history import Outcome
-from sim.support.waiting import poll
 from sim.verify.cluster.shared_nodes import NodeUse, SharedNodes
 from sim.verify.deployment.placement import fits_on_any_node
 from sim.verify.drills.groups import Grouping, group_name
 from sim.verify.drills.restart_limit import RestartLimit
-from sim.verify.drills.side_by_side import SideBySide
 from sim.verify.events.clients import WorksAgain
-from sim.verify.report.time_spent import Phase
 from tests.unit.samples.verify_cluster_sample import Sample, Time, pod_of
 from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, known, service
 
 _APART, _TOGETHER = ["blog", "shop"], ["blog, shop"]
 _BLOG = deployment("blog") | {"metadata": {"name": "blog", "namespace": "blog"}}
 _CLOSED = "TIME-WAIT 0 0 10.0.0.0:40000 10.0.1.1:80"
-_DEADLINE_S = 60.0
 
 
 def _two_namespaces(*, shared=False, **variables):
@@ -140,74 +133,12 @@ def test_a_third_restart_waits_unless_there_are_more_cores_or_idle_ones(cores, b
         assert clock.now_s() == pytest.approx(waits_s, abs=0.2)
 
 
-def _run_side_by_side(drill, tell=lambda _until_s: None, say=lambda _text: None):
+def test_each_group_sees_and_marks_its_own_workloads():
     _, platform = _two_namespaces()
-    platform.say = say
-    clock = InterruptibleClock()
-    platform.recorder = replace(platform.recorder, clock=clock)
-    platform.interrupt_threads = clock.interrupt_other_threads
-    SideBySide(platform, drill, tell).run(Grouping.predict(platform).predicted)
-    return platform
-
-
-def test_groups_run_at_the_same_time_and_each_sees_and_marks_its_own():
-    both = threading.Barrier(2, timeout=_DEADLINE_S)
-
-    def drill(group, _after_turn):
-        both.wait()
+    for number, members in enumerate(Grouping.predict(platform).predicted, 1):
+        group = platform.drill_group(number, group_name(members), members)
         for workload in group.workloads:
             group.recorder.record(WorksAgain(target=workload.name, outcome=Outcome.OK))
 
-    history = _run_side_by_side(drill).recorder.history
-    assert {seen.target: seen.detail["drill_group"] for seen in history} == {"blog": 1, "web": 2, "neighbour": 2}
-
-
-@pytest.mark.parametrize(("phase_of_blog", "shown"), [(Phase.QUEUED, "shop"), (Phase.CHECKING, "blog")])
-def test_the_progress_line_follows_the_first_group_that_is_not_queued(phase_of_blog, shown):
-    lines, seen, both = [], [], threading.Barrier(2, timeout=_DEADLINE_S)
-
-    def drill(group, _after_turn):
-        group.stopwatch.begin(phase_of_blog if group.stopwatch.group == "blog" else Phase.CHECKING, "drain")
-        group.say("drain")
-        both.wait()
-        next_line = len(lines) + 1  # one may be under way
-        poll(lambda: len(lines) > next_line, group.recorder.clock, deadline_s=_DEADLINE_S)
-        seen.append(lines[next_line])
-        both.wait()
-
-    _run_side_by_side(drill, say=lines.append)
-    assert set(seen) == {f"[0/2 groups done] {shown}: drain"}
-
-
-def test_an_error_is_raised_once_the_other_groups_have_finished():
-    told, finished = threading.Event(), []
-
-    def drill(group, after_turn):
-        if group.recorder.drill_group == 1:
-            after_turn()
-            raise RigError("The relay has failed.")
-        finished.append(poll(told.is_set, group.recorder.clock, deadline_s=_DEADLINE_S))
-
-    with pytest.raises(RigError, match="relay"):
-        _run_side_by_side(drill, lambda _until_s: told.set())
-    assert finished == [True]
-
-
-def test_after_ctrl_c_each_group_stops_waiting_and_undoes_its_fault():
-    steps = []
-
-    def drill(group, after_turn):
-        try:
-            after_turn()
-            poll(lambda: False, group.recorder.clock, deadline_s=_DEADLINE_S)
-            steps.append("waited to the end")
-        finally:
-            group.recorder.clock.sleep_s(0.01)
-            steps.append("undone")
-
-    def press_ctrl_c(_until_s):
-        raise KeyboardInterrupt
-
-    with pytest.raises(KeyboardInterrupt):
-        _run_side_by_side(drill, press_ctrl_c)
-    assert steps == ["undone", "undone"]
+    marks = {seen.target: seen.detail["drill_group"] for seen in platform.recorder.history}
+    assert marks == {"blog": 1, "web": 2, "neighbour": 2}

@@ -65,6 +65,7 @@ def test_each_format_has_it_and_it_is_stored(report):
         "from_s": 0,
         "to_s": 20,
         "group": "",
+        "copy": 0,
         "busy_share": 0.9,
     }
     assert msgspec.convert(msgspec.to_builtins(report), Report) == report

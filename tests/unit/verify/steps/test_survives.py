@@ -12,12 +12,14 @@ from sim.errors import RigError
 from sim.history import Outcome
 from sim.verify.drills import kill
 from sim.verify.drills.drill import Attempt, Target
-from sim.verify.drills.plan import Planned
+from sim.verify.drills.lane import Lane
 from sim.verify.drills.runner import DrillRunner
+from sim.verify.drills.schedule import Schedule, Turn
 from sim.verify.drills.survey import Survey
 from sim.verify.events import operations as ops
 from sim.verify.options import LiveOptions
-from sim.verify.steps.survives import notes_on_shapes, still_running
+from sim.verify.steps.drill_site import still_running
+from sim.verify.steps.survives import notes_on_shapes
 from tests.unit.samples.verify_cluster_sample import Sample, pod_of
 from tests.unit.samples.verify_live_sample import deployment, inventory_of, seen
 
@@ -72,11 +74,12 @@ def test_drills_are_counted_without_gaps_and_keep_their_turns_in_the_history():
     lines = []
     platform = replace(Sample(shared=False).run(WEB, deployment("dropped-out")), say=lines.append)
     workloads = {workload.name: workload for workload in platform.workloads}
-    planned = [Planned(kill.DRILL, [Target(workloads[name], ())], ()) for name in ("web", "dropped-out", "web", "web")]
+    names = enumerate(("web", "dropped-out", "web", "web"), 1)
+    schedule = Schedule(turns=[Turn(kill.DRILL, [Target(workloads[name], ())], 0, number) for number, name in names])
     runner = _runner(platform, [workloads["web"]], Mock())
     attempts = Mock()
 
-    runner.follow(planned, attempts, after_drill=lambda: None)
+    Lane(runner=runner, schedule=schedule, attempts=attempts, unconfirmed=list, after_turn=lambda: None).work()
 
     assert lines == ["drill 1 of 4", "drill 2 of 3", "drill 3 of 3"]
     assert [call.args[1] for call in attempts.run_until_decided.call_args_list] == [1, 3, 4]

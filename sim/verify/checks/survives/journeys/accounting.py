@@ -10,6 +10,7 @@ from sim.history import Outcome
 from sim.servers.usage import Role
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import TurnEnd
+from sim.verify.events.event import FIRST_COPY
 from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyWrite, Tally
 
 
@@ -38,8 +39,23 @@ class TurnBalance:
 
 def balances_of(
     writes: Sequence[JourneyWrite], counts: Sequence[JourneyCounted], *, tried_s: float
+) -> list[TurnBalance]:
+    """One for each of a journey's counts, in their order. The writes up to ``tried_s`` have arrived before any fault.
+
+    Each copy has its own data, and its own first writes.
+    """
+    balances: list[TurnBalance] = []
+    for copy in {count.copy for count in counts}:
+        own_writes = sorted((write for write in writes if write.copy == copy), key=lambda write: write.t_s)
+        own_counts = sorted((count for count in counts if count.copy == copy), key=lambda count: count.t_s)
+        first_writes_s = max((write.t_s for write in own_writes if write.part == ops.SURVIVES), default=0.0)
+        balances += _balances_on_one_copy(own_writes, own_counts, tried_s if copy == FIRST_COPY else first_writes_s)
+    return sorted(balances, key=lambda balance: counts.index(balance.count))
+
+
+def _balances_on_one_copy(
+    writes: Sequence[JourneyWrite], counts: Sequence[JourneyCounted], tried_s: float
 ) -> Iterator[TurnBalance]:
-    """One for each of a journey's counts. The writes up to ``tried_s`` have arrived before any fault."""
     outcomes = {write.id: write.outcome for write in writes}
     books = _Books(outcomes, arrived={write.id for write in writes if write.is_ok and write.t_s <= tried_s})
     since_s = tried_s
@@ -130,5 +146,5 @@ def _held_in_queues(count: JourneyCounted, missing: Sequence[str], held_before: 
 
 def hit_before(count: JourneyCounted, ends: Sequence[TurnEnd]) -> tuple[str, ...]:
     """Returns the workloads on which the fault before that count took effect."""
-    own = (end for end in ends if (end.part, end.drill_group) == (count.part, count.drill_group))
+    own = (end for end in ends if (end.part, end.lane) == (count.part, count.lane))
     return next((end.hit for end in own if end.t_s >= count.t_s), count.hit)

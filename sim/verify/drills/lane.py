@@ -1,0 +1,182 @@
+"""Takes the turns of one drill group on one copy. The first copy ends alone, and confirms what was left open."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+
+from sim.manifests.discover.model import Workload
+from sim.support.contention import MOST_ATTEMPTS
+from sim.verify.checks.contention import shortage_behind
+from sim.verify.checks.unconfirmed import Unconfirmed
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.drills.drill import Target
+from sim.verify.drills.runner import DrillRunner
+from sim.verify.drills.schedule import Schedule, Turn
+from sim.verify.events.drills import DroppedOut, Healing
+from sim.verify.events.event import FIRST_COPY, lane_of
+from sim.verify.observers.attempts import DrillAttempts
+from sim.verify.report.time_spent import Phase
+
+_POLL_S = 0.1
+_BEFORE_NEXT = "before the next drill"
+
+
+@dataclass(slots=True)
+class Trust:
+    """Up to which time of its history a copy shows what the workloads do, and not what has gone wrong with it."""
+
+    require_intact: Callable[[], None] = lambda: None
+    until_s: float = math.inf
+
+    def end_at(self, at_s: float) -> None:
+        self.until_s = min(self.until_s, at_s)
+
+
+@dataclass(slots=True, kw_only=True)
+class Lane:
+    """``unconfirmed`` judges the group's turns on all copies."""
+
+    runner: DrillRunner
+    schedule: Schedule
+    attempts: DrillAttempts
+    unconfirmed: Callable[[], Iterable[Unconfirmed]]
+    after_turn: Callable[[], None]
+    trust: Trust = field(default_factory=Trust)
+    _late: list[Workload] = field(default_factory=list)
+    """Those that have not recovered, perhaps only because of the other copies."""
+
+    @property
+    def _recorder(self) -> Recorder:
+        return self.runner.platform.recorder
+
+    def work(self) -> None:
+        """Returns when no turn is left for it. After an error, its turn is on the schedule again."""
+        if self._recorder.copy != FIRST_COPY:
+            self._help()
+            return
+        if self.schedule.has_copies:
+            self._lead()
+            self.runner.running += self._late
+            self._confirm()
+        self._work_alone()
+
+    def _help(self) -> None:
+        """A copy on which a workload is down leaves the other turns to those that are whole."""
+        workloads = len(self.runner.running)
+        while len(self.runner.running) == workloads and math.isinf(self.trust.until_s):
+            turn = self.schedule.take(self._recorder.lane)
+            if turn is None:
+                return
+            self._run_beside_others(turn)
+
+    def _lead(self) -> None:
+        """Takes turns until the further copies are gone. The wait needs no deadline: each of theirs has one."""
+        platform = self.runner.platform
+        while self.schedule.further_copies:
+            if not self._late and (turn := self.schedule.take(self._recorder.lane)):
+                self._run_beside_others(turn)
+            else:
+                platform.stopwatch.begin(Phase.QUEUED, "the other copies")
+                self._recorder.clock.sleep_s(_POLL_S)
+
+    def _run_beside_others(self, turn: Turn) -> None:
+        """Makes one attempt: a second would meet the same contention."""
+        running_before = list(self.runner.running)
+        began_s = self._recorder.elapsed_s()
+        try:
+            with self.attempts.recorded(turn.drill.name, turn.number, 1) as part:
+                targets = self._wanted_targets(turn)
+                self._drill_and_settle(turn, targets, part)
+        except BaseException:
+            self.trust.end_at(began_s)
+            self.schedule.give_back(turn)
+            raise
+        down = [workload for workload in running_before if workload not in self.runner.running]
+        if down and self._may_only_be_late(began_s):
+            self._late = down
+            self.trust.end_at(began_s)
+        else:
+            self.schedule.dropped_out.update(workload.id for workload in down)
+        if turn.drill.facts.replaces_pod:
+            self.schedule.lost_with_its_pod.update(self.runner.lost_with_its_pod())
+        if targets or down:
+            self._finish(turn)
+        else:
+            self.schedule.skip(turn)
+
+    def _drill_and_settle(self, turn: Turn, targets: Sequence[Target], part: str) -> None:
+        self.runner.drill(turn.drill, targets, part)
+        self.runner.wait_until_ready(_BEFORE_NEXT)
+        self.trust.require_intact()
+
+    def _may_only_be_late(self, began_s: float) -> bool:
+        lane = self._recorder.lane
+        of_turn = [seen for seen in self._recorder.history if seen.t_s >= began_s and lane_of(seen) == lane]
+        causes = [healing.cause for healing in Healing.all_in(of_turn) if healing.cause]
+        causes += [dropout.cause for dropout in DroppedOut.all_in(of_turn)]
+        return any(map(shortage_behind, causes))
+
+    def _confirm(self) -> None:
+        """Repeats one turn at a time, since that may decide the same result for the others."""
+        platform = self.runner.platform
+        turns = {turn.number: turn for turn in self.schedule.done if turn.drill_group == self._recorder.drill_group}
+        while True:
+            platform.stopwatch.begin(Phase.CHECKING, "the drills' results")
+            doubt = _next_to_repeat([doubt for doubt in self.unconfirmed() if doubt.attempt.turn in turns])
+            if doubt is None:
+                return
+            turn = turns[doubt.attempt.turn]
+            self.runner.wait_until_ready(_BEFORE_NEXT)
+            targets = self.runner.running_targets(turn.targets)
+            if len(targets) < len(turn.targets):
+                del turns[turn.number]
+                continue
+            number = doubt.attempt.number + 1
+            platform.note(
+                f"{turn.drill.name} was repeated alone (attempt {number}), to decide {doubt.result.rule.name}"
+            )
+            self.runner.forget_failures_of(doubt.result.subject)
+            with self.attempts.recorded(turn.drill.name, turn.number, number) as part:
+                self._drill_and_settle(turn, targets, part)
+            self.after_turn()
+
+    def _work_alone(self) -> None:
+        """The history numbers the turns as they were planned. The progress counts those that run, so it has no gaps."""
+        schedule = self.schedule
+        while turn := schedule.take(self._recorder.lane):
+            targets = self._wanted_targets(turn)
+            if not targets:
+                schedule.skip(turn)
+                continue
+            self.runner.platform.say(f"drill {len(schedule.done) + 1} of {len(schedule.turns)}")
+            drill = partial(self.runner.drill, turn.drill, targets)
+            is_as_before = partial(self._has_targets, turn, len(targets))
+            self.attempts.run_until_decided(turn.drill.name, turn.number, drill, is_as_before)
+            self._finish(turn)
+        self.runner.wait_until_ready("after the drills")
+
+    def _wanted_targets(self, turn: Turn) -> list[Target]:
+        self.runner.wait_until_ready(_BEFORE_NEXT)
+        targets = [target for target in turn.targets if target.workload.id not in self.schedule.dropped_out]
+        return self.runner.still_wanted(turn.drill, targets, lost_elsewhere=self.schedule.lost_with_its_pod)
+
+    def _has_targets(self, turn: Turn, count: int) -> bool:
+        return len(self._wanted_targets(turn)) == count
+
+    def _finish(self, turn: Turn) -> None:
+        self.schedule.done.append(turn)
+        self.after_turn()
+
+
+def _next_to_repeat(doubts: Sequence[Unconfirmed]) -> Unconfirmed | None:
+    """A result that stays open on one copy alone would stay open after its other turns, too."""
+    given_up = {doubt.result.key for doubt in doubts if not _is_worth_repeating(doubt)}
+    return next((doubt for doubt in doubts if doubt.result.key not in given_up), None)
+
+
+def _is_worth_repeating(doubt: Unconfirmed) -> bool:
+    """After an attempt alone, only contention from outside the run is a reason for another."""
+    return doubt.attempt.number == 1 or (bool(doubt.result.shortage) and doubt.attempt.number < MOST_ATTEMPTS)

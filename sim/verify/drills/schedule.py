@@ -1,0 +1,67 @@
+"""The turns that are still to run, which the lanes of all copies take in the plan's order."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+
+from sim.topology.object_id import ObjectId
+from sim.verify.drills.drill import Drill, Target
+from sim.verify.events.event import FIRST_COPY, LaneId
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Turn:
+    """One drill on some of its targets. Each drill group numbers its own turns."""
+
+    drill: Drill
+    targets: Sequence[Target]
+    drill_group: int
+    number: int
+
+    def may_run_in(self, lane: LaneId) -> bool:
+        """A drain is planned by where the first copy's pods are."""
+        aims_at_a_node = any(target.node for target in self.targets)
+        return lane.drill_group == self.drill_group and (lane.copy == FIRST_COPY or not aims_at_a_node)
+
+
+@dataclass(slots=True)
+class Schedule:
+    """Safe to share between threads. It also has what one copy has found out, and no other need wait for again."""
+
+    has_copies: bool = False
+    further_copies: set[int] = field(default_factory=set)
+    """Those that take CPU time: from before their start until they have stopped."""
+    dropped_out: set[ObjectId] = field(default_factory=set)
+    lost_with_its_pod: set[str] = field(default_factory=set)
+    do_not_reconnect: set[ObjectId] = field(default_factory=set)
+    turns: list[Turn] = field(default_factory=list)
+    """All but those that had no target left."""
+    done: list[Turn] = field(default_factory=list)
+    _taken: set[Turn] = field(default_factory=set)
+    _lock: threading.Lock = field(default_factory=threading.Lock)
+
+    def add(self, turns: Iterable[Turn]) -> None:
+        with self._lock:
+            self.turns += turns
+
+    def waiting(self) -> list[Turn]:
+        with self._lock:
+            return [turn for turn in self.turns if turn not in self._taken]
+
+    def take(self, lane: LaneId) -> Turn | None:
+        with self._lock:
+            for turn in self.turns:
+                if turn not in self._taken and turn.may_run_in(lane):
+                    self._taken.add(turn)
+                    return turn
+        return None
+
+    def give_back(self, turn: Turn) -> None:
+        with self._lock:
+            self._taken.discard(turn)
+
+    def skip(self, turn: Turn) -> None:
+        with self._lock:
+            self.turns.remove(turn)

@@ -1,0 +1,236 @@
+"""The further copies of step 5: each starts on a cluster of its own, takes turns, and is removed."""
+
+from __future__ import annotations
+
+import math
+import threading
+from collections.abc import Collection, Iterable, Iterator
+from concurrent.futures import Future
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass, field, replace
+from typing import cast
+
+from sim.backends.kubernetes.own_cluster import OwnCluster
+from sim.errors import RigError, SimError
+from sim.result import Result, Step
+from sim.support.wording import listed
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.context import Hooks, RunState, Verification
+from sim.verify.deployment.deploy import deployed
+from sim.verify.deployment.image_supply import images_under_way
+from sim.verify.deployment.operators.preparation import operators_under_way
+from sim.verify.drills.copy_count import copies_for
+from sim.verify.drills.lane import Trust
+from sim.verify.drills.ledgers import keeping_ledgers
+from sim.verify.drills.schedule import Schedule
+from sim.verify.drills.side_by_side import LaneProgress, run_side_by_side
+from sim.verify.events import operations as ops
+from sim.verify.events.event import FIRST_COPY, LaneId
+from sim.verify.events.start import Start
+from sim.verify.observers.http_requests import first_answers, usable_routes
+from sim.verify.observers.journeys.observer import Journeys
+from sim.verify.observers.last_look import record_symptoms_until, take_last_look
+from sim.verify.report.time_spent import Phase
+from sim.verify.scope import Scope
+from sim.verify.steps.account import given_up_in
+from sim.verify.steps.drill_site import DrillSite, still_running, survey_for_drills
+from sim.verify.steps.results import judged_so_far, results_of
+
+_POLL_S = 0.1
+
+
+def count_copies(context: Verification, *, turns: int, drills_s: float) -> int:
+    """Returns how many copies should share the drills, the first among them."""
+    options = context.options
+    platform = context.once(deployed)
+    if not isinstance(platform.cluster, OwnCluster) or options.reuse:
+        return 1
+    beside = context.state.clusters_beside
+    if options.jobs or options.complete:
+        return max(1, min((options.jobs or 1) - beside, turns))
+    try:
+        footprint = platform.cluster.footprint()
+    except RigError:  # what cannot be measured may fill the machine
+        return 1
+    lost_share = platform.meter.since(platform.recorder.origin_s).mean().lost_share
+    return copies_for(footprint, drills_s=drills_s, lost_share=lost_share, beside=beside)
+
+
+@contextmanager
+def further_copies(context: Verification, count: int, progress: LaneProgress) -> Iterator[Copies]:
+    """Starts all but the first of ``count`` copies in the background. None is left after the block."""
+    copies = Copies(progress.schedule)
+    try:
+        for number in range(FIRST_COPY + 1, count + 1):
+            copies.start(_Copy(context, _state_of_copy(context.state, number), progress, copies.first_site))
+        yield copies
+    finally:
+        copies.cancel_all()
+        copies.await_removal()
+
+
+@dataclass(slots=True)
+class Copies:
+    """They begin to drill once ``first_site`` is set, and only if they can do all that it can."""
+
+    schedule: Schedule
+    first_site: Future[DrillSite] = field(default_factory=Future)
+    _copies: list[_Copy] = field(default_factory=list)
+    _threads: list[threading.Thread] = field(default_factory=list)
+
+    def start(self, copy: _Copy) -> None:
+        self._copies.append(copy)
+        self.schedule.has_copies = True
+        self.schedule.further_copies.add(copy.state.copy)
+        # After a second Ctrl-C sim does not wait for it, and the cluster's watchdog removes what is left.
+        thread = threading.Thread(target=copy.live, name=f"copy {copy.state.copy}", daemon=True)
+        thread.start()
+        self._threads.append(thread)
+
+    def await_removal(self) -> None:
+        for thread in self._threads:
+            thread.join()
+
+    def cancel_latecomers(self) -> None:
+        """Gives up those that are still starting when no turn is left."""
+        if not self.schedule.waiting():
+            for copy in self._copies:
+                if not copy.has_begun_drills:
+                    copy.cancel()
+
+    def cancel_all(self) -> None:
+        for copy in self._copies:
+            copy.cancel()
+
+
+def _state_of_copy(first: RunState, number: int) -> RunState:
+    """It shares the first one's images and what sim has supplied. Its notes would only repeat that one's."""
+    return RunState(
+        copy=number,
+        yields_cpu=True,
+        histories=first.histories,
+        origin_s=first.origin_s,
+        secrets=first.secrets,
+        deployed_inventories=first.deployed_inventories,
+        supplies=first.supplies,
+        stopwatch=first.stopwatch.for_copy(number),
+        opened={opener: first.opened[opener] for opener in (images_under_way, operators_under_way)},
+    )
+
+
+@dataclass(slots=True)
+class _Copy:
+    first: Verification
+    state: RunState
+    progress: LaneProgress
+    first_site: Future[DrillSite]
+    has_begun_drills: bool = False
+    _is_cancelled: bool = False
+    _trust: Trust = field(default_factory=Trust)
+
+    def cancel(self) -> None:
+        if not self._is_cancelled:
+            self._is_cancelled = True
+            self._trust.end_at(0.0)  # a lane that has no thread yet takes no turn
+            self.state.clock.interrupt_other_threads()
+
+    def live(self) -> None:
+        """Is its thread. An error becomes a note: the other copies take its turns."""
+        state = self.state
+        try:
+            for error in results_of(Step.SURVIVES, self._context(), self._work):
+                if not self._is_cancelled:
+                    why = " ".join((error.message, *error.evidence))
+                    self.first.note(f"copy {state.copy} was given up, and the others took its drills: {why}")
+        finally:
+            try:
+                state.stopwatch.begin(Phase.CLEANUP, "the cluster")
+                state.resources.close()
+            except SimError as error:
+                self.first.note(f"not everything was removed: {error.what} Try: sim sweep")
+            finally:
+                state.stopwatch.stop()
+                self.progress.schedule.further_copies.discard(state.copy)
+
+    def _context(self) -> Verification:
+        """What has not started on the first copy is left out: step 3 has reported it."""
+        platform = self.first.once(deployed)
+        starts = Start.all_in(platform.recorder.observations(ops.STARTS))
+        failed = {start.target for start in starts if not start.is_ok}
+        started = frozenset(workload_id for workload_id in platform.provided if str(workload_id) not in failed)
+        return replace(
+            self.first,
+            options=self.first.options.copy_for_another_side(),
+            scope=Scope(needs_cluster=True, started=started),
+            hooks=Hooks(on_progress=self._say),
+            state=self.state,
+        )
+
+    def _say(self, text: str) -> None:
+        self.progress.note_line(LaneId(self.state.copy, 0), self.state.stopwatch, text)
+        if self._is_cancelled and not self.state.is_deployed:
+            raise SystemExit  # a cluster's start does not wait on this copy's clock
+
+    def _work(self, context: Verification) -> Iterable[Result]:
+        platform = context.once(deployed)
+        for start in Start.all_in(platform.recorder.observations(ops.STARTS)):
+            if start.cause:
+                raise RigError(
+                    f"{start.target} did not start there ({start.cause.reason}).", evidence=start.cause.message
+                )
+        cluster = cast("OwnCluster", platform.cluster)
+        cluster.stop_yielding_cpu()
+        while not self.first_site.done() or self._is_cancelled:  # it is cancelled if the first copy fails
+            self.state.clock.sleep_s(_POLL_S)
+        with ExitStack() as resources:
+            site = _site_like(self.first_site.result(), platform, resources)
+            self.has_begun_drills = True
+            self._trust.require_intact = cluster.require_intact
+            self._drill(replace(site, trust=self._trust))
+        return ()
+
+    def _drill(self, site: DrillSite) -> None:
+        """Runs its lanes, and records its symptoms as far as it can be trusted."""
+        platform = site.platform
+        recorder = platform.recorder.of(ops.SYMPTOMS)
+        try:
+            platform.stopwatch.stop()
+            run_side_by_side(site.lanes(self.progress), meanwhile=lambda: None, interrupt=self.cancel)
+        except Exception:
+            with suppress(SimError):
+                record_symptoms_until(platform, recorder, min(site.trust.until_s, recorder.elapsed_s()))
+            raise
+        if math.isfinite(site.trust.until_s):
+            record_symptoms_until(platform, recorder, site.trust.until_s)
+            return
+        platform.stopwatch.begin(Phase.CHECKING, "symptoms")
+        results = list(judged_so_far(Step.SURVIVES, self.first, self.progress.settled_until_s()))
+        take_last_look(platform, recorder, site.routes, Step.SURVIVES, given_up=given_up_in(platform, results))
+
+
+def _site_like(first: DrillSite, platform: Deployed, resources: ExitStack) -> DrillSite:
+    """Prepares the copy for the drills. Raises RigError if it would show less than the first."""
+    platform.stopwatch.begin(Phase.CHECKING, "its journeys and servers")
+    recorder = platform.recorder.of(ops.SURVIVES)
+    running = still_running(platform)
+    absent = {workload.id for workload in first.running} - {workload.id for workload in running}
+    _require_none([workload_id.name for workload_id in absent], "did not run")
+
+    journeys = Journeys(platform, first.journeys.secrets, resources, consent=None)
+    _require_none([f"Journey {name}" for name in journeys.try_like(first.journeys, recorder)], "did not work")
+
+    survey = survey_for_drills(platform, None, running, journeys.paths)
+    written = [workload for workload in running if workload.id in first.ledgers.usable]
+    servers = list(filter(None, map(survey.server_of, written)))
+    ledgers = resources.enter_context(keeping_ledgers(platform, None, servers))
+    ledgers.try_all(recorder, servers)
+    _require_none([workload.name for workload in written if workload.id not in ledgers.usable], "took no test write")
+
+    answering = usable_routes(platform, recorder, first_answers(platform, first.routes.all))
+    _require_none([f"GET {route.path}" for route in first.routes.all if route not in answering.all], "failed")
+    return replace(first, platform=platform, running=running, survey=survey, journeys=journeys, ledgers=ledgers)
+
+
+def _require_none(names: Collection[str], what: str) -> None:
+    if names:
+        raise RigError(f"{listed(sorted(names))} {what} there.")

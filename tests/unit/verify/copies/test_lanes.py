@@ -1,0 +1,172 @@
+"""What a copy leaves open, breaks off or cannot go on with is done by the first copy, alone."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import replace
+from unittest.mock import MagicMock, Mock
+
+import pytest
+
+from sim.backends.kubernetes.resources import PODS
+from sim.errors import RigError
+from sim.result import Step
+from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.unconfirmed import unconfirmed_turns
+from sim.verify.drills import drain, rollout
+from sim.verify.drills.drill import Target
+from sim.verify.drills.lane import Lane
+from sim.verify.drills.runner import DrillRunner
+from sim.verify.drills.schedule import Schedule, Turn
+from sim.verify.drills.survey import Survey
+from sim.verify.events import operations as ops
+from sim.verify.events.event import LaneId
+from sim.verify.observers.attempts import DrillAttempts
+from sim.verify.options import LiveOptions
+from tests.unit.samples.verify_cluster_sample import Sample, pod_of
+from tests.unit.verify.checks.test_clients import SHOP, WEB, pod, request, turn
+
+WELL = ()
+TIMES_OUT = (request(12, "timeout", latency_s=5),)
+IS_CUT = (request(9.8, "cut"),)
+QUIET = 0.0
+BUSY = 0.5
+
+
+class _Runner(DrillRunner):
+    """Each attempt writes the next history of ``script``, and then calls ``then``."""
+
+    script = ()
+    then = None
+
+    def drill(self, _drill, _targets, part):
+        requests, lost_share = self.script.pop(0)
+        recorder = self.platform.recorder
+        began_s = recorder.clock.now_s()
+        *during, end = turn(pod("ending", 10, pre_stop=True), *requests)
+        times = {"began_s": began_s, "fault_s": began_s + 5, "contention": [[began_s, began_s + 30, lost_share]]}
+        for line in (*during, replace(end, detail={**end.detail, **times})):
+            detail = {**line.detail, "copy": recorder.copy}
+            recorder.history.append(replace(line, scenario=part, t_s=line.t_s + began_s, detail=detail))
+        recorder.clock.sleep_s(31)
+        if self.then:
+            self.then()
+
+
+class _TwoCopies:
+    """They have the same times, as if they ran at once."""
+
+    def __init__(self, *, second, first=(), turns=1):
+        self.schedule = Schedule(has_copies=True)
+        self.clusters = {copy: Sample(shared=False) for copy in (1, 2)}
+        self.first = self._lane(1, first)
+        self.second = self._lane(2, second)
+        targets = [Target(self.first.runner.running[0], ())]
+        self.schedule.add(Turn(rollout.DRILL, targets, 0, number + 1) for number in range(turns))
+
+    def _lane(self, copy, script):
+        platform = self.clusters[copy].run(WEB)
+        platform.recorder = replace(platform.recorder, copy=copy)
+        runner = _Runner(
+            platform=platform,
+            survey=Survey(platform.view, platform.inventory, (), (), None),
+            ledgers=Mock(),
+            clients=MagicMock(),
+            running=platform.workloads,
+            restarts=Mock(),
+            options=LiveOptions(),
+        )
+        runner.script = list(script)
+        return Lane(
+            runner=runner,
+            schedule=self.schedule,
+            attempts=DrillAttempts(platform, list),
+            unconfirmed=lambda: unconfirmed_turns(self._evidence(), 0),
+            after_turn=lambda: None,
+        )
+
+    def _evidence(self):
+        history = [*self.first.runner.platform.recorder.history, *self.second.runner.platform.recorder.history]
+        return Evidence.from_history(history, SHOP, None)
+
+    def statuses(self, rule="requests-dropped"):
+        results = judge_step(Step.SURVIVES, [Step.SURVIVES], self._evidence(), finished=False)
+        return [result.status for result in results if result.rule.name == rule]
+
+
+@pytest.mark.parametrize(
+    ("beside_others", "alone", "status"),
+    [
+        pytest.param(WELL, [], "PASS", id="nothing fails"),
+        pytest.param(IS_CUT, [], "FAIL", id="it rests on no time"),
+        pytest.param(TIMES_OUT, [(WELL, QUIET)], "PASS", id="the other copy caused it"),
+        pytest.param(TIMES_OUT, [(TIMES_OUT, QUIET)], "FAIL", id="it is confirmed"),
+        pytest.param(TIMES_OUT, [(TIMES_OUT, BUSY)] * 2, "UNKNOWN", id="the machine stays busy"),
+    ],
+)
+def test_what_rests_on_a_time_is_measured_again_alone(beside_others, alone, status):
+    copies = _TwoCopies(second=[(beside_others, BUSY)], first=alone)
+
+    copies.second.work()
+    copies.first.work()
+
+    assert copies.statuses() == [status]
+    assert not copies.first.runner.script
+    assert len(copies.clusters[1].notes) == len(alone)
+
+
+def test_a_result_that_stays_open_does_not_have_every_turn_repeated():
+    copies = _TwoCopies(second=[(TIMES_OUT, BUSY)] * 3, first=[(TIMES_OUT, BUSY)] * 6, turns=3)
+
+    copies.second.work()
+    copies.first.work()
+
+    assert len(copies.clusters[1].notes) == 2
+
+
+def test_the_repetition_waits_until_the_other_copies_are_gone():
+    copies = _TwoCopies(second=[], first=[(TIMES_OUT, BUSY), (WELL, QUIET)])
+    copies.schedule.further_copies.add(2)
+    clock = copies.clusters[1].time
+    clock.then = lambda: clock.now_s() > 100 and copies.schedule.further_copies.clear()
+
+    copies.first.work()
+
+    ends = [seen.detail["began_s"] for seen in copies.first.runner.platform.recorder.history if seen.op == ops.TURN]
+    assert ends == pytest.approx([1, 100], abs=0.2)
+
+
+def test_a_copy_whose_node_has_died_gives_its_turn_back_and_blames_nobody():
+    copies = _TwoCopies(second=[(IS_CUT, QUIET)], first=[(WELL, QUIET)])
+    copies.second.trust.require_intact = Mock(side_effect=RigError("node-1 has stopped."))
+
+    with pytest.raises(RigError):
+        copies.second.work()
+    copies.first.work()
+
+    assert copies.statuses() == ["PASS"]
+    assert copies.second.trust.until_s == 1
+
+
+def test_no_copy_drills_a_workload_again_that_has_stayed_down_on_one():
+    copies = _TwoCopies(second=[(WELL, QUIET)], turns=3)
+    copies.second.runner.then = lambda: copies.clusters[2].put(PODS, pod_of(WEB, 0, conditions=[]))
+
+    copies.second.work()
+    assert len(copies.schedule.waiting()) == 2
+    copies.first.work()
+
+    assert copies.statuses("does-not-recover").count("FAIL") == 1
+    assert len(copies.schedule.turns) == 1
+    assert math.isinf(copies.second.trust.until_s)
+
+
+def test_a_lane_takes_the_next_turn_of_its_group_and_leaves_a_drain_to_the_first_copy():
+    (web,) = Sample().run(WEB).workloads
+    draining = Turn(drain.DRILL, [Target(web, (), node="node-1")], 1, 1)
+    rollouts = [Turn(rollout.DRILL, [Target(web, ())], group, 2) for group in (2, 1)]
+    schedule = Schedule(turns=[draining, *rollouts])
+
+    taken = [schedule.take(LaneId(copy, 1)) for copy in (2, 2, 1, 1)]
+
+    assert taken == [rollouts[1], None, draining, None]
