@@ -67,6 +67,19 @@ def test_a_refused_eviction_is_blamed_on_a_pdb_only_if_the_answer_names_one(
     assert (bool(hit.refusal), hit.by_budget) == (True, by_budget)
 
 
+@pytest.mark.parametrize("shared", [False, True], ids=["sim's nodes", "the user's nodes"])
+def test_a_drain_of_an_emptied_node_follows_the_pods_or_does_not_count(shared: bool) -> None:
+    sample = with_node(Sample(shared=shared))
+    platform = sample.run(WEB)
+    drill = drain.DRILL.without_own_nodes if shared else drain.DRILL
+    targets = [Target(platform.workloads[0], (), "node-2")]
+
+    (hit,) = drill.inject(Attempt(platform, platform.recorder, targets, lambda: None)).values()
+
+    assert bool(hit.refusal) is shared
+    assert (("POST", PODS.path("shop", "web-0", "eviction")) in sample.sent) is not shared
+
+
 def test_the_error_limit_ends_a_drain_and_the_node_is_uncordoned_all_the_same() -> None:
     sample = refusing_evictions("429", _BY_PDB)
 
