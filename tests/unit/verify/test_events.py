@@ -19,7 +19,7 @@ from sim.verify import events
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
 from sim.verify.events.clients import Stuck
-from sim.verify.events.event import DRILL_GROUP, Event
+from sim.verify.events.event import COPY, DRILL_GROUP, Event
 from sim.verify.events.start import Start
 from sim.verify.saved.folder import EVIDENCE_FILE
 from tests.recordings.archive import RECORDINGS, SUFFIX, read_archive, recorded_names
@@ -96,7 +96,7 @@ def test_each_shape_of_recorded_line_is_written_again_with_the_same_keys_and_mea
     for line in by_shape.values():
         event = max(filter(None, (kind.first_in([line]) for kind in _TYPES)), key=lambda event: len(fields(event)))
         written = event.to_detail(redact=str)
-        added = {key: line.detail[key] for key in (DRILL_GROUP, _ONLY_READ) if key in line.detail}
+        added = {key: line.detail[key] for key in (COPY, DRILL_GROUP, _ONLY_READ) if key in line.detail}
         assert _contains(written | added, line.detail), line
         assert event.from_observation(replace(line, detail=written | added)) == event
 
