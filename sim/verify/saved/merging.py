@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
@@ -15,6 +16,7 @@ from sim.support.wording import listed, some
 from sim.verdict import Status
 from sim.verify.checks.judge import LIVE_STEPS, Evidence
 from sim.verify.checks.outcome import counted_status, no_evidence
+from sim.verify.checks.survives.attempts import is_worse_failure
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import DrillsPlanned, DrillSubject
 from sim.verify.events.event import COPY, FIRST_COPY, copy_of
@@ -166,22 +168,29 @@ def _missing_drills(shards: Sequence[_Shard], all_shards: Shards) -> Iterator[Re
 
 
 def _seen_only_by(further: Sequence[_Shard], merged: Sequence[StepRun]) -> Iterator[Result]:
-    """Yields the errors and UNKNOWNs of further shards that the merged history lacks, such as a failed start."""
-    results = list(chain.from_iterable(run.results for run in merged))
-    known = {(result.key[:2], counted_status(result, strict=False)) for result in results}
+    """Yields the findings and UNKNOWNs of further shards that the merged history lacks, such as a failed start."""
+    known: dict[tuple[str, str], list[Result]] = defaultdict(list)
+    for result in chain.from_iterable(run.results for run in merged):
+        known[result.key[:2]].append(result)
     for shard in further:
         for result in chain.from_iterable(run.results for run in shard.runs):
-            step = result.rule.step
-            status = counted_status(result, strict=False)
-            if status in {None, Status.PASS} or result.rule.name in {unfinished(step).name, no_evidence(step).name}:
-                continue
-            if known.isdisjoint({(result.key[:2], status), (result.key[:2], Status.FAIL)}):
-                known.add((result.key[:2], status))
+            if _adds_to(result, known[result.key[:2]]):
+                known[result.key[:2]].append(result)
                 yield replace(
                     result,
                     message=str(result.message),
                     evidence=(*map(str, result.evidence), f"on shard {shard.number}"),
                 )
+
+
+def _adds_to(result: Result, known: Sequence[Result]) -> bool:
+    """Whether it is worse than all ``known`` results of its rule and subject."""
+    if result.status is Status.FAIL:
+        return all(is_worse_failure(result, than=other) for other in known)
+    is_about_its_step = result.rule.name in {unfinished(result.rule.step).name, no_evidence(result.rule.step).name}
+    if is_about_its_step or counted_status(result, strict=False) is not Status.UNKNOWN:
+        return False
+    return all(counted_status(other, strict=False) in {None, Status.PASS} for other in known)
 
 
 def _unknown(step: Step, message: str) -> Result:

@@ -66,6 +66,8 @@ def further_copies(context: Verification, count: int, progress: LaneProgress) ->
         yield copies
     finally:
         copies.cancel_all()
+        if copies.schedule.further_copies:
+            context.say("removing the other copies")
         copies.await_removal()
 
 

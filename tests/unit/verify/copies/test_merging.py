@@ -119,3 +119,15 @@ def test_a_start_that_fails_only_on_the_second_shard_fails_the_run(healthy):
 def test_folders_that_do_not_belong_together_are_refused(healthy, heading, words):
     with pytest.raises(BadInput, match=words):
         merge_folders([healthy.shard(1), healthy.shard(2, **heading)])
+
+
+def test_a_warning_of_only_the_second_shard_is_kept(healthy):
+    def with_a_rejected_login(seen):
+        if seen.op != ops.SUBJECT:
+            return seen
+        detail = {"server": seen.target, "count": 3, "during_s": 10, "pod": "a", "log": "", "has_session": True}
+        return replace(seen, op=ops.LOGIN_REJECTED, outcome=Outcome.FAILED, detail=detail)
+
+    report = merge_folders([healthy.shard(1), healthy.shard(2, edit=with_a_rejected_login)]).report()
+
+    assert {result.severity for result in report.failures if result.rule.name == "login-rejected"} == {"warning"}
