@@ -59,11 +59,12 @@ class Session:
 
 @dataclass(frozen=True, slots=True)
 class Rejection:
-    """A failed login. ``id`` stays the same when the server is asked again."""
+    """A failed login. ``id`` stays the same when the server is asked again. ``text``: the server's words."""
 
     id: str
     address: str
     age_s: float
+    text: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +89,7 @@ class Contents:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UsageAccess:
-    """All of them only read, leave sim's own ledgers out, and raise Unreachable or Refused."""
+    """They change no data, leave sim's own ledgers out, and raise Unreachable or Refused."""
 
     contents: Callable[[PodAccess], Contents]
     search: Callable[[Login, IdSearch], SearchResult] = lambda _login, _search: SearchResult()
@@ -102,3 +103,7 @@ class UsageAccess:
     rejections: Callable[[PodAccess], Rejections]
     rejection_text: str
     """A regular expression for the error that a rejected client gets, and is likely to log."""
+    missing_schema_text: str = ""
+    """The same for a database, a table or a column that the server does not have."""
+    watch_rejections: Callable[[PodAccess], AbstractContextManager[list[Rejection]]] | None = None
+    """For a server that tells of them only while a setting is changed. After its block, the list has those in it."""

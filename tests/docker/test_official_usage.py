@@ -305,3 +305,24 @@ def test_the_names_and_the_contents_of_objects_are_searched():
         assert list(_found("object-store", login, only=only).values()) == [[1, 2, 2], []]
         assert _usage("object-store").contents(_pod(server, login)).counts == {"bucket": 1, "object": 4}
         assert _is_recognised("object-store", _fail_to_log_in("object-store", login))
+
+
+@pytest.mark.parametrize("image", ["mysql:8.0", "mariadb:11.4"])
+def test_mysql_tells_whom_it_rejects_while_it_is_watched(image):
+    software = image.partition(":")[0]
+    variables = {"MYSQL_RANDOM_ROOT_PASSWORD": "yes", "MYSQL_USER": "shop", "MYSQL_PASSWORD": _PASSWORD}
+    with _started(image, environment=variables | {"MYSQL_DATABASE": "shop"}, **_on_loopback(3306)) as server:
+        account = Credentials(Value("shop"), Value(_PASSWORD), Value("shop"), root_user=Value("root"))
+        pod = _pod(server, replace(_login(server, 3306), account=account))
+        _soon(lambda: _usage(software).rejections(pod))
+
+        def rejections_of(user, statement):
+            with _usage(software).watch_rejections(pod) as rejections:
+                server.exec_run([software, "-h127.0.0.1", f"-u{user}", f"-p{_PASSWORD}", "-e", statement])
+            return {(rejection.address, rejection.text) for rejection in rejections}
+
+        denied = "Access denied for user 'web'@'127.0.0.1' (using password: YES)"
+        assert rejections_of("web", "USE shop") == {("127.0.0.1", denied)}
+        denied = "Access denied for user 'shop'@'%' to database 'blog'"
+        assert rejections_of("shop", "USE blog") == {("127.0.0.1", denied)}
+        assert rejections_of("shop", "USE shop") == set()

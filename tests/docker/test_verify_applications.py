@@ -26,13 +26,27 @@ _MISTAKES = {
 """What is written in place of what, and the workload at which the writes then vanish."""
 
 
-def _write_project(folder: Path, application: str, password: str) -> None:
-    """The application twice: in the namespace ``sound``, and with its mistake in ``mistaken``."""
+_NEVER_WORKING = {
+    "wordpress": {
+        "database": ("DATABASE, value: blog", "DATABASE, value: site", "server-not-set-up", "StatefulSet database/db"),
+        "user": ("MYSQL_USER,", "MYSQL_USERNAME,", "server-not-set-up", "StatefulSet user/db"),
+    },
+    "celery": {
+        "user": ("USER, value: shop", "USER, value: site", "server-not-set-up", "StatefulSet user/broker"),
+        "astray": ("REDIS_HOST", "BROKER_URL", "journey-fails", "Deployment astray/worker"),
+        "raises": ("REDIS_HOST", "CACHE_HOST", "journey-fails", "Deployment raises/worker"),
+    },
+}
+"""By namespace: what is written in place of what, and the rule and subject of the error."""
+
+
+def _write_project(folder: Path, application: str, password: str, mistakes: dict[str, tuple]) -> None:
+    """The application in the namespace ``sound``, and again with each mistake."""
     image = write_build_context(FOLDER / application, folder / "image")
-    right, wrong, _ = _MISTAKES[application]
     manifests = Template((image / "manifests.yaml").read_text()).substitute(password=password)
+    mistaken = {namespace: manifests.replace(right, wrong) for namespace, (right, wrong, *_) in mistakes.items()}
     objects, settings = [], ['build = {"example.org/application" = "image"}']
-    for namespace, text in {"sound": manifests, "mistaken": manifests.replace(right, wrong)}.items():
+    for namespace, text in {"sound": manifests, **mistaken}.items():
         objects += [
             each | {"metadata": each["metadata"] | {"namespace": namespace}} for each in yaml.safe_load_all(text)
         ]
@@ -41,29 +55,38 @@ def _write_project(folder: Path, application: str, password: str) -> None:
     (folder / "sim.toml").write_text("\n".join(settings))
 
 
-@pytest.mark.parametrize("application", _MISTAKES)
-def test_one_mistake_loses_writes(tmp_path: Path, application: str) -> None:
+def _verify(folder: Path, application: str, mistakes: dict[str, tuple], *drills: str) -> list[dict]:
+    """Returns the results of a run that fails, and in which the sound application's journey has lost nothing."""
     password = f"pw-{secrets.token_hex(8)}"
-    _write_project(tmp_path, application, password)
-    options = ("--build", "--no-topology", "--no-server", "--only", "3,5", "--drills", "kill,delete", "--json")
+    _write_project(folder, application, password, mistakes)
+    options = ("--build", "--no-topology", "--no-server", "--only", "3,5", "--drills", ",".join(drills), "--json")
     environment = {name: value for name, value in os.environ.items() if name != "SIM_PROJECT"}
 
     done = subprocess.run(
-        [*SIM, "verify", "all.yaml", *options],
-        cwd=tmp_path,
-        env=environment,
-        capture_output=True,
-        text=True,
-        check=False,
+        [*SIM, "verify", "all.yaml", *options], cwd=folder, env=environment, capture_output=True, text=True, check=False
     )
 
     assert done.returncode == 1, done.stderr
-    assert_judged_alike(tmp_path / "reports/verify/latest", 1, password)
+    assert_judged_alike(folder / "reports/verify/latest", 1, password)
     results = json.loads(done.stdout)["results"]
     sound = [result for result in results if " sound/" in result["subject"]]
     counting = [result for result in sound if result["severity"] != "warning" and not result["beyond_fidelity"]]
     assert [result["message"] for result in counting if result["status"] != "PASS"] == []
     assert {"journey-loses-writes", "journey-repeats-writes"} <= {result["rule"] for result in counting}
+    return results
+
+
+@pytest.mark.parametrize("application", _NEVER_WORKING)
+def test_a_journey_that_never_works_is_traced_to_the_mistake(tmp_path: Path, application: str) -> None:
+    mistakes = _NEVER_WORKING[application]
+    results = _verify(tmp_path, application, mistakes, "rollout")
+    failures = {(result["rule"], result["subject"]) for result in results if result["status"] == "FAIL"}
+    assert {(rule, subject) for _, _, rule, subject in mistakes.values()} <= failures
+
+
+@pytest.mark.parametrize("application", _MISTAKES)
+def test_one_mistake_loses_writes(tmp_path: Path, application: str) -> None:
+    results = _verify(tmp_path, application, {"mistaken": _MISTAKES[application]}, "kill", "delete")
     (lost,) = (result for result in results if (result["rule"], result["status"]) == ("journey-loses-writes", "FAIL"))
     assert lost["subject"] == _MISTAKES[application][-1]
     assert 0 < lost["numbers"]["lost"] <= lost["numbers"]["acknowledged"]

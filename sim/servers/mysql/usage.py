@@ -6,8 +6,10 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator
 from contextlib import closing, contextmanager
+from dataclasses import replace
 from functools import partial
 
+from sim.servers.container import Value
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Login
 from sim.servers.mysql import driver
@@ -27,6 +29,11 @@ SELECT host, IF(command = 'Sleep', time, 0) FROM information_schema.processlist
 WHERE user <> 'unauthenticated user' AND command NOT IN ('Connect', 'Daemon')
 """
 _DENIED = r"Access denied for user '[^']*'@'([^']+)'"
+_GENERATED_PASSWORD = re.compile(r"GENERATED ROOT PASSWORD: (\S+)")
+_LOGGED_REJECTIONS = """
+SELECT thread_id, user_host, CONVERT(argument USING utf8mb4) FROM mysql.general_log
+WHERE command_type IN ('Connect', 'Init DB') AND argument LIKE 'Access denied%' LIMIT 100
+"""
 _NAME_OF_AN_ADDRESS = re.compile(r"(\d+)-(\d+)-(\d+)-(\d+)\..*")
 
 
@@ -104,8 +111,37 @@ def _rejections(connect: _Connect, pod: PodAccess) -> Rejections:
     with _session(connect, pod.login) as fetch:
         ((_, aborted),) = fetch("SHOW GLOBAL STATUS LIKE 'Aborted_connects'")
     matches = ((line, re.search(_DENIED, line.text)) for line in pod.log())
-    known = [Rejection(line.stamp, _address_of(denied[1]), line.age_s) for line, denied in matches if denied]
+    known = [Rejection(line.stamp, _address_of(denied[1]), line.age_s, denied[0]) for line, denied in matches if denied]
     return Rejections(known, may_be_more=int(aborted) > 0)
+
+
+@contextmanager
+def _watch_rejections(connect: _Connect, pod: PodAccess) -> Iterator[list[Rejection]]:
+    """Turns the general log on, which also has a database that is refused after the login. It takes root."""
+    rejections: list[Rejection] = []
+    with _session(connect, _with_generated_password(pod)) as fetch:
+        ((is_on, output),) = fetch("SELECT @@general_log, @@log_output")
+        if is_on:  # then it is the user's
+            yield rejections
+            return
+        fetch("SET SESSION sql_log_bin = 0")
+        fetch("SET GLOBAL log_output = 'TABLE', GLOBAL general_log = 1")
+        try:
+            yield rejections
+        finally:
+            fetch(f"SET GLOBAL general_log = 0, GLOBAL log_output = {literal(output)}")
+        for thread, client, text in fetch(_LOGGED_REJECTIONS):
+            rejections.append(Rejection(str(thread), client.rpartition("[")[2].rstrip("]"), 0.0, text))
+        fetch("TRUNCATE mysql.general_log")
+
+
+def _with_generated_password(pod: PodAccess) -> Login:
+    """The official image prints the password that MYSQL_RANDOM_ROOT_PASSWORD asks for."""
+    for line in pod.log():
+        if generated := _GENERATED_PASSWORD.search(line.text):
+            account = replace(pod.login.account, root_password=Value(generated[1]), root_from_anywhere=True)
+            return replace(pod.login, account=account)
+    return pod.login
 
 
 def usage_over(connect: _Connect) -> UsageAccess:
@@ -115,4 +151,6 @@ def usage_over(connect: _Connect) -> UsageAccess:
         sessions=partial(_sessions, connect),
         rejections=partial(_rejections, connect),
         rejection_text=r"Access denied for user|ER_ACCESS_DENIED_ERROR",
+        missing_schema_text=r"Table '[^']*' doesn't exist|Unknown (?:database|column) '",
+        watch_rejections=partial(_watch_rejections, connect),
     )

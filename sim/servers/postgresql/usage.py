@@ -107,7 +107,7 @@ def _rejections(pod: PodAccess) -> Rejections:
     """Its log has each of them, but the address only if ``log_line_prefix`` asks for it."""
     lines = [line for line in pod.log() if re.search(_REJECTED, line.text)]
     matches = ((line, _ADDRESS.search(line.text.partition("FATAL")[0])) for line in lines)
-    known = [Rejection(line.stamp, address[0], line.age_s) for line, address in matches if address]
+    known = [Rejection(line.stamp, address[0], line.age_s, line.text) for line, address in matches if address]
     return Rejections(known, may_be_more=len(known) < len(lines))
 
 
@@ -118,4 +118,5 @@ def usage_over(connect: _Connect) -> UsageAccess:
         sessions=partial(_sessions, connect),
         rejections=_rejections,
         rejection_text=_REJECTED,
+        missing_schema_text=r'(?:relation|column) \\?"[^"]*" does not exist',
     )

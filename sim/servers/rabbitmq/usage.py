@@ -148,7 +148,7 @@ def _rejections(pod: PodAccess) -> Rejections:
     """It logs the address in one line, and the reason in the next. A node may log to a file instead."""
     log = pod.log()
     known = [
-        Rejection(line.stamp, failed[1].lower().removeprefix("::ffff:"), line.age_s)
+        Rejection(line.stamp, failed[1].lower().removeprefix("::ffff:"), line.age_s, following.text.split("> ")[-1])
         for line, following in pairwise(log)
         if (failed := _FAILED_CONNECTION.search(line.text)) and _WHY_REJECTED.search(following.text)
     ]

@@ -10,6 +10,7 @@ from sim.facts import Facts, Problem
 from sim.result import Result
 from sim.verify.causes.edits import name_of, namespace_of, namespaced_name
 from sim.verify.checks.starts.doubts import NETWORK_ERROR
+from sim.verify.checks.symptoms.refused_clients import EXPLAINED
 from sim.verify.events.drill_names import DRAINED, PARTITION, ROLLOUT
 
 About = Callable[[Result], Iterable[str]]
@@ -35,6 +36,10 @@ def _referenced(result: Result) -> Iterable[str]:
 
 def _faulted(result: Result) -> Iterable[str]:
     return result.facts.faulted
+
+
+def _clients(result: Result) -> Iterable[str]:
+    return result.facts.clients
 
 
 def _subject_in_drill(result: Result) -> Iterable[str]:
@@ -144,6 +149,7 @@ _DOWN = "does-not-start does-not-recover upgrade-does-not-finish server-crashed-
 _WRONG_ANSWERS = "requests-fail url-fails route-fails journey-fails"
 _FAILING = f"{_DOWN} container-crashes probe-fails {_WRONG_ANSWERS}"
 _WRONG_PORTS = "service-port-unknown port-undeclared"
+_WRONG_ACCOUNT = "client-password-differs client-account-unknown client-without-password"
 _LOGIN_ERROR = _quotes(r"access.denied|access.refused|authenticat|NOAUTH|WRONGPASS|password|unknown database")
 _NETWORK_ERROR = _quotes(NETWORK_ERROR.pattern)
 LINKS = (
@@ -170,10 +176,10 @@ LINKS = (
     ),
     Link(_DOWN, "broker-too-old-for-operator", _quotes("startup probe")),
     Link(_DOWN, "liveness-before-start", _quotes("(liveness|startup) probe")),
-    Link(_FAILING, "client-password-differs client-account-unknown client-without-password", _LOGIN_ERROR),
+    Link(_FAILING, _WRONG_ACCOUNT, _LOGIN_ERROR),
     Link(_WRONG_ANSWERS, "login-rejected"),
     Link(_WRONG_ANSWERS, "service-port-dead", about=_referenced, cause_about=_subject),
-    Link("login-rejected", "client-password-differs client-account-unknown client-without-password"),
+    Link("login-rejected", _WRONG_ACCOUNT),
     Link(_FAILING, "dns-blocked", _quotes(r"resol(ve|ution)|getaddrinfo|EAI_AGAIN|lookup|unknown ?host")),
     Link(
         f"{_FAILING} bucket-missing",
@@ -243,6 +249,8 @@ LINKS = (
         cause_about=_subject,
         keeps_key=True,
     ),
+    Link(" ".join((*EXPLAINED, "login-rejected")), "server-not-set-up", cause_about=_clients, keeps_key=True),
+    Link("server-not-set-up", _WRONG_ACCOUNT, about=_clients, cause_about=_subject),
     Link("upgrade-breaks-requests", "url-fails route-fails", _has(Problem.FAILS_WHEN_FRESH), keeps_key=True),
 )
 """The first that fits counts."""

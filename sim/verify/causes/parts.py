@@ -12,7 +12,7 @@ from sim.verify.causes.tracer import Tracer
 _OF_ONE_APPLICATION = frozenset(
     {"does-not-start", "does-not-recover", "does-not-reconnect", "server-crashed-at-start", "server-restarted"}
     | {"container-crashes", "probe-fails", "pod-fails", "warning-persists", "requests-fail", "not-applied"}
-    | {"url-fails", "route-fails", "route-not-served", "files-lost", "login-rejected"}
+    | {"url-fails", "route-fails", "route-not-served", "files-lost", "login-rejected", "server-not-set-up"}
     | {"journey-fails", "journey-loses-writes", "journey-repeats-writes", "journey-writes-stuck"}
     | {"upgrade-does-not-finish", "upgrade-breaks-requests", "upgrade-loses-data"}
     | {"upgrade-repeats-writes", "upgrade-leaves-writes-stuck", "upgrade-leaves-pods-failing"}

@@ -14,6 +14,7 @@ from sim.support.accepted_keys import DATE_PATTERN, ENTRY_KEYS
 from sim.topology.marked_yaml import read_marked_documents
 from sim.topology.policy.fields import Field
 from sim.verdict import Status
+from sim.verify.checks.symptoms.refused_clients import EXPLAINED
 
 FILE = "sim-accepted.yaml"
 _EXAMPLE = (
@@ -41,6 +42,9 @@ class Acceptance:
     def covers(self, result: Result, cause_of: CauseOf) -> bool:
         if result.status is not Status.FAIL:
             return False
+        if result.facts.clients and (self.rule or self.cause.partition("/")[0]) in EXPLAINED:
+            # Whoever has accepted an error has accepted its explanation.
+            return any(_matches(client, self.subject) for client in result.facts.clients)
         is_named = self.cause in cause_of(result) if self.cause else result.rule.name == self.rule
         return is_named and _matches(result.subject, self.subject) and _matches(result.aspect, self.aspect)
 

@@ -49,6 +49,7 @@ from sim.verify.checks.survives.upgrade.judge import judge_upgrade
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.checks.symptoms.account import judge_symptoms
 from sim.verify.checks.symptoms.after_upgrade import judge_after_upgrade
+from sim.verify.checks.symptoms.refused_clients import judge_refused_clients
 from sim.verify.checks.symptoms.routes import judge_routes
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import DrillsPlanned
@@ -140,6 +141,7 @@ def _general_results(step: Step, steps: Sequence[Step], evidence: Evidence, own:
     symptoms = list(judge_symptoms([*observations, *evidence.aside], running, known))
     if watched.get(ops.SYMPTOMS) == step.number:
         results += symptoms
+        results += judge_refused_clients(observations, running.subjects, [*known, *symptoms])
     if watched.get(ops.UPGRADE) == step.number:
         results += judge_after_upgrade(evidence.of_part(ops.UPGRADE), running, [*known, *symptoms])
     return results
@@ -190,7 +192,9 @@ def _judge_drills(evidence: Evidence) -> Iterator[Result]:
     started = [observation for observation in evidence.of(Step.STARTS) if observation.op in {ops.CLUSTER, ops.START}]
     drilled = all_attempt_observations(evidence.observations)
     upgraded = [observation for observation in evidence.observations if observation.scenario == ops.UPGRADE]
-    has_drills = any(observation.op not in {ops.ROUTE, ops.ROUTE_CHECKED} for observation in drilled)
+    has_drills = any(
+        observation.op not in {ops.ROUTE, ops.ROUTE_CHECKED, ops.CLIENT_REFUSED} for observation in drilled
+    )
     if has_drills or not upgraded:  # otherwise the upgrade was the only drill
         yield from judge_all_attempts(partial(_judge_drills_and_same_shapes, evidence.inventory), [*started, *drilled])
     yield from judge_upgrade(upgraded, evidence.inventory)

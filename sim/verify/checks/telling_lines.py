@@ -10,6 +10,8 @@ _ERROR = re.compile(
     r"|cannot|could not|unable to)"
     r"(?![\w/-]|\.\w)|\w(Error|Exception)\b|^\w+\.(exceptions|errors)\.\w"
 )
+_HARMLESS = "AH00558"
+"""Apache in a pod always says that it could not determine its name."""
 _LOST_CONNECTION = re.compile(
     r"connect(?!ed)|disconnect|timed? ?out|refused|unreachable|unavailable|reset by|broken ?pipe|gone away"
     r"|shut(ting)? ?down|read.?only(?! file)|closed(?! file)|\beof\b|\bE(CONN|PIPE)|\bdial\b"
@@ -21,6 +23,7 @@ _LOST_CONNECTION = re.compile(
 def error_lines(log: str) -> list[str]:
     """Lists the lines that tell of an error. An indented one is usually source code, or a field of the one above."""
     errors = [line for line in log.splitlines() if _ERROR.search(line) and not _FRAME.match(line)]
+    errors = [line for line in errors if _HARMLESS not in line]
     return [line for line in errors if not line[0].isspace()] or errors
 
 

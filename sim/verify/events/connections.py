@@ -39,6 +39,20 @@ class LoginRejected(Event):
 
 
 @dataclass(frozen=True, kw_only=True)
+class ClientRefused(Event):
+    """A server that lacks what a ``client`` asks of it, which fails before any fault."""
+
+    op = ops.CLIENT_REFUSED
+
+    client: str
+    is_login: bool
+    """Then no application has a session there. Otherwise a database, a table or a column is missing."""
+    message: str
+    """The server's words, from its own log or the client's."""
+    set_up_with: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
 class Reconnected(Event):
     """A worker that is at work on a new connection to ``server`` after a drill."""
 

@@ -48,3 +48,5 @@ class RouteChecked(Event, Timed):
     log: str = ""
     message: str = ""
     """Why it was not requested."""
+    fix: str = ""
+    """Only if the manifests are known to keep it from leading anywhere."""

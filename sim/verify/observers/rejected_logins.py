@@ -154,7 +154,7 @@ class RejectedLogins:
             client = clients.get(rejection.address)
             if client is None or not client.could_have_caused(rejection.age_s):
                 continue
-            if source == "server" and _probes_with_its_tools(client.program, server):
+            if source == "server" and probes_with_its_tools(client.program, server):
                 continue
             new = _Suspect(client, server, rejection.address in connected)
             suspect = self._suspects.setdefault((rejection.address, server_id), new)
@@ -172,7 +172,7 @@ class RejectedLogins:
                 pod=pod,
                 has_session=suspect.has_session,
                 log=self.platform.log(program, pod, program.containers[0].name),
-                doubt=_doubt(self.platform, program, suspect.server),
+                doubt=doubt_about_account(self.platform, program, suspect.server),
             )
         )
 
@@ -182,13 +182,13 @@ def _rejections_in(log: Sequence[LogLine], address: str, server: Server) -> Iter
     return (Rejection(line.stamp, address, line.age_s) for line in log if pattern.search(line.text))
 
 
-def _probes_with_its_tools(program: Workload, server: Server) -> bool:
+def probes_with_its_tools(program: Workload, server: Server) -> bool:
     """Whether a probe runs a tool such as ``mysqladmin ping``, which succeeds although its login is rejected."""
     commands = (at(container.spec, probe, "exec", "command") for container in program.containers for probe in _PROBES)
     return any(tool in str(command) for command in commands for tool in server.store.tools)
 
 
-def _doubt(platform: Deployed, program: Workload, server: Server) -> str:
+def doubt_about_account(platform: Deployed, program: Workload, server: Server) -> str:
     """Why sim's cluster may be the reason; empty if it is not."""
     if not platform.cluster.capabilities.deploys_workloads:
         return ""

@@ -20,6 +20,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.routes import Reply, RouteChecked, Source
 from sim.verify.observers.availability import open_ports
+from sim.verify.observers.dead_ends import dead_end_of
 from sim.verify.observers.http_requests import answer_fields, ask, leads_to_a_stand_in
 from sim.verify.observers.journeys.confidential import CONFIDENTIAL_NAME
 from sim.verify.observers.journeys.path import destination_of
@@ -112,7 +113,10 @@ def _urls_to_nowhere(platform: Deployed, options: LiveOptions) -> Iterator[Route
         name = url.partition("?")[0].split("://")[-1].rpartition("@")[2]
         _, *domain = re.split("[:/]", name)[0].split(".")
         outcome = Outcome.INDETERMINATE if domain and domain[0] not in namespaces else Outcome.FAILED
-        yield RouteChecked(target=f"URL {name}", outcome=outcome, source=Source.URL, name=name, message=why)
+        event = RouteChecked(target=f"URL {name}", outcome=outcome, source=Source.URL, name=name, message=why)
+        if dead_end := dead_end_of(url, platform.inventory):
+            event = replace(event, target=str(dead_end.subject), message=dead_end.why, fix=dead_end.fix)
+        yield event
 
 
 @dataclass(slots=True)

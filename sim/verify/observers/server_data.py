@@ -21,7 +21,7 @@ from sim.verify.cluster.view import Backend
 from sim.verify.observers.ledgers import access_to, why_no_login
 from sim.verify.observers.queues import command_in
 
-_LOG_QUERY = {"timestamps": "true", "sinceSeconds": "180", "tailLines": "2000"}
+_LOG_QUERY = {"timestamps": "true", "tailLines": "2000"}
 _STAMPED_LINE = re.compile(r"^(\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-][\d:]+)) (.*)$", re.MULTILINE)
 
 
@@ -72,11 +72,12 @@ def _access_to_any_pod(platform: Deployed, server: Server) -> PodAccess:
     return replace(access_to_pod(platform, server, pods[0]), login=login_to(platform, server))
 
 
-def recent_log(platform: Deployed, pod: Object, container: str) -> list[LogLine]:
+def recent_log(platform: Deployed, pod: Object, container: str, within_s: float = 180) -> list[LogLine]:
     """The last minutes of the container's log, not redacted. Empty if it cannot be read."""
     path = PODS.path(namespace_of(pod), name_of(pod), "log")
+    query = {"container": container, "sinceSeconds": f"{max(within_s, 1):.0f}", **_LOG_QUERY}
     try:
-        text = platform.cluster.api.request("GET", path, parameters={"container": container, **_LOG_QUERY}).text
+        text = platform.cluster.api.request("GET", path, parameters=query).text
     except Refused:
         return []
     now_s = time.time()

@@ -18,6 +18,7 @@ from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
 from sim.verify.observers.http_requests import Routes, first_answers, reachable_routes, usable_routes
 from sim.verify.observers.last_look import record_symptoms_until, take_last_look
+from sim.verify.observers.refused_clients import record_refused_clients
 from sim.verify.observers.route_checks import check_routes, secrets_in_urls
 from sim.verify.steps.results import accounting_step
 
@@ -35,7 +36,9 @@ def working_routes(context: Verification) -> Iterator[Routes]:
     recorder = platform.recorder.of(accounting_step(context).value)
     context.state.secrets.update(secrets_in_urls(context.options))
     answers = first_answers(platform, reachable_routes(platform, context.options))
-    yield usable_routes(platform, recorder, check_routes(platform, recorder, context.options, answers))
+    answers = check_routes(platform, recorder, context.options, answers)
+    record_refused_clients(platform, recorder, answers)
+    yield usable_routes(platform, recorder, answers)
 
 
 def close_account(context: Verification, results: Sequence[Result]) -> None:

@@ -35,10 +35,7 @@ def _judge_route(route: RouteChecked, running: Running) -> Result | None:
     subject = route.target
     details: Details = {"aspect": route.name, "place": running.subjects.place(route.ingress or subject, *route.field)}
     if not route.replies:
-        message = f"{route.name} was not requested: {route.message.rstrip('.') or 'its Service has no endpoint'}."
-        if route.outcome is Outcome.INDETERMINATE:
-            return rule.unknown(subject, message, **details | NOT_CHECKED)
-        return rule.unknown(subject, message, **details | {"mend": "Correct the Service, or the URL in sim.toml."})
+        return _not_requested(route, details)
     if wrong := [reply for reply in route.replies if _is_wrong(route, reply)]:
         return _judge_failure(route, wrong, running, details)
     if route.source is Source.GUESS:
@@ -51,6 +48,17 @@ def _judge_route(route: RouteChecked, running: Running) -> Result | None:
     if reply.status == HTTPStatus.NOT_FOUND:
         message += ", and a path below it is served"
     return rule.passed(subject, f"{message}.", **details)
+
+
+def _not_requested(route: RouteChecked, details: Details) -> Result:
+    rule = _RULES[route.source]
+    subject = route.target
+    if route.fix:
+        return rule.failed(subject, f"{route.name} leads nowhere: {route.message}.", **details | {"mend": route.fix})
+    message = f"{route.name} was not requested: {route.message.rstrip('.') or 'its Service has no endpoint'}."
+    if route.outcome is Outcome.INDETERMINATE:
+        return rule.unknown(subject, message, **details | NOT_CHECKED)
+    return rule.unknown(subject, message, **details | {"mend": "Correct the Service, or the URL in sim.toml."})
 
 
 def _is_good(reply: Reply) -> bool:

@@ -21,10 +21,11 @@ from sim.verify.cluster.view import Backend
 from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.journeys.answers import Answer
 from sim.verify.observers.journeys.counters import ReadCounter
+from sim.verify.observers.journeys.failing_workers import FailingWorker, WorkerSearch
 from sim.verify.observers.journeys.path import destination_of
 from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.journeys.site import ClusterSite
-from sim.verify.observers.journeys.trial import NotAcknowledgedError, NotArrivedError
+from sim.verify.observers.journeys.trial import Baseline, NotAcknowledgedError, NotArrivedError
 from sim.verify.observers.journeys.writer import new_prefix
 
 _MAX_PODS = 5
@@ -43,6 +44,7 @@ class Diagnosis:
 
     site: ClusterSite
     session: Session
+    began_s: float = 0.0
 
     @property
     def _may_experiment(self) -> bool:
@@ -84,7 +86,34 @@ class Diagnosis:
             return self._blame(tried, tried.entries, fix="")
         if is_lost:
             return self._blame(tried, tried.workers or tried.entries, _CHECK_WORKER if tried.workers else "")
-        return tried
+        return self._of_worker(tried, self._failing_workers(tried, error)) or tried
+
+    def _failing_workers(self, tried: JourneyTried, error: SimError) -> Iterator[FailingWorker]:
+        if not isinstance(error, NotArrivedError) or error.are_stored:
+            return
+        search = self._search_workers()
+        yield from search.among(tried.workers, are_unfinished=error.are_unfinished)
+        if error.are_unfinished:
+            yield from search.cut_off(tried.workers)
+        if error.are_queued:
+            yield from search.astray(self.site.path.namespaces)
+
+    def of_unfinished_jobs(self, tried: JourneyTried, baseline: Baseline) -> JourneyTried | None:
+        """Returns a failure if the writes were stored, and a worker fails at the jobs that came with them."""
+        if not baseline.are_unfinished:
+            return None
+        tried = replace(tried, message="its writes are stored, but their jobs stay in the queue")
+        return self._of_worker(tried, self._search_workers().among(tried.workers, are_unfinished=True))
+
+    def _search_workers(self) -> WorkerSearch:
+        return WorkerSearch(self.site.platform, within_s=self.site.clock.now_s() - self.began_s)
+
+    def _of_worker(self, tried: JourneyTried, failing: Iterator[FailingWorker]) -> JourneyTried | None:
+        """In the user's cluster a worker's errors may be those of other jobs."""
+        if not self._may_experiment or (worker := next(failing, None)) is None:
+            return None
+        tried = replace(tried, evidence=f"{tried.evidence}\n{worker.sign}".strip())
+        return self._blame(tried, (worker.subject,), _CHECK_WORKER)
 
     def of_a_broken_pod(self, tried: JourneyTried) -> JourneyTried | None:
         """Returns a failure if a trial has passed only because its requests happened to reach the right pods."""

@@ -21,6 +21,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried, journey_target
+from sim.verify.observers.dead_ends import dead_end_of
 from sim.verify.observers.journeys.backlog import BacklogBuilder
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import secrets_of, values_from_secrets
@@ -117,8 +118,7 @@ class Journeys(TurnObserver):
         try:
             path = path_of(journey, platform.inventory)
         except BadInput as error:
-            fix = "Correct its URL in sim.toml."
-            recorder.record(replace(failed, message=error.what, evidence=error.evidence, fix=fix))
+            recorder.record(self._without_path(failed, journey, error))
             return None
         failed = _with_path(failed, path)
         undecided = replace(failed, outcome=Outcome.INDETERMINATE)
@@ -129,7 +129,7 @@ class Journeys(TurnObserver):
         sender = self.resources.enter_context(closing(HttpSender(platform.relay)))
         site = ClusterSite(platform, path, sender, self._interrupted)
         writer = Writer(Session(Browser(site, journey, self.secrets)))
-        diagnosis = Diagnosis(site, writer.session)
+        diagnosis = Diagnosis(site, writer.session, began_s=site.clock.now_s())
         try:
             from_secrets = values_from_secrets(journey, platform.inventory)
             self.secrets.update(from_secrets.values())
@@ -143,8 +143,8 @@ class Journeys(TurnObserver):
             else:
                 recorder.record(diagnosis.of_failure(failed, error))
             return None
-        if on_one_pod := diagnosis.of_a_broken_pod(failed):
-            recorder.record(on_one_pod)
+        if partly := diagnosis.of_a_broken_pod(failed) or diagnosis.of_unfinished_jobs(failed, baseline):
+            recorder.record(partly)
             return None
         recorder.record(
             replace(failed, outcome=Outcome.OK, queues=tuple(baseline.queues), stores=tuple(baseline.stores))
@@ -153,6 +153,13 @@ class Journeys(TurnObserver):
         settler = Settler(writer, baseline)
         settler.accept_first_writes()
         return _Running(site, settler, Resumption(site, writer))
+
+    def _without_path(self, failed: JourneyTried, journey: Journey, error: BadInput) -> JourneyTried:
+        """The user's cluster may have more than the manifests."""
+        for request in journey.requests if self.platform.cluster.capabilities.deploys_workloads else ():
+            if dead_end := dead_end_of(request.url, self.platform.inventory):
+                return replace(failed, culprit=str(dead_end.subject), message=dead_end.why, fix=dead_end.fix)
+        return replace(failed, message=error.what, evidence=error.evidence, fix="Correct its URL in sim.toml.")
 
     def _first_writes(self, writer: Writer, recorder: Recorder, diagnosis: Diagnosis) -> Baseline:
         """Tries the journey as it is written, and then under the public host. Raises SimError."""

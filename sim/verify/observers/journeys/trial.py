@@ -40,6 +40,7 @@ class NotArrivedError(RigError):
     """The first writes were acknowledged, and have not come to rest."""
 
     are_queued = False
+    are_unfinished = False
     are_stored = False
     """A search finds them, although the journey's read does not."""
 
@@ -59,6 +60,8 @@ class Baseline:
     idle: Backlogs
     latency_s: float
     rate_per_s: float
+    are_unfinished: bool = False
+    """The first writes are stored, but their jobs are still in a queue."""
 
     @property
     def jobs_per_s(self) -> float:
@@ -89,6 +92,7 @@ def try_journey(
     if not arrivals.have_arrived():
         error = arrivals.failure(acknowledged_as)
         error.are_queued = arrivals.are_queued(backlogs_before)
+        error.are_unfinished = arrivals.are_unfinished(backlogs_before)
         error.are_stored = bool(stores)
         raise error
     if reader:
@@ -103,6 +107,7 @@ def try_journey(
         idle={key: backlog for key, backlog in arrivals.backlogs.items() if backlog.consumers or not backlog.waiting},
         latency_s=max(arrivals.changed_s.values()) - arrivals.began_s,
         rate_per_s=expected.rate_per_s if expected else arrivals.rate_per_s(),
+        are_unfinished=arrivals.are_unfinished(backlogs_before),
     )
 
 
@@ -272,6 +277,14 @@ class _Arrivals:
         if grown:
             return all((queue.workload, queue.location.name) in grown for queue in self.queues_of_brokers(before))
         return any(place.location.role is Role.QUEUED and self.usual(place) for place in self._places())
+
+    def are_unfinished(self, before: Backlogs) -> bool:
+        """Whether all the writes still wait for a worker, or one has taken them and has acknowledged none."""
+        for key, backlog in self.backlogs.items():
+            earlier = before[key].waiting + before[key].in_flight if key in before else 0
+            if backlog.consumers and backlog.waiting + backlog.in_flight - earlier >= len(self.ids):
+                return True
+        return self.are_queued(before)
 
     def failure(self, acknowledged_as: str) -> NotArrivedError:
         """Says that the writes did not arrive, and where they were seen."""

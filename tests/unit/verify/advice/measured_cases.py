@@ -288,6 +288,12 @@ GENERAL_CASES = (
         {"from the same Secret": f"{{name: DB_PASSWORD, value: old}} => {from_secret('DB_PASSWORD')}"},
     ),
     Case(
+        "server-not-set-up",
+        "another password",
+        SECRET + _CLIENT.replace("'db'}", "'db'}, {name: DB_PASSWORD, value: old}"),
+        {"from the same Secret": f"{{name: DB_PASSWORD, value: old}} => {from_secret('DB_PASSWORD')}"},
+    ),
+    Case(
         "readiness-cascades",
         "a probe of every dependency",
         service("web") + workload("web", "readinessProbe: {httpGet: {path: /health, port: http}}"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -15,11 +16,14 @@ from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.diagnosis import Diagnosis
+from sim.verify.observers.journeys.failing_workers import WorkerSearch
+from sim.verify.observers.journeys.path import path_of
 from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.journeys.trial import try_journey
 from sim.verify.observers.journeys.writer import Writer
 from tests.unit.samples.verify_cluster_sample import Sample
-from tests.unit.verify.journeys.shop import INVENTORY, STORE, WEB, WORKER, WRITE, Shop
+from tests.unit.samples.verify_live_sample import deployment
+from tests.unit.verify.journeys.shop import INVENTORY, ORDERS, STORE, WEB, WORKER, WRITE, Shop
 
 _READ = {"read": {"url": "http://web.shop/orders?note={id}"}}
 
@@ -62,6 +66,7 @@ def _with_audit_queue() -> Shop:
 def test_whose_fault_it_is(shop: Shop, settings: dict, culprit: str | None) -> None:
     (journey,) = parse_journeys([{"name": "order", "write": WRITE, **settings}], Path("sim.toml"))
     shop.platform = Sample(shared=False, answer=lambda *_: b"ERROR no such queue").run(*INVENTORY.objects.values())
+    shop.path = path_of(journey, INVENTORY)
     recorder = shop.platform.recorder
     session = Session(Browser(shop, journey, set()))
     with pytest.raises(SimError) as raised:
@@ -76,3 +81,43 @@ def test_whose_fault_it_is(shop: Shop, settings: dict, culprit: str | None) -> N
         assert (result.status, result.subject, result.evidence[-1]) == ("FAIL", culprit, "log: ERROR no such queue")
     else:
         assert (result.status, result.beyond_fidelity) == ("UNKNOWN", False)
+
+
+def _worker_search(lines: list[str], *more: dict) -> WorkerSearch:
+    log = "".join(f"2027-01-01T00:00:00Z {line}\n" for line in lines).encode()
+    return WorkerSearch(Sample(shared=False, answer=lambda *_: log).run(*INVENTORY.objects.values(), *more), 60.0)
+
+
+@pytest.mark.parametrize(
+    ("lines", "is_failing"),
+    [
+        ([f"ERROR job {number}: no such key" for number in range(4)], True),
+        ([f"job {number} is done" for number in range(4)], False),
+        (["ERROR no locale", "ERROR no font", "ERROR no plugin", "ERROR no theme"], False),
+        ([], False),
+    ],
+)
+def test_a_worker_fails_at_its_jobs_if_it_logs_an_error_for_each(lines: list[str], is_failing: bool) -> None:
+    assert any(_worker_search(lines).among([WORKER], are_unfinished=True)) is is_failing
+
+
+def test_a_queue_without_a_consumer_is_blamed_only_on_a_program_that_cannot_connect() -> None:
+    refused = ["ERROR Cannot connect to amqp://store"]
+    asleep = deployment("scaled")
+    asleep["spec"]["replicas"] = 0
+    assert [worker.subject for worker in _worker_search(refused).astray({"shop"})] == [WORKER]
+    assert not any(_worker_search(["ERROR no locale"]).astray({"shop"}))
+    assert not any(_worker_search(refused, asleep).astray({"shop"}))
+
+
+@pytest.mark.parametrize(("has_worker", "culprit"), [(False, WORKER), (True, None)])
+def test_stored_writes_do_not_hide_a_worker_that_fails(has_worker: bool, culprit: str | None) -> None:
+    (journey,) = parse_journeys([{"name": "order", "write": WRITE}], Path("sim.toml"))
+    shop = Shop(has_worker=has_worker, is_broker=True)
+    shop.search_everywhere = lambda _prefix: {ORDERS: Counter(shop.posted)}
+    shop.platform = _worker_search(["ERROR no such table"] * 4).platform
+    session = Session(Browser(shop, journey, set()))
+    baseline = try_journey(Writer(session), shop.platform.recorder, has_workers=True, caches=())
+    tried = JourneyTried(target="Journey order", outcome=Outcome.FAILED, entries=(WEB,), workers=(WORKER,))
+    failure = Diagnosis(shop, session).of_unfinished_jobs(tried, baseline)
+    assert (failure and failure.culprit) == culprit
