@@ -102,4 +102,5 @@ def test_a_workload_is_down_for_a_foreseen_reason_only_if_its_event_shows_it(rul
 
 def test_every_link_from_a_start_has_a_case_here() -> None:
     plain = [each for each in LINKS if "does-not-start" in each.effects.split() and not each.quoted_name]
+    plain = [link for link in plain if not link.cause_about]  # such a cause names the workloads that it explains
     assert not [each.causes for each in plain if _EVENTS.keys().isdisjoint(each.causes.split())]
