@@ -12,7 +12,7 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import DataPlace, Tally, Unfinished
 from sim.verify.observers.journeys.counters import Source
 from sim.verify.observers.journeys.site import Site
-from sim.verify.observers.journeys.trial import Baseline
+from sim.verify.observers.journeys.trial import Baseline, search_interval_s
 from sim.verify.observers.journeys.writer import Writer
 
 _POLL_S = 0.3
@@ -208,7 +208,7 @@ class _Count:
             self.read(_from_both_ends(missing, _POLLED_READS) if self.baseline.counter.reads_one_by_one else missing)
             if self.missing() != missing:
                 moved_s = clock.now_s()
-            elif clock.now_s() - asked_queues_s > _QUEUE_POLL_S:
+            elif clock.now_s() - asked_queues_s > max(_QUEUE_POLL_S, search_interval_s(clock.now_s() - moved_s)):
                 earlier, unfinished, asked_queues_s = unfinished, self.unfinished(), clock.now_s()
                 if earlier is not None and _total(unfinished) < _total(earlier):
                     moved_s = clock.now_s()

@@ -21,6 +21,7 @@ _FIRST_WRITES = 4
 _FIRST_WRITE_TIMEOUT_S = 20.0
 """kube-proxy follows a Ready pod with a delay, and a program may connect to its servers only then."""
 _POLL_S = 0.4
+_MAX_SEARCH_INTERVAL_S = 5.0
 _QUIET_S, _QUIET_WITH_WORKERS_S, _QUIET_WHILE_BUSY_S = 2.0, 6.0, 20.0
 """For how long nothing must have changed before the writes count as at rest."""
 _ARRIVAL_TIMEOUT_S = 60.0
@@ -67,6 +68,11 @@ class Baseline:
     def jobs_per_s(self) -> float:
         """What the workers get done at least."""
         return _FIRST_WRITES / max(self.latency_s, _POLL_S)
+
+
+def search_interval_s(still_s: float) -> float:
+    """Grows while nothing moves: a search runs commands in pods, and that load makes every wait longer."""
+    return min(still_s / 4, _MAX_SEARCH_INTERVAL_S)
 
 
 def try_journey(
@@ -178,6 +184,7 @@ class _Arrivals:
         """Returns once the writes are at rest, or nothing has moved for too long."""
         clock = self.site.clock
         self.began_s = moved_s = clock.now_s()
+        patience = 1.0
         while clock.now_s() - self.began_s < _MAX_WAIT_S:
             before = self.counts, self._work_in_brokers()
             self._look()
@@ -191,8 +198,10 @@ class _Arrivals:
                 allowed_s = _QUIET_WHILE_BUSY_S if self._is_busy() else quiet_s
             else:
                 allowed_s = _ARRIVAL_TIMEOUT_S
-            if clock.now_s() - moved_s > allowed_s * self.site.pause(_POLL_S):
+            still_s = clock.now_s() - moved_s
+            if still_s > allowed_s * patience:
                 return
+            patience = self.site.pause(max(_POLL_S, search_interval_s(still_s)))
 
     def _are_as_in(self, baseline: Baseline) -> bool:
         is_whole = all(self.usual(source) == times for source, times in baseline.usual.items())
