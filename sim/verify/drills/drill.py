@@ -163,6 +163,8 @@ class Drill:
     """An estimate, by which sim sizes its copies and its shards."""
     restarts_targets: bool = True
     """Otherwise it only waits, and needs no share of the cores."""
+    fills_gaps: bool = False
+    """It leaves its targets as they were, so a copy may take it early, while another needs the cores."""
     in_two_turns: bool = False
     tests_clients: bool = False
     """It also shows how the programs cope, so no other workload stands for one that they use."""

@@ -77,6 +77,7 @@ DRILL = Drill(
     aim=aim_in_turns,
     inject=_freeze,
     restarts_targets=False,
+    fills_gaps=True,
     tests_clients=True,
     hits_supplied_servers=True,
     needs_own_nodes=True,

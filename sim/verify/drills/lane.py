@@ -14,7 +14,7 @@ from sim.verify.checks.unconfirmed import Unconfirmed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.drills.drill import Target
 from sim.verify.drills.runner import DrillRunner
-from sim.verify.drills.schedule import Schedule, Turn
+from sim.verify.drills.schedule import Losses, Schedule, Turn
 from sim.verify.events.drills import DroppedOut, Healing
 from sim.verify.events.event import FIRST_COPY, lane_of
 from sim.verify.observers.attempts import DrillAttempts
@@ -95,13 +95,15 @@ class Lane:
             self.schedule.give_back(turn)
             raise
         down = [workload for workload in running_before if workload not in self.runner.running]
+        losses = Losses()
         if down and self._may_only_be_late(began_s):
             self._late = down
             self.trust.end_at(began_s)
         else:
-            self.schedule.dropped_out.update(workload.id for workload in down)
+            losses.dropped_out.update(workload.id for workload in down)
         if turn.drill.facts.replaces_pod:
-            self.schedule.lost_with_its_pod.update(self.runner.lost_with_its_pod())
+            losses.lost_with_its_pod.update(self.runner.lost_with_its_pod())
+        self.schedule.losses[turn] = losses
         if targets or down:
             self._finish(turn)
         else:
@@ -160,8 +162,9 @@ class Lane:
 
     def _wanted_targets(self, turn: Turn) -> list[Target]:
         self.runner.wait_until_ready(_BEFORE_NEXT)
-        targets = [target for target in turn.targets if target.workload.id not in self.schedule.dropped_out]
-        return self.runner.still_wanted(turn.drill, targets, lost_elsewhere=self.schedule.lost_with_its_pod)
+        losses = self.schedule.losses_before(turn)
+        targets = [target for target in turn.targets if target.workload.id not in losses.dropped_out]
+        return self.runner.still_wanted(turn.drill, targets, lost_elsewhere=losses.lost_with_its_pod)
 
     def _has_targets(self, turn: Turn, count: int) -> bool:
         return len(self._wanted_targets(turn)) == count

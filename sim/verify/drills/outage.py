@@ -74,6 +74,7 @@ _REFUSAL = Drill(
     aim=aim_in_turns,
     inject=_refuse_clients,
     restarts_targets=False,
+    fills_gaps=True,
     tests_clients=True,
     hits_supplied_servers=True,
 )

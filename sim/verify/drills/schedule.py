@@ -1,4 +1,4 @@
-"""The turns that are still to run, which the lanes of all copies take in the plan's order."""
+"""The turns that are still to run, which the lanes of all copies take."""
 
 from __future__ import annotations
 
@@ -27,14 +27,21 @@ class Turn:
 
 
 @dataclass(slots=True)
+class Losses:
+    """The workloads that have stayed down, and the servers that have lost their data."""
+
+    dropped_out: set[ObjectId] = field(default_factory=set)
+    lost_with_its_pod: set[str] = field(default_factory=set)
+
+
+@dataclass(slots=True)
 class Schedule:
     """Safe to share between threads. It also has what one copy has found out, and no other need wait for again."""
 
     has_copies: bool = False
     further_copies: set[int] = field(default_factory=set)
     """Those that take CPU time: from before their start until they have stopped."""
-    dropped_out: set[ObjectId] = field(default_factory=set)
-    lost_with_its_pod: set[str] = field(default_factory=set)
+    losses: dict[Turn, Losses] = field(default_factory=dict)
     do_not_reconnect: set[ObjectId] = field(default_factory=set)
     turns: list[Turn] = field(default_factory=list)
     """All but those that had no target left."""
@@ -51,12 +58,23 @@ class Schedule:
             return [turn for turn in self.turns if turn not in self._taken]
 
     def take(self, lane: LaneId) -> Turn | None:
+        """Returns the next turn. While pods restart elsewhere, a further copy gets one that mostly waits."""
         with self._lock:
-            for turn in self.turns:
-                if turn not in self._taken and turn.may_run_in(lane):
-                    self._taken.add(turn)
-                    return turn
-        return None
+            candidates = [turn for turn in self.turns if turn not in self._taken and turn.may_run_in(lane)]
+            running = self._taken.intersection(self.turns).difference(self.done)
+            if lane.copy != FIRST_COPY and any(turn.drill.restarts_targets for turn in running):
+                candidates.sort(key=lambda turn: not turn.drill.fills_gaps)
+            self._taken.update(candidates[:1])
+            return next(iter(candidates), None)
+
+    def losses_before(self, turn: Turn) -> Losses:
+        """Returns those of the plan's earlier turns, so that a turn has the same targets as on a single copy."""
+        earlier = Losses()
+        for other, losses in self.losses.copy().items():
+            if other.number < turn.number:
+                earlier.dropped_out |= losses.dropped_out
+                earlier.lost_with_its_pod |= losses.lost_with_its_pod
+        return earlier
 
     def give_back(self, turn: Turn) -> None:
         with self._lock:

@@ -185,7 +185,12 @@ class _Copy:
         while not self.first_site.done() or self._is_cancelled:  # it is cancelled if the first copy fails
             self.state.clock.sleep_s(_POLL_S)
         with ExitStack() as resources:
-            site = _site_like(self.first_site.result(), platform, resources)
+            try:
+                site = _site_like(self.first_site.result(), platform, resources)
+            except RigError:  # a crash counts, also if only this copy has seen it
+                cluster.require_intact()
+                record_symptoms_until(platform, platform.recorder.of(ops.SYMPTOMS), platform.recorder.elapsed_s())
+                raise
             self.has_begun_drills = True
             self._trust.require_intact = cluster.require_intact
             self._drill(replace(site, trust=self._trust))

@@ -13,7 +13,7 @@ from sim.errors import RigError
 from sim.result import Step
 from sim.verify.checks.judge import Evidence, judge_step
 from sim.verify.checks.unconfirmed import unconfirmed_turns
-from sim.verify.drills import drain, rollout
+from sim.verify.drills import drain, hang, rollout
 from sim.verify.drills.drill import Target
 from sim.verify.drills.lane import Lane
 from sim.verify.drills.runner import DrillRunner
@@ -170,3 +170,25 @@ def test_a_lane_takes_the_next_turn_of_its_group_and_leaves_a_drain_to_the_first
     taken = [schedule.take(LaneId(copy, 1)) for copy in (2, 2, 1, 1)]
 
     assert taken == [rollouts[1], None, draining, None]
+
+
+def test_a_further_copy_takes_a_turn_that_waits_while_another_restarts_pods():
+    drills = (rollout, rollout, rollout, hang, hang)
+    schedule = Schedule(turns=[Turn(drill.DRILL, [], 0, number) for number, drill in enumerate(drills, 1)])
+
+    taken = [schedule.take(LaneId(copy, 0)) for copy in (2, 1, 3)]
+    schedule.done += taken
+
+    assert [turn.number for turn in (*taken, schedule.take(LaneId(2, 0)))] == [1, 2, 4, 3]
+
+
+def test_a_workload_that_has_stayed_down_keeps_the_turns_that_are_planned_before_that():
+    copies = _TwoCopies(second=[(WELL, QUIET)], first=[(IS_CUT, QUIET)], turns=3)
+    copies.second.runner.then = lambda: copies.clusters[2].put(PODS, pod_of(WEB, 0, conditions=[]))
+    earliest = copies.schedule.take(LaneId(3, 0))
+
+    copies.second.work()
+    copies.schedule.give_back(earliest)
+    copies.first.work()
+
+    assert [turn.number for turn in copies.schedule.done] == [2, 1]
