@@ -185,8 +185,9 @@ def _cause(failures: Sequence[Result], tracer: Tracer, repeats: Mapping[tuple[st
     )
 
 
-def _worst_first(result: Result) -> tuple[int, bool, int]:
-    return result.severity.rank, not result.was_measured, precedence(result.rule)
+def _worst_first(result: Result) -> tuple[int, bool, bool, int]:
+    """A server's refusal says more than the errors of its clients."""
+    return result.severity.rank, not result.was_measured, not result.facts.clients, precedence(result.rule)
 
 
 def _most_exact_first(root: Result) -> tuple[int, int, int]:

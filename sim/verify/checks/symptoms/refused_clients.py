@@ -58,5 +58,5 @@ def _not_set_up(refusals: Sequence[ClientRefused], subjects: Subjects) -> Result
         *evidence,
         place=subjects.place(first.target, *subjects.servers[first.target].container.path, "env"),
         mend=NOT_SET_UP.mend if first.is_login else _CREATE_SCHEMA,
-        facts=Facts(clients=tuple(words)),
+        facts=Facts(clients=tuple(words), quotes=tuple(words.values())),
     )
