@@ -14,6 +14,7 @@ from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.dependencies import likely_dependencies
 from sim.manifests.discover.model import Server, Workload
+from sim.report.printable import printable
 from sim.servers.container import text_of
 from sim.servers.usage_access import Rejection, UsageAccess
 from sim.verify.checks.telling_lines import error_lines
@@ -97,7 +98,7 @@ def _refusals(
         if client.has_logged(usage.missing_schema_text, server):
             yield replace(refused, is_login=False)
         elif told.get(client.program.id) and not probes_with_its_tools(client.program, server):
-            yield replace(refused, message=told[client.program.id])
+            yield replace(refused, message=printable(told[client.program.id]))
         elif not has_sessions and client.has_logged(usage.rejection_text, server):
             yield refused
 
