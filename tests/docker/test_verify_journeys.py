@@ -40,6 +40,7 @@ def _not_passed(results: list[Object]) -> set[tuple[str, str]]:
 
 
 @pytest.mark.gate
+@pytest.mark.alone  # beside another test a write takes longer than its job, so no worker gets a backlog
 def test_orders_that_are_lost_or_done_twice(tmp_path: Path) -> None:
     objects = [
         *shop_with_worker("early", "takes-jobs-early"),
