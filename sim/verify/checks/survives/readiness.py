@@ -51,13 +51,17 @@ class _Exposure:
         return tuple(outage.target for outage in self.turn.outages() if self.program in outage.clients)
 
     @property
+    def has_restarted(self) -> bool:
+        changes = self.turn.changes(self.program, Change.RESTARTED, Change.LIVENESS_KILL)
+        return any(self.turn.fault_s <= change.t_s <= self.tried.t_s for change in changes)
+
+    @property
     def cut_off(self) -> list[CutOffPath]:
         """The paths that worked before the outage, and that only the probe has taken down.
 
         A pod that has restarted is not Ready for that reason, which has a rule of its own.
         """
-        changes = self.turn.changes(self.program, Change.RESTARTED, Change.LIVENESS_KILL)
-        if any(self.turn.fault_s <= change.t_s <= self.tried.t_s for change in changes):
+        if self.has_restarted:
             return []
         worked = {(request.port, request.path) for request in self.turn.requests_to(self.program)}
         return [path for path in self.tried.cut_off if (path.port, path.path) in worked]
@@ -121,12 +125,16 @@ def _taken_down(exposure: _Exposure, why_real: str, subjects: Subjects) -> Resul
 def _not_taken_down(exposures: Sequence[_Exposure], subjects: Subjects) -> Result:
     program = exposures[0].program
     details: Details = {"place": subjects.place(program)}
-    for exposure in exposures:
+    for exposure in sorted(exposures, key=lambda exposure: not exposure.tried.cut_off):
         if exposure.tried.outcome is not Outcome.OK:
             message = (
                 f"Its readiness probe failed without {subjects.names(exposure.faulted)}, and acts after"
                 f" {exposure.tried.acts_after_s:.0f} s, but sim did not see it alone take a path down."
             )
+            end = exposure.turn.end
+            # Other work may have failed the path before the outage, and must not hide that it was cut off.
+            if exposure.tried.cut_off and not exposure.has_restarted and (shortage := shortage_in(end)):
+                return READINESS_CASCADE.unknown(program, message, shortage, **details | undecided_by(end))
             return READINESS_CASCADE.unknown(program, message, **details | NOT_CHECKED)
     evidence = [
         f"without {subjects.names(exposure.faulted)}: "

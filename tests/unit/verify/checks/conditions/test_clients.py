@@ -210,3 +210,17 @@ def _without_api(*during: Observation, client: Object = WEB) -> list[Observation
 )
 def test_a_path_is_more_than_a_static_page_only_if_it_fails_without_another_dependency(other_turn, expected):
     assert verdicts(judge_readiness([*outage(_cut_off()), *other_turn], SHOP), "readiness-cascades") == expected
+
+
+@pytest.mark.parametrize("lost_share", [0.0, 0.5])
+def test_a_busy_machine_does_not_hide_a_path_that_was_cut_off_by_failing_it_before_the_outage(lost_share):
+    *during, end = outage(request(4.5, status=503), _cut_off())
+    end = replace(end, detail={**end.detail, "contention": [[0, 30, lost_share]]})
+
+    (result,) = judge_readiness([*during, end], SHOP)
+
+    assert (result.status, result.beyond_fidelity, bool(result.shortage)) == (
+        "UNKNOWN",
+        not lost_share,
+        bool(lost_share),
+    )
