@@ -121,7 +121,7 @@ def _watch_rejections(connect: _Connect, pod: PodAccess) -> Iterator[list[Reject
     rejections: list[Rejection] = []
     with _session(connect, _with_generated_password(pod)) as fetch:
         ((is_on, output),) = fetch("SELECT @@general_log, @@log_output")
-        if is_on:  # then it is the user's
+        if is_on or fetch("SELECT 1 FROM mysql.general_log LIMIT 1"):  # then it is the user's
             yield rejections
             return
         fetch("SET SESSION sql_log_bin = 0")

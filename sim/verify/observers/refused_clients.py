@@ -117,6 +117,7 @@ def _rejections(
         whole_log = partial(recent_log, platform, pod, server.container.name, _WHOLE_LOG_S)
         with suppress(SimError):
             with usage.watch_rejections(replace(access, log=whole_log)) as watched:
+                platform.note(f"sim used the query log of {server.workload.name} for a moment, to see whom it rejects")
                 ask_services(platform, routes)
             rejections += watched
     return rejections
