@@ -7,6 +7,8 @@ from sim.backends.kubernetes.machine_share import Footprint
 _MAX_COPIES = 6
 _RESTART_INTERVAL_S = 60.0
 """In about this time, drills use as much CPU as the copy took to start."""
+_MIN_ROOM_FOR_SECOND_COPY = 1.4
+"""In copies. One alone leaves the cores idle whenever its drill waits, so a second pays with less room than two."""
 _MIN_WORK_S = 50.0
 """With fewer seconds of drills for each copy, the last one would hardly have started when they are over."""
 _MEMORY_GROWTH = 1.5
@@ -21,6 +23,8 @@ def copies_for(first: Footprint, *, drills_s: float, lost_share: float, beside: 
     ``beside``: how many clusters of the same size the run is starting for something else.
     """
     for_cpu = first.cores * (1 - lost_share) * _RESTART_INTERVAL_S / max(first.cpu_s, 1.0)
+    if for_cpu >= _MIN_ROOM_FOR_SECOND_COPY:
+        for_cpu = max(for_cpu, 2)
     return max(1, int(min(_MAX_COPIES, drills_s / _MIN_WORK_S, for_cpu - beside, _copies_that_fit(first) - beside)))
 
 

@@ -34,6 +34,7 @@ _SHOP = Footprint(
     ("footprint", "run", "count"),
     [
         pytest.param({}, {}, 3, id="a small shop on two cores"),
+        pytest.param({"cpu_s": 70}, {}, 2, id="the same shop after a reboot, with nothing in the page cache"),
         pytest.param({"cores": 16, "free_memory_bytes": 60 * _GIB}, {}, 6, id="on a large machine"),
         pytest.param({"cpu_s": 200}, {}, 1, id="a platform that fills the machine"),
         pytest.param({"free_memory_bytes": 9 * _GIB}, {}, 1, id="little memory"),
