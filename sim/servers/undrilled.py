@@ -7,6 +7,7 @@ from collections.abc import Callable
 
 from sim.servers import undrilled_capacity as capacity
 from sim.servers.container import Container, Value, text_of
+from sim.servers.login import Credentials
 from sim.servers.managed import INIT_SCRIPTS
 from sim.servers.operator import Operator
 from sim.servers.store import DataDirectory, Durability, Pod, Store, directory_of
@@ -31,6 +32,15 @@ def _may_be_configuration(path: str, file: Value) -> bool:
     if path.startswith(f"{INIT_SCRIPTS}/") or path.endswith((".js", ".sql", ".cql", ".pem", ".crt", ".key")):
         return False
     return file.text is None or not re.fullmatch(r"[^\s/=:]*=*", file.text.strip())
+
+
+def _mongodb_credentials(container: Container) -> Credentials:
+    password = container.variable("MONGO_INITDB_ROOT_PASSWORD", "MONGODB_INITDB_ROOT_PASSWORD", "MONGODB_ROOT_PASSWORD")
+    user = container.variable("MONGO_INITDB_ROOT_USERNAME", "MONGODB_INITDB_ROOT_USERNAME", "MONGODB_ROOT_USER")
+    if password is None:
+        return Credentials()
+    # Its other accounts come from scripts, and are not known.
+    return Credentials(user=Value(None), root_user=user or Value("root"), root_password=password)
 
 
 def _kafka_directory(container: Container) -> Value | None:
@@ -74,6 +84,7 @@ UNDRILLED = (
         ),
         connection_limit=capacity.mongodb_connection_limit,
         kept_log=capacity.mongodb_log,
+        credentials=_mongodb_credentials,
         is_database=True,
     ),
     Store(

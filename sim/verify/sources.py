@@ -23,7 +23,7 @@ from sim.manifests.read.charts import CHART_FILE, DEFAULT_RELEASE, ChartOptions
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.paths import read_paths
 from sim.manifests.read.repository import Repository
-from sim.manifests.units.finding import Unit, chosen, find_units
+from sim.manifests.units.finding import Unit, chosen, find_units, has_units_named
 from sim.support.programs import program_path
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
@@ -80,7 +80,12 @@ class Sources:
 
     def all_units(self) -> list[Unit]:
         charts = ChartOptions(self.values, self.release, lambda: program_path("helm"), self.settings, pull=self.pull)
-        return find_units(self.paths, charts, self.namespace, self.base)
+        units = find_units(self.paths, charts, self.namespace, self.base)
+        if has_units_named(self.units, units):
+            return units
+        # The name may be that of one Application below a root.
+        released = find_units(self.paths, charts, self.namespace, self.base, as_released=True)
+        return released if has_units_named(self.units, released) else units
 
     def secrets(self, units: Sequence[Unit]) -> set[str]:
         """The secrets that no inventory has: those of ``--set``, and those in files that could not be read."""

@@ -104,6 +104,13 @@ class Audited:
         return found
 
     @cached_property
+    def without_service(self) -> Sequence[Workload]:
+        """The Deployments and StatefulSets that no Service selects."""
+        selected = {workload.id for _, workloads in self.selecting.values() for workload in workloads}
+        lasting = (workload for workload in self.templates if workload.id.kind in {"Deployment", "StatefulSet"})
+        return [workload for workload in lasting if workload.id not in selected]
+
+    @cached_property
     def namespaces(self) -> Mapping[str, Namespace]:
         """Those that the manifests declare, so that their labels are known."""
         return {

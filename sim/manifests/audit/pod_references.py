@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.discover.containers import at
+from sim.manifests.discover.mirrored import mirrored
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import labels, mapping
@@ -35,6 +36,9 @@ def contents(audited: Audited) -> Contents:
         place = known.created_in, "Secret", name
         written = found.get(place, frozenset())
         found[place] = None if made is None or written is None else made | written
+    for copy, source in mirrored(audited.objects).items():
+        of_source = found[source.created_in, source.kind, source.name] if source else None
+        found[copy.created_in, copy.kind, copy.name] = of_source
     return found
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 from collections.abc import Iterator, Mapping, Sequence
 
 from sim.manifests.audit.answers import Answer, Asked, ServerAnswers, causes
@@ -11,6 +12,7 @@ from sim.manifests.audit.rules.pod_security import POD_REFUSED
 from sim.manifests.audit.rules.quotas import QUOTA_EXCEEDED
 from sim.manifests.audit.rules.reading import REFUSED, SERVER_WARNING
 from sim.manifests.audit.rules.versions import NOT_SERVED
+from sim.topology.problems import spell_path
 
 
 def with_answers(
@@ -34,7 +36,20 @@ def with_answers(
         elif answer.subject not in explained:
             joined[REFUSED] += _remarks(answer, audited)
     joined[SERVER_WARNING] += (remark for answer in answers.warnings for remark in _remarks(answer, audited))
+    joined[REFUSED] = _without_effects_of_typos(joined[REFUSED])
     return joined
+
+
+def _without_effects_of_typos(remarks: Sequence[Remark]) -> list[Remark]:
+    """A misspelt key is an unknown field, and all that is required below the right one is missing, too."""
+    unknown = [each for each in remarks if each.path and "".join(each.facts.quotes).startswith("unknown field")]
+
+    def follows(remark: Remark) -> bool:
+        absent = remark.facts.field.removeprefix(spell_path(remark.path)).lstrip(".").partition(".")[0]
+        beside = (each.path[-1] for each in unknown if (each.subject, each.path[:-1]) == (remark.subject, remark.path))
+        return bool(absent and difflib.get_close_matches(absent, list(map(str, beside)), cutoff=0.75))
+
+    return [remark for remark in remarks if not follows(remark)]
 
 
 def _remarks(answer: Answer, audited: Audited) -> Iterator[Remark]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
@@ -17,7 +18,14 @@ from sim.topology.policy.objects import NetworkPolicy
 from sim.topology.policy.workloads import WORKLOADS, read_namespace_object, read_workload
 from sim.topology.problems import shown, spell_path
 
-_COMMON = frozenset({"ConfigMap", "Secret", "Service", "ServiceAccount", "PodDisruptionBudget", "PodTemplate"})
+_OTHER_KINDS = {
+    "": "ConfigMap Secret Service ServiceAccount PersistentVolume PersistentVolumeClaim Endpoints LimitRange"
+    " ResourceQuota PodTemplate Template",  # the last is OpenShift's
+    "networking.k8s.io": "Ingress IngressClass",
+    "rbac.authorization.k8s.io": "Role RoleBinding ClusterRole ClusterRoleBinding",
+    "policy": "PodDisruptionBudget",
+    "autoscaling": "HorizontalPodAutoscaler",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +48,8 @@ def check_syntax(found: ManifestSet) -> Syntax:
         elif known.kind in WORKLOADS and "." not in known.group:
             is_served = _expect_version(manifest, WORKLOADS[known.kind].api_version)
             read_workload(top, known.kind)
-        elif known.kind not in _COMMON and (kind := meant(known.kind, known.group)):
+            _expect_containers(manifest)
+        elif kind := _kind_meant_by(known):
             top.child("kind").refuse(f"{shown(known.kind)} is not a Kubernetes kind; did you mean '{kind}'?")
         for problem in top.document.problems:
             path = problem.path[len(top.path) :]
@@ -48,6 +57,23 @@ def check_syntax(found: ManifestSet) -> Syntax:
             refused.append(Remark(known, f"{spell_path(path)}: {problem.message}", path, facts=facts))
         top.document.problems.clear()  # the members of a List share their document
     return Syntax(policies, refused)
+
+
+def _kind_meant_by(object_id: ObjectId) -> str | None:
+    kinds = _OTHER_KINDS.get(object_id.group, "").split()
+    if object_id.kind in kinds:
+        return None
+    by_lower_case = {kind.lower(): kind for kind in kinds}
+    similar = difflib.get_close_matches(object_id.kind.lower(), by_lower_case, n=1, cutoff=0.8)
+    return by_lower_case[similar[0]] if similar else meant(object_id.kind, object_id.group)
+
+
+def _expect_containers(manifest: Manifest) -> None:
+    template = manifest.top
+    for key in WORKLOADS[manifest.id.kind].template:
+        template = template.child(key)
+    if template.given and not manifest.top.document.problems and not at(template.data, "spec", "containers"):
+        template.child("spec").child("containers").refuse("required: a pod has at least one container")
 
 
 def _expect_version(manifest: Manifest, expected: str) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from posixpath import join
 
 from sim.manifests.read.objects import Objects, generated_keys
@@ -90,7 +90,7 @@ def read_containers(
                 _text(spec.get("image")),
                 {number: name for number, name in ports if isinstance(number, int)},
                 variables,
-                tuple(_expanded(word, variables) for word in (*texts(spec.get("command")), *texts(spec.get("args")))),
+                tuple(_words((*texts(spec.get("command")), *texts(spec.get("args"))), variables)),
                 files,
                 tuple(mounts),
                 spec,
@@ -112,6 +112,15 @@ def _variables(namespace: str, spec: Mapping[str, Plain], sources: Sources) -> d
                 value = sources.value(namespace, kind, reference.get("name"), reference.get("key"))
         found[_text(each.get("name"))] = value
     return found
+
+
+def _words(written: Iterable[str], variables: Mapping[str, Value]) -> Iterator[Value]:
+    """An option whose value is not known is still given, so it becomes two words."""
+    for text in written:
+        word = _expanded(text, variables)
+        if word.text is None and (option := re.search(r"(?:^|\s)(--[\w-]+)[= ]+[\"']?\$\(", text)):
+            yield Value(option[1])
+        yield word
 
 
 def _expanded(text: str, variables: Mapping[str, Value]) -> Value:

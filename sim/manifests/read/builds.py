@@ -63,6 +63,8 @@ def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, file
     failure = _failure(built, inputs, files)
     if built.error == CRASHED:
         failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="install a newer kubectl or kustomize")
+    elif "--enable-helm" in built.error or "external plugins disabled" in built.error:
+        failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="build it yourself, and verify the output")
     elif absent and _NO_TARGET.search(built.error):  # a patch for what is absent
         failure = replace(absent[0], message=f"{absent[0].message}, and the rest does not build without it", names=None)
         absent = absent[1:]

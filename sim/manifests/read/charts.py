@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import subprocess
@@ -14,14 +15,25 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.manifests.read.chart_dependencies import Chart, with_dependencies
-from sim.manifests.read.chart_values import ignored_values, text_of
+from sim.manifests.read.chart_values import document_of, ignored_values, text_of
 from sim.manifests.read.documents import Parsed, parse_objects
+from sim.manifests.read.installers import installations_of
 from sim.manifests.read.manifest_set import Beyond, Cause, FieldPath, Location, Manifest, ManifestSet, Release, Unread
-from sim.manifests.read.pipelines import given_by_pipeline, helmfile_of, is_installed_with_values
+from sim.manifests.read.pipelines import (
+    given_by_pipeline,
+    helmfile_of,
+    is_installed_with_values,
+    is_misspelt_value,
+    is_set_in_another_file,
+    left_empty,
+    line_at,
+)
 from sim.manifests.read.placeholders import made_up
 from sim.manifests.read.preconditions import BUILT_IN_KINDS, apis_asked_for, has_remote_schema, value_asked_for
 from sim.manifests.read.renderings import Renderings
 from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
+from sim.manifests.read.repository import Repository
+from sim.manifests.read.values import mapping
 from sim.support.programs import program_path
 
 TIMEOUT_S = 120
@@ -32,8 +44,16 @@ _TEMPLATE_PLACE = re.compile(r"[\w.-]+/((?:charts|templates)/[^\s:\"')]+)(?::(\d
 _YAML_LINE = re.compile(r"\bline (\d+)")
 _OUTPUT_LINE = re.compile(r": already given at line \d+")
 _DEMANDED = re.compile(r"execution error at|values don't meet the spec.*(?:required|missing propert|minLength)")
+_ABOUT_A_VALUE = re.compile(
+    r"nil pointer|untyped nil|invalid value|wrong type for value|can't evaluate field|can't iterate|meet the spec"
+    r"|types? for comparison|unset-"
+)
+_OF_A_DEPENDENCY = re.compile(rf'no template|template "[^"]*" not defined|{_ABOUT_A_VALUE.pattern}')
+"""It brings named templates, and default values."""
 _REQUIRED_VALUE = re.compile(r"\brequired\b.*?\.Values\.([\w.]+)|\.Values\.([\w.]+)\s*\|\s*required\b")
 _SCAFFOLD = re.compile(r"^(?:name|version): *(?:%%\w+%%|\{\{|<\w+>|\$\{)", re.MULTILINE)
+_VERSION_TO_COME = re.compile(r"""^version: *(?:''|""|["']?[A-Z_$@]+["']?)?[ \r]*$""", re.MULTILINE)
+"""A pipeline fills it in when it packs the chart."""
 _RENDER_HELMFILE = "helmfile template > rendered.yaml, and verify that; or give the values with --values"
 _MOST_MADE_UP = 20
 DEFAULT_RELEASE = "release-name"
@@ -85,6 +105,8 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     if rendered.returncode:
         failure = _failure(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
         failure = _explained(failure, folder, chart, options, is_in_helmfile=helmfile is not None)
+        if failure.cause is Cause.NOT_BUILT and _may_lack_values(failure, folder, options, has_guessed=bool(demanded)):
+            failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="give its values with --set or --values")
         return ManifestSet([folder], (), [failure], entries=entries)
     release = Release(tuple(file.resolve() for file in options.values), options.has_settings, helmfile is not None)
     parsed = parse_objects(rendered.stdout)
@@ -109,6 +131,7 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
             Cause.IGNORED if each.repeated_key else Cause.INVALID,
             Location(templates.file(each.offset)),
             f"in what helm renders: {_OUTPUT_LINE.sub('', each.message)}",
+            doubtful=each.is_about_a_tag,
         )
         for each in parsed.errors
     ]
@@ -134,7 +157,7 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
 
 def _explained(failure: Unread, folder: Path, chart: Chart, options: ChartOptions, *, is_in_helmfile: bool) -> Unread:
     """The failure as "not checked", if the chart only lacks something that it has when it is deployed."""
-    if chart.absent and ("no template" in failure.message or "nil pointer" in failure.message):
+    if chart.absent and _OF_A_DEPENDENCY.search(failure.message):
         return replace(chart.absent[0], message=f"{chart.absent[0].message}, and the chart needs it", names=None)
     if is_in_helmfile and "parse error at" not in failure.message:
         return replace(failure, cause=Cause.UNAVAILABLE, next_step=_RENDER_HELMFILE)
@@ -145,10 +168,27 @@ def _explained(failure: Unread, folder: Path, chart: Chart, options: ChartOption
     return failure
 
 
+def _may_lack_values(failure: Unread, folder: Path, options: ChartOptions, *, has_guessed: bool) -> bool:
+    """Whether sim knows that its values are not those of the installation, and the error is about a value."""
+    if options.is_complete or not _ABOUT_A_VALUE.search(failure.message) or is_misspelt_value(folder, failure.message):
+        return False
+    installations = installations_of(folder, Repository.around(folder))
+    if has_guessed or any(installation.has_unknown_values for installation in installations):
+        return True
+    return not options.values and is_set_in_another_file(folder, failure.message)
+
+
 @contextmanager
 def _supplied(folder: Path, options: ChartOptions) -> Iterator[Chart]:
     helm = options.helm if options.pull else None
-    with with_dependencies(folder, options.values, helm, always_copies=not options.has_defaults) as chart:
+    is_unversioned = bool(_VERSION_TO_COME.search(text_of(folder / CHART_FILE)))
+    needs_a_copy = is_unversioned or not options.has_defaults
+    with with_dependencies(folder, options.values, helm, always_copies=needs_a_copy) as chart:
+        if is_unversioned:
+            file = chart.folder / CHART_FILE
+            head = {**mapping(document_of(file).data), "version": "0.0.0"}
+            file.unlink()  # it may be a link to the user's
+            file.write_text(json.dumps(head), encoding="utf-8")
         if not options.has_defaults:
             (chart.folder / "values.yaml").unlink(missing_ok=True)
         yield chart
@@ -175,12 +215,14 @@ def _rendered(
     demanded: dict[str, Unread] = {}
     apis: set[str] = set()
     refusal = None  # once a value is guessed from a message, any later failure may be the guess's
+    first_error = ""
     while True:
         inline = [*options.inline, *(("--set-string", f"{name}={made_up(name)}") for name in demanded)]
         inline += (("--api-versions", api) for api in sorted(apis))
-        rendered = _run(copy, replace(options, inline=inline), namespace)
+        rendered = run_helm(copy, replace(options, inline=inline), namespace)
         if not rendered.returncode:
             return rendered, list(demanded.values())
+        first_error = first_error or rendered.stderr
         is_refused = "execution error at" in rendered.stderr
         if is_refused and (asked := set(apis_asked_for(_failure(folder, options, rendered.stderr).location)) - apis):
             apis |= asked
@@ -192,7 +234,7 @@ def _rendered(
             refusal = refusal or rendered
             names = _named_by_refusal(folder, options, rendered.stderr)
         if demanded.keys() >= set(names):
-            return refusal or rendered, []
+            return refusal or rendered, [] if rendered.stderr == first_error else list(demanded.values())
         for name in names:
             message = f"the value {name} is given when the chart is installed; what depends on it is not checked"
             demanded[name] = Unread(Cause.UNAVAILABLE, place, message, f"--set {name}=VALUE")
@@ -201,8 +243,9 @@ def _rendered(
 def _demanded(folder: Path, options: ChartOptions, stderr: str) -> tuple[list[str], Location]:
     """The values for lack of which helm has failed, and the line that reads the first."""
     place = _failure(folder, options, stderr).location
-    if not _DEMANDED.search(stderr):
-        return given_by_pipeline(folder, options.values, stderr), place
+    is_required = "nil pointer" in stderr and _REQUIRED_VALUE.search(line_at(place))
+    if not _DEMANDED.search(stderr) and (not is_required or is_misspelt_value(folder, stderr)):
+        return given_by_pipeline(folder, options.values, stderr) or left_empty(folder, options.values, place), place
     name, place = _required(folder, stderr, place)
     return [name] if name else [], place
 
@@ -224,7 +267,7 @@ def _required(folder: Path, stderr: str, named: Location) -> tuple[str, Location
     return "", named
 
 
-def _run(folder: Path, options: ChartOptions, namespace: str) -> subprocess.CompletedProcess[str]:
+def run_helm(folder: Path, options: ChartOptions, namespace: str) -> subprocess.CompletedProcess[str]:
     """Without the user's cluster, plug-ins and repositories: the result depends on the files alone."""
     command = [
         str(options.helm()),

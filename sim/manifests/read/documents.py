@@ -21,6 +21,7 @@ Prepare = Callable[[str], str]
 """Takes what the caller does not need out of a document's text, and keeps its number of lines."""
 _DUPLICATE_KEY = re.compile(r"duplicate key: already given at line (\d+).*")
 _MAYBE_NO_TEXT = frozenset("+-.0123456789yYnN")
+_UNKNOWN_TAG = re.compile(r"\btag .*: expected a value without one")
 _TOO_MANY = "once aliases are expanded"
 
 
@@ -55,6 +56,11 @@ class ParseError:
     offset: int
     text: str
     repeated_key: bool = False
+
+    @property
+    def is_about_a_tag(self) -> bool:
+        """Helm and kubectl ignore a tag that they do not know."""
+        return bool(_UNKNOWN_TAG.search(self.message))
 
 
 @dataclass(slots=True)

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
+from io import BytesIO
 from pathlib import Path
 
 from sim.errors import BadInput
@@ -22,11 +23,14 @@ from sim.topology.policy.files import ManifestErrors, found_files, read_text
 from sim.topology.policy.kustomizations import BuildInputs, kustomization_in, sources_of
 
 _ACTION = re.compile(r"\{\{-?\s*(?:\.[A-Z]|\$|(?:if|range|with|include|define|template|end|toYaml|tpl)\b)")
-_VARIABLE = re.compile(r"\{\{|\$\{\w+|<%|#\{")
+_VARIABLE = re.compile(r"\{\{|\$\{\w+|<%|#\{|\bname: +#")
 _APPLICATION_SET = re.compile(r"^kind:\s*[\"']?ApplicationSet\b", re.MULTILINE)
 _CONTENT = re.compile(r"^[ \t]*[^#\s-]", re.MULTILINE)
 _WORD = re.compile(r"[\w.-]+")
 _LISTED_FILES = 10
+_ENCRYPTED, _OTHER_DOCUMENTS = "encrypted", "other documents"
+_SIGNS_OF_ENCRYPTION = (b"\0GITCRYPT", b"Salted__", b"age-encryption.org")
+_SAMPLED_BYTES = 2**16
 _TEMPLATE_SUFFIXES = (".tmpl", ".tpl", ".template", ".in", ".j2", ".erb", ".envsubst")
 
 
@@ -120,15 +124,19 @@ def read_found(found: Found, options: ChartOptions, namespace: str, prepare: Pre
     """A set for each build, chart and file, and a last one with the notes."""
     parts = [*read_builds(found.builds, prepare), *(read_chart(each, options, namespace) for each in found.charts)]
     others: list[str] = []
+    encrypted: list[str] = []
     for file in found.files:
         read = read_file(file, prepare, named=found.root)
-        others += [ManifestErrors(found.root).shown(file)] * len(read.notes)
+        if read.notes:
+            (encrypted if _ENCRYPTED in read.notes else others).append(ManifestErrors(found.root).shown(file))
         parts.append(replace(read, notes=()))
     more = f" and {len(others) - _LISTED_FILES} more" if len(others) > _LISTED_FILES else ""
     note = f"skipped, because they are not Kubernetes objects: documents of {', '.join(others[:_LISTED_FILES])}{more}"
     notes = list(found.notes)
     if others:
         notes.append(note)
+    if encrypted:
+        notes.append(f"skipped, because they are encrypted: {', '.join(encrypted[:_LISTED_FILES])}")
     parts.append(ManifestSet([found.root], (), notes=notes, used=frozenset(found.used)))
     return [in_namespace(each, namespace) for each in parts]
 
@@ -137,11 +145,13 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
     """It has a note if it has documents that are no objects. Unless it was ``named``, it may be any other file."""
     errors, entries = ManifestErrors(file), frozenset({file})
     text = read_text(file, errors)
+    if text is None and file != named and (what := _why_no_manifest(file, is_deployed=named is None)):
+        return ManifestSet([file], (), notes=[what])
     if text is None:
         failures = [Unread(Cause.INVALID, Location(file, at.line), why) for _, at, why in errors.found]
         return ManifestSet([file], (), failures, entries=entries)
     if file != named and (not may_be_manifest(text) or is_patch(file, text)):
-        return ManifestSet([file], (), notes=["other documents"] if _CONTENT.search(text) else [])
+        return ManifestSet([file], (), notes=[_OTHER_DOCUMENTS] if _CONTENT.search(text) else [])
     parsed = parse_objects(text, prepare)
     manifests = [
         Manifest(each.id, each.data, file.parent, each.top, partial(_locate, file, each), each.number, file)
@@ -149,7 +159,23 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
     ]
     failures = [_failure(file, each, is_named=named in {file, file.parent}) for each in parsed.errors]
     failures = [each for each in failures if each.cause is not Cause.INVALID][:1] or failures  # once for a template
-    return ManifestSet([file], manifests, failures, ["other documents"] if parsed.others else [], entries=entries)
+    return ManifestSet([file], manifests, failures, [_OTHER_DOCUMENTS] if parsed.others else [], entries=entries)
+
+
+def _why_no_manifest(file: Path, *, is_deployed: bool) -> str:
+    """For a file that is no text, or too large. Empty if somebody would apply it as it is."""
+    try:
+        with file.open("rb") if file.is_file() else BytesIO() as opened:
+            beginning = opened.read(_SAMPLED_BYTES)
+    except OSError:
+        return ""
+    if beginning.startswith(_SIGNS_OF_ENCRYPTION):
+        return _ENCRYPTED
+    return (
+        ""
+        if is_deployed or may_be_manifest(beginning.replace(b"\0", b"").decode("ascii", "ignore"))
+        else _OTHER_DOCUMENTS
+    )
 
 
 def _locate(file: Path, written: Parsed, path: FieldPath) -> Location:

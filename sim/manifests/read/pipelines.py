@@ -2,31 +2,28 @@
 
 from __future__ import annotations
 
-import os
+import difflib
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import islice
 from pathlib import Path
 
 from sim.manifests.read.chart_values import document_of, text_of
 from sim.manifests.read.manifest_set import Location
-from sim.manifests.read.repository import Repository
+from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.servers.container import parse_image
-from sim.topology.plain import mapping
+from sim.topology.marked_yaml import Plain
+from sim.topology.plain import at, mapping
 
 _MISSING_PARENT = re.compile(r"at <\$?\.Values\.([\w.]+)>:\s+nil pointer evaluating")
 _READ_VALUE = re.compile(r"\.Values\.([\w.]+\w)")
+_ASSIGNED = re.compile(r"(?<![\w.])([\w.]+)=")
 _OF_AN_IMAGE = frozenset({"image.repository", "image.name", "image.tag"})
-_SCRIPT_SUFFIXES = frozenset({"", ".sh", ".bash", ".ps1", ".mk", ".yaml", ".yml", ".tf", ".groovy", ".gotmpl", ".md"})
-_SKIPPED_FOLDERS = frozenset({".git", "node_modules", "vendor", "templates", "reports", ".venv"})
 _HELMFILES = ("helmfile*", "*/helmfile*", "helmfile*/*", "releases/*")
 _INSTALLS_WITH_VALUES = re.compile(r"\bhelm\b.*\b(?:upgrade|install)\b(?:.*\\\n)*.*\s(?:-f|--values)\b|\bvalueFiles:")
 _SETS_IMAGE = re.compile(r"\bset\s+image\b(?:.*\\\n)*.*")
 _BUILT_IMAGE = re.compile(r"""(?:\bimage:|_build\w*\()\s*["']?([\w./:-]+)""")
-_MAX_SCRIPTS = 5_000
-_MAX_SCRIPT_BYTES = 2**18
 
 
 def given_by_pipeline(chart: Path, values_files: Sequence[Path], helm_error: str) -> list[str]:
@@ -45,6 +42,53 @@ def given_by_pipeline(chart: Path, values_files: Sequence[Path], helm_error: str
     if not any(key.lower() in {"image", "images"} for key in keys):
         given |= read & _OF_AN_IMAGE
     return sorted(given) if failure[1] in given else []
+
+
+def left_empty(chart: Path, values_files: Sequence[Path], failure: Location) -> list[str]:
+    """Lists the values that the chart declares as empty, and that the failing line reads or a script sets."""
+    values: dict[str, Plain] = {}
+    for file in (chart / "values.yaml", *values_files):
+        values.update(_leaves(document_of(file).data))
+    empty = {name for name, value in values.items() if value in (None, "")}
+    empty -= {name.rpartition(".")[0] for name in values}
+    tags = {name.removesuffix("repository") + "tag" for name in values if name.endswith(".repository")}
+    read = (empty | (tags - values.keys())).intersection(_READ_VALUE.findall(line_at(failure)))
+    if read or not empty:
+        return sorted(read)
+    scripts = map(text_of, Repository.around(chart).scripts)
+    return sorted(empty.intersection(name for text in scripts if "--set" in text for name in _ASSIGNED.findall(text)))
+
+
+def unset_value_at(place: Location, chart: Path, values_files: Sequence[Path]) -> str:
+    """Names a value that this line of a template reads, that nothing sets, and that is no misspelling of another."""
+    values = {
+        name: value
+        for file in (chart / "values.yaml", *values_files)
+        for name, value in _leaves(document_of(file).data)
+    }
+    line = line_at(place)
+    for name in _READ_VALUE.findall(line) if "default" not in line else ():
+        is_section = any(other.startswith(f"{name}.") for other in values)
+        is_misspelt = name not in values and difflib.get_close_matches(name, values, cutoff=0.85)
+        if values.get(name) in (None, "") and not is_section and not is_misspelt:
+            return str(name)
+    return ""
+
+
+def line_at(place: Location) -> str:
+    return "".join(text_of(place.file).split("\n")[place.line - 1 : place.line])
+
+
+def has_empty_values(chart: Path) -> bool:
+    return any(value in (None, "") for _, value in _leaves(document_of(chart / "values.yaml").data))
+
+
+def _leaves(values: Plain, parent: str = "") -> Iterator[tuple[str, Plain]]:
+    for key, value in mapping(values).items():
+        if isinstance(value, dict):
+            yield from _leaves(value, f"{parent}{key}.")
+        else:
+            yield f"{parent}{key}", value
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +132,7 @@ def is_installed_with_values(chart: Path, helm_error: str) -> bool:
     """Whether helm has missed a section of the values, and a script or an ApplicationSet gives the chart a file."""
     if not _MISSING_PARENT.search(helm_error):
         return False
-    scripts = islice(_scripts(Repository.around(chart).root), _MAX_SCRIPTS)
+    scripts = Repository.around(chart).scripts
     texts = (text_of(script) for script in scripts if script.suffix != ".md")
     return any(chart.name in text and _INSTALLS_WITH_VALUES.search(text) for text in texts)
 
@@ -109,7 +153,7 @@ class ImageTagging:
     @cached_property
     def _built_and_commands(self) -> tuple[set[str], list[str]]:
         built, commands = set[str](), list[str]()
-        for script in islice(_scripts(self.root), _MAX_SCRIPTS):
+        for script in Repository(self.root).scripts:
             text = "" if script.suffix == ".md" else text_of(script)
             if script.name == "Tiltfile" or "apiVersion: skaffold/" in text:
                 built.update(parse_image(image).repository for image in _BUILT_IMAGE.findall(text))
@@ -122,14 +166,28 @@ def _named_in_scripts(root: Path, names: set[str]) -> set[str]:
     if not names:
         return set()
     setting = re.compile(rf"""(?<![\w.])({"|".join(map(re.escape, sorted(names)))})["'=:]""")
-    return {name for script in islice(_scripts(root), _MAX_SCRIPTS) for name in setting.findall(text_of(script))}
+    return {name for script in Repository(root).scripts for name in setting.findall(text_of(script))}
 
 
-def _scripts(root: Path) -> Iterator[Path]:
-    """Also in hidden folders, where most pipelines are."""
-    for folder, subfolders, names in os.walk(root):
-        subfolders[:] = sorted(set(subfolders) - _SKIPPED_FOLDERS)
-        for file in (Path(folder, name) for name in sorted(names)):
-            is_script = file.suffix in _SCRIPT_SUFFIXES and file.is_file() and not file.is_symlink()
-            if is_script and file.stat().st_size <= _MAX_SCRIPT_BYTES:
-                yield file
+def is_misspelt_value(chart: Path, helm_error: str) -> bool:
+    """Whether helm has missed a section whose name is nearly that of one in ``values.yaml``."""
+    failure = _MISSING_PARENT.search(helm_error)
+    values = document_of(chart / "values.yaml").data
+    for key in failure[1].split(".") if failure else ():
+        if key not in mapping(values):
+            others = [name.lower() for name, inner in mapping(values).items() if isinstance(inner, dict)]
+            is_shuffled = sorted(key.lower()) in map(sorted, others)
+            return is_shuffled or bool(difflib.get_close_matches(key.lower(), others, cutoff=0.8))
+        values = at(values, key)
+    return False
+
+
+def is_set_in_another_file(chart: Path, helm_error: str) -> bool:
+    """Whether a YAML file of the repository has the value at which helm has failed. Something must pass that on."""
+    names = _READ_VALUE.findall(helm_error)
+    if not names:
+        return False
+    keys = names[-1].split(".")
+    files = (file for file in Repository.around(chart).scripts if file.suffix in {".yaml", ".yml"})
+    others = (file for file in files if file.name != "values.yaml" or not (file.parent / CHART_FILE).is_file())
+    return any(f"{keys[-1]}:" in text_of(file) and at(document_of(file).data, *keys) is not None for file in others)

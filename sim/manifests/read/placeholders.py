@@ -13,7 +13,7 @@ from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at
 
 PLACEHOLDER = re.compile(r"(?<!\$)\$(?:\{([A-Za-z_]\w*)(?::?[-=]([^{}\n]*))?\}|([A-Z][A-Z0-9_]+\b))")
-_IN_OTHER_STYLES = re.compile(r"\{\{ ?([A-Za-z_]\w*) ?\}\}|<([A-Za-z][\w-]*)>|\b__([A-Z]\w*?)__|#\{(\w+)\}#")
+_IN_OTHER_STYLES = re.compile(r"\{\{ ?([A-Za-z_]\w*) ?\}\}|<([A-Za-z][\w -]{0,60})>|\b__([A-Z]\w*?)__|#\{(\w+)\}#")
 """Custom resources have templates of their own, so these count only in Kubernetes' own kinds."""
 MADE_UP = re.compile(r"\bunset-[a-z0-9-]+|\b6100[0-9]\b")
 _OF_PROGRAMS = frozenset({"command", "args", "annotations", "data", "stringData", "binaryData", "value"})
@@ -94,7 +94,7 @@ def _fill(data: Plain, path: FieldPath, names: dict[str, None], *, any_style: bo
     for key, written in members:
         value = written
         if any_style and isinstance(written, str) and key not in _OF_PROGRAMS:
-            value = _IN_OTHER_STYLES.sub(lambda each: f"${{{each[each.lastindex or 0].replace('-', '_')}}}", written)
+            value = _IN_OTHER_STYLES.sub(lambda each: f"${{{re.sub('[ -]', '_', each[each.lastindex or 0])}}}", written)
         if isinstance(value, str) and "$" in value and (used := list(PLACEHOLDER.finditer(value))):
             if key == "value" and "env" in path and any((each[1] or "").isupper() for each in used):
                 yield (*path, key)  # it stays, but the program may not start with it

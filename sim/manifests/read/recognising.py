@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+from sim.manifests.read.chart_values import text_of
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at
 
@@ -26,9 +27,15 @@ _HAS_USUAL_KIND = re.compile(rf"""(?:^|[{{,] *)["']?kind["']?\s*:\s*["']?(?:{_US
 _PATCH = re.compile(r"(?:^|[-_.])patch(?:es)?(?:$|[-_.])")
 _NEVER_DEPLOYED = frozenset(
     {"tests", "__tests__", "testdata", "test-data", "fixtures", "fixture", "e2e", "vendor", "third_party", "ci"}
-    | {"golden", "__snapshots__", "site-packages", "patches", "unittests", "unit-tests", "unit_tests"}
+    | {"golden", "__snapshots__", "site-packages", "patches", "unittests", "unit-tests", "unit_tests", "cue.mod"}
 )
 _SELDOM_DEPLOYED = frozenset({"examples", "example", "samples", "docs", "doc", "hack", "test"})
+_SHELVED = re.compile(
+    r"[_.]*(?:archived?|archives|attic|deprecated|obsolete|retired|graveyard|unused|disabled|old|decommissioned)"
+    r"|_templates?|[\d_-]*(?:template|skeleton|scaffold|boilerplate)|\{\{.*"
+    r"|.+[-_.](?:old|bak|deprecated|disabled|archived)",
+    re.IGNORECASE,
+)
 OF_ENVIRONMENTS = frozenset({"overlays", "overlay", "envs", "env", "environments", "clusters", "stages"})
 """Each folder in one of these is an environment, whatever its name."""
 _ENVIRONMENTS = {
@@ -79,6 +86,14 @@ def is_seldom_deployed(folder: Path) -> bool:
         return False
     others = (name for name in _ENVIRONMENTS if name != folder.name)
     return folder.name not in _ENVIRONMENTS or not any((folder.parent / name).is_dir() for name in others)
+
+
+def is_shelved(folder: Path) -> bool:
+    """Whether it is an archive, or a pattern to copy. With a chart or an object of its name, it is an application."""
+    if not _SHELVED.fullmatch(folder.name):
+        return False
+    own_name = re.compile(rf"""\bname: ["']?{re.escape(folder.name)}\b""")
+    return not any(own_name.search(text_of(file)) for file in folder.glob("*.y*ml"))
 
 
 def environment_named(word: str) -> str:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import islice
 from pathlib import Path
 
 from sim.errors import BadInput
@@ -19,6 +21,12 @@ from sim.topology.policy.files import found_files
 CHART_FILE = "Chart.yaml"
 _REMOTE = re.compile(r"^\s*url\s*=\s*(\S+)", re.MULTILINE)
 _HEAD = re.compile(r"ref: refs/heads/(\S+)")
+_SCRIPT_SUFFIXES = frozenset({"", ".sh", ".bash", ".ps1", ".mk", ".yaml", ".yml", ".tf", ".groovy", ".gotmpl", ".md"})
+_SKIPPED_FOLDERS = frozenset({".git", "node_modules", "vendor", "templates", "reports", ".venv"})
+_MAX_SCRIPTS = 5_000
+_MAX_SCRIPT_BYTES = 2**18
+_DEPLOYS = re.compile(r"\b(?:kubectl|oc|helm3?|kustomize)\b.*\s(?:apply|create|upgrade|install|build)\b")
+_CHART_KEY = re.compile(r"^([ -]+)(?:chart_ref:|chartPath:|chart +=)", re.MULTILINE)
 _USUAL_BRANCHES = frozenset({"", "HEAD", "main", "master"})
 
 
@@ -58,6 +66,32 @@ class Repository:
         return revision in _USUAL_BRANCHES or (head is not None and head[1] == revision)
 
     @cached_property
+    def scripts(self) -> Sequence[Path]:
+        """The files that may have commands: shell scripts, pipelines and READMEs."""
+        return list(islice(_scripts(self.root), _MAX_SCRIPTS))
+
+    @cached_property
+    def deploying_lines(self) -> Sequence[tuple[Path, str]]:
+        """Their commands that apply manifests or install a chart, each in one line."""
+        found = []
+        for script in self.scripts:
+            text = text_of(script)
+            if any(program in text for program in ("kubectl ", "helm", "kustomize ", "oc apply")):
+                lines = re.sub(r"\\\r?\n|\n\s+(?=--?[a-z])", " ", text).splitlines()
+                found += [(script, line) for line in lines if _DEPLOYS.search(line) and line.lstrip()[0] != "#"]
+        return found
+
+    @cached_property
+    def release_blocks(self) -> Sequence[tuple[Path, str]]:
+        """The entries with which Ansible, Skaffold and Terraform install a chart."""
+        found = []
+        for script in (script for script in self.scripts if script.suffix in {".yaml", ".yml", ".tf"}):
+            text = text_of(script)
+            keys = _CHART_KEY.finditer(text) if "chart" in text else ()
+            found += [(script, _block_around(text, key.start(), len(key[1]))) for key in keys]
+        return found
+
+    @cached_property
     def _names(self) -> frozenset[str]:
         return frozenset(map(_last_part, _REMOTE.findall(text_of(self.git / "config") if self.git else "")))
 
@@ -73,6 +107,13 @@ class Repository:
         return dict(found)
 
 
+def _block_around(text: str, position: int, indent: int) -> str:
+    """Returns the lines around that position which have at least that indentation, with the one that opens them."""
+    outer = [line.start() for line in re.finditer(rf"^ {{0,{indent - 1}}}[^ \n#]", text, re.MULTILINE)]
+    start = max((start for start in outer if start <= position), default=0)
+    return text[start : min((start for start in outer if start > position), default=len(text))]
+
+
 def _git_folder(entry: Path) -> Path:
     """In a linked work tree, ``.git`` is a file that leads to it."""
     if entry.is_dir():
@@ -83,3 +124,13 @@ def _git_folder(entry: Path) -> Path:
 
 def _last_part(url: str) -> str:
     return re.split(r"[/:]", url.rstrip("/"))[-1].removesuffix(".git").lower()
+
+
+def _scripts(root: Path) -> Iterator[Path]:
+    """Also in hidden folders, where most pipelines are."""
+    for folder, subfolders, names in os.walk(root):
+        subfolders[:] = sorted(set(subfolders) - _SKIPPED_FOLDERS)
+        for file in (Path(folder, name) for name in sorted(names)):
+            is_script = file.suffix in _SCRIPT_SUFFIXES and file.is_file() and not file.is_symlink()
+            if is_script and file.stat().st_size <= _MAX_SCRIPT_BYTES:
+                yield file

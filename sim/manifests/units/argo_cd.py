@@ -187,8 +187,3 @@ APPLICATION = Deployer(
     cluster=_cluster,
     contradictions=_contradictions,
 )
-APPLICATION_SET = Deployer(
-    group="argoproj.io",
-    kind="ApplicationSet",
-    targets=lambda by, _: [elsewhere(by, "generates Applications, which are not followed", "spec", "generators")],
-)

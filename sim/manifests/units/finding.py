@@ -11,6 +11,7 @@ from functools import cached_property, partial
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.read.encrypted import with_generated_values
@@ -18,11 +19,18 @@ from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import Beyond, FieldPath, Manifest, ManifestSet, joined
 from sim.manifests.read.paths import Found, deployed_together, existing, read_file, read_found, search, template_files
 from sim.manifests.read.placeholders import substituted, with_made_up_values
-from sim.manifests.read.recognising import environment_named, is_never_deployed, is_seldom_deployed, names_development
+from sim.manifests.read.recognising import (
+    environment_named,
+    is_never_deployed,
+    is_seldom_deployed,
+    is_shelved,
+    names_development,
+)
 from sim.manifests.read.repository import Repository
 from sim.manifests.units.following import deployers_in, follow
-from sim.manifests.units.grouping import Group, defined_words, group_of, grouped, is_workload
-from sim.manifests.units.parts import Part, read_parts, variant_of
+from sim.manifests.units.grouping import Group, defined_words, group_of, is_workload
+from sim.manifests.units.parts import Part, Root, read_parts, variant_of
+from sim.manifests.units.roots import grouped_as_deployed
 from sim.manifests.units.target import Scope
 from sim.result import NOWHERE, Place
 from sim.topology.object_id import ObjectId
@@ -62,7 +70,7 @@ class Unit:
 
     @property
     def is_production(self) -> bool:
-        return "production" in map(environment_named, re.split(r"[^A-Za-z0-9]+", self.name))
+        return "production" in map(environment_named, re.split(r"[^A-Za-z0-9]+", f"{self.name} {self.environment}"))
 
     @property
     def is_for_development(self) -> bool:
@@ -80,16 +88,20 @@ class Unit:
     @property
     def is_example(self) -> bool:
         """Whether it is a chart with values for no environment, such as ``values-metrics.yaml``."""
+        if any(part.is_installed for part in self.parts):
+            return False
         return bool(self.values) and not any(environment_named(variant_of(file)) for file in self.values)
 
 
-def find_units(paths: Sequence[Path], charts: ChartOptions, namespace: str, base: Path) -> list[Unit]:
+def find_units(
+    paths: Sequence[Path], charts: ChartOptions, namespace: str, base: Path, *, as_released: bool = False
+) -> list[Unit]:
     """At least one, which may be empty. Several paths are one. Raises BadInput as ``read_paths`` does."""
     roots, base = existing(paths, charts), base.resolve()
     if not roots:
         return [Unit("", ManifestSet((), ()), base)]
     variables = dict(each.split("=", 1) for each in charts.settings if "=" in each)
-    scope = Scope(Repository.around(roots[0]), charts, variables)
+    scope = Scope(Repository.around(roots[0]), charts, variables, as_released=as_released)
     if len(roots) > 1:
         name = " ".join(_shown(each, base) for each in roots)
         return [Unit(name, _completed(_listed(roots, scope, namespace)), base, tuple(roots), tuple(charts.values))]
@@ -100,7 +112,9 @@ def find_units(paths: Sequence[Path], charts: ChartOptions, namespace: str, base
         return [Unit(_shown(roots[0], base), notes, base, tuple(roots))]
     names, around = _names(groups, base), _around(groups)
     units = [
-        _unit(each, names[each], replace(notes, around=around[each], assembled=len(groups) > 1), base)
+        _unit(
+            each, names[each], replace(notes, around=around[each], assembled=len(groups) > 1 or bool(each.root)), base
+        )
         for each in groups
     ]
     kept = (
@@ -122,6 +136,11 @@ def has_manifests(folder: Path) -> bool:
     return bool(found.builds or found.charts) or any(read_file(each).read for each in found.files)
 
 
+def has_units_named(names: Sequence[str], units: Sequence[Unit]) -> bool:
+    known = {name for unit in units for name in (unit.name, unit.name.partition(":")[0])}
+    return known.issuperset(map(os.path.normpath, names))
+
+
 def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
     """Those of these names, or all. The first is for the live steps. Raises BadInput."""
     known = {each.name: each for each in units}
@@ -140,9 +159,20 @@ def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
         """One small service does not stand for a platform, whoever deploys it."""
         workloads = len(unit.inventory.workloads)
         has_more_to_drill = len(unit.inventory.servers) > most_servers
-        preferences = unit.is_deployed, unit.is_production, not unit.is_example or has_more_to_drill
+        preferences = (
+            any(is_program(workload, unit.inventory) for workload in unit.inventory.workloads),
+            unit.is_deployed,
+            unit.is_production,
+            not unit.is_example or has_more_to_drill,
+        )
+        is_installed = any(part.is_installed for part in unit.parts)
         is_large = workloads > 0 and 4 * workloads >= most
-        return *(is_large and preference for preference in preferences), workloads, len(unit.inventory.servers)
+        return (
+            *(is_large and preference for preference in preferences),
+            workloads,
+            len(unit.inventory.servers),
+            is_installed,
+        )
 
     first = max(units, key=rank)
     return [first, *(each for each in units if each is not first)]
@@ -172,7 +202,8 @@ def _listed(roots: Sequence[Path], scope: Scope, namespace: str) -> ManifestSet:
 
 def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], ManifestSet]:
     """Tests and examples are read only where nothing else has a workload."""
-    for rules in ((is_never_deployed, is_seldom_deployed), (is_never_deployed,), ()):
+    unlikely = (is_seldom_deployed,) if scope.as_released else (is_seldom_deployed, is_shelved)
+    for rules in ((is_never_deployed, *unlikely), (is_never_deployed,), ()):
         skipped: list[Path] = []
 
         def skip(folder: Path, rules: Sequence[Callable[[Path], bool]] = rules, skipped: list[Path] = skipped) -> bool:
@@ -183,7 +214,7 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
 
         found = search(root, scope.charts, skip)
         parts, notes = _with_templates(found, template_files(found, partial(_is_skipped, rules)), scope, namespace)
-        groups = grouped([replace(each, manifests=_completed(each.manifests)) for each in parts], root)
+        groups = grouped_as_deployed([replace(each, manifests=_completed(each.manifests)) for each in parts], root)
         read = {folder for each in parts for file in each.manifests.entries for folder in file.parents}
         skipped = [each for each in skipped if each not in read and any(each.rglob("*.y*ml"))]
         if not skipped or any(each.manifests.failures or any(map(is_workload, each.manifests.read)) for each in parts):
@@ -191,7 +222,7 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
     if not skipped:
         return groups, notes
     names = _some([_shown(each, root) for each in skipped])
-    note = f"skipped as tests, examples or patches, unless you name them: {names}"
+    note = f"skipped as tests, examples, archives or patches, unless you name them: {names}"
     return groups, replace(notes, notes=[*notes.notes, note])
 
 
@@ -229,7 +260,7 @@ def _unit(group: Group, name: str, common: ManifestSet, base: Path) -> Unit:
         tuple(each.values for each in group.parts if each.values),
         tuple(dict.fromkeys(_name_of(each, base) for each in (*group.parts, *group.added) if each not in leading)),
         frozenset(known for each in group.added for known in each.manifests.manifests),
-        is_deployed=any(part.is_deployed for part in group.parts),
+        is_deployed=group.is_deployed,
         environment=group.environment,
         parts=tuple(parts),
     )
@@ -283,6 +314,8 @@ def _names(groups: Sequence[Group], base: Path) -> Mapping[Group, str]:
     """Its folder; with a colon and what tells it from the others there."""
 
     def name(group: Group) -> str:
+        if group.root:
+            return _name_after_root(group, group.root, groups, base)
         leading = _leading(group)
         folder = Path(os.path.commonpath([each.path for each in leading]))
         if len(leading) == 1:
@@ -304,6 +337,20 @@ def _names(groups: Sequence[Group], base: Path) -> Mapping[Group, str]:
         if seen[own] > 1:
             names[group] = f"{own}:{seen[own]}"
     return names
+
+
+def _name_after_root(group: Group, root: Root, groups: Sequence[Group], base: Path) -> str:
+    """Its folder, with whatever tells it from the others there."""
+    beside = [other for other in groups if other.root and other.root.folder == root.folder]
+    words = [_shown(root.folder, base)]
+    if any(other.root != root for other in beside):
+        words.append(root.name)
+    beside = [other for other in beside if other.root == root]
+    if any(other.environment != group.environment for other in beside):
+        words.append(group.environment)
+    if any(other.cluster != group.cluster and other.environment == group.environment for other in beside):
+        words.append(re.sub(r"^\w+://|[:/].*", "", group.cluster))
+    return ":".join(filter(None, words))
 
 
 def _shown(path: Path, base: Path) -> str:

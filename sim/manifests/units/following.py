@@ -11,12 +11,13 @@ from pathlib import Path
 from sim.manifests.read.builds import AT_ONCE
 from sim.manifests.read.manifest_set import Beyond, Cause, Manifest, ManifestSet, Unread, in_cluster, joined
 from sim.manifests.units import argo_cd, flux
+from sim.manifests.units.application_sets import APPLICATION_SET
 from sim.manifests.units.target import Deployer, Scope, Target
 from sim.topology.object_id import ObjectId
 
 DEPLOYERS = {
     (each.group, each.kind): each
-    for each in (argo_cd.APPLICATION, argo_cd.APPLICATION_SET, flux.KUSTOMIZATION, flux.HELM_RELEASE)
+    for each in (argo_cd.APPLICATION, APPLICATION_SET, flux.KUSTOMIZATION, flux.HELM_RELEASE)
 }
 _MOST_FOLLOWED = 5_000
 """A chart can render an Application for itself under ever new names."""
@@ -31,6 +32,8 @@ class Branch:
     by: Manifest | None = None
     cluster: str = ""
     sets: list[ManifestSet] = field(default_factory=list)
+    root: Manifest | None = None
+    """The topmost Application or ApplicationSet, if that deploys others."""
 
     def manifests(self, without: Sequence[Manifest]) -> ManifestSet:
         """An object that is read twice, as by a Kustomization that deploys its own folder, counts once."""
@@ -75,7 +78,9 @@ class _Following:
         self._scope = scope
         self._branches: list[Branch] = []
         self._waiting: list[_Pending] = []
-        self._seen: set[ObjectId] = set()
+        self._seen: dict[tuple[Manifest | None, ObjectId], Manifest] = {}
+        """By the Application at the top, too: each cluster's Argo CD may have the same names."""
+        self._parents: dict[Manifest, Manifest] = {}
         self._deployed: list[tuple[_Pending, Branch, ManifestSet]] = []
 
     def run(self, root: ManifestSet) -> list[Branch]:
@@ -92,8 +97,16 @@ class _Following:
                 self._waiting = [each for each in self._waiting if id(each) not in chosen]
                 for pending, read in zip(now, list(pool.map(self._read, now)), strict=True):
                     self._add(pending, *read)
+        for branch in self._branches:
+            branch.root = self._root_of(branch.by) if branch.by else None
         self._find_overlaps()
         return self._branches
+
+    def _root_of(self, by: Manifest) -> Manifest | None:
+        chain = [by]
+        while (parent := self._parents.get(chain[-1])) and parent not in chain:
+            chain.append(parent)
+        return chain[-1] if chain[-1] in self._parents.values() and not self._scope.as_released else None
 
     def _take(self, found: ManifestSet, branch: Branch, above: tuple[Manifest, ...]) -> None:
         branch.sets.append(found)
@@ -103,9 +116,21 @@ class _Following:
             if by.id in chain[:-1]:
                 circle = " deploys ".join(each.name for each in (*chain[chain.index(by.id) :], by.id))
                 branch.sets.append(ManifestSet((), (), notes=[f"a cycle of {by.id.kind}s, followed once: {circle}"]))
-            elif by.id not in self._seen and len(self._seen) < _MOST_FOLLOWED:
-                self._seen.add(by.id)
-                self._waiting.append(_Pending(by, branch, above))
+            elif len(self._seen) < _MOST_FOLLOWED:
+                self._queue(_Pending(by, branch, above))
+
+    def _queue(self, pending: _Pending) -> None:
+        by = pending.by
+        of_argo = [each for each in pending.above if each.id.group == argo_cd.APPLICATION.group]
+        top = of_argo[0] if of_argo and not self._scope.as_released else None
+        known = self._seen.get((None, by.id)) or self._seen.get((top, by.id))
+        if top and not known:  # its file may leave the namespace to the Application above it
+            known = self._seen.get((None, replace(by.id, namespace="")))
+        if known is None:
+            known = self._seen[top, by.id] = by
+            self._waiting.append(pending)
+        if of_argo and of_argo[-1] is not known:
+            self._parents.setdefault(known, of_argo[-1])
 
     def _read(self, pending: _Pending) -> tuple[list[Path], ManifestSet]:
         found = pending.deployer.targets(pending.by, self._scope)
@@ -128,11 +153,15 @@ class _Following:
 
     def _find_overlaps(self) -> None:
         """Nearly every application lists its Namespace, and nothing comes of that."""
-        first: dict[tuple[str, ObjectId], Manifest] = {}
+        first: dict[tuple[Manifest | None, str, ObjectId], Manifest] = {}
         for pending, branch, deployed in self._deployed:
+            if pending.deployer is APPLICATION_SET:
+                continue
             shared: dict[Manifest, list[ObjectId]] = defaultdict(list)
             for known in (each for each in deployed.manifests if each.kind != "Namespace"):
-                if (other := first.setdefault((branch.cluster, in_cluster(known)), pending.by)) is not pending.by:
+                if (
+                    other := first.setdefault((branch.root, branch.cluster, in_cluster(known)), pending.by)
+                ) is not pending.by:
                     shared[other].append(known)
             for other, both in shared.items():
                 listed = ", ".join(map(str, both[:_NAMED]))

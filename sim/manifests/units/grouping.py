@@ -15,14 +15,14 @@ from pathlib import Path
 
 from sim.manifests.read.manifest_set import Manifest, in_cluster
 from sim.manifests.read.recognising import OF_ENVIRONMENTS, environment_named
-from sim.manifests.units.parts import Part, variant_of
+from sim.manifests.units.parts import Part, Root, variant_of
 from sim.servers.container import parse_image
 from sim.servers.kinds import STORES
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at, entries, labels
 from sim.topology.policy.workloads import WORKLOADS
 
-_ENVIRONMENT = "environment"
+ENVIRONMENT = "environment"
 _SHARED_BY_ALL = frozenset({"Namespace", "CustomResourceDefinition"})
 _NEVER_REFERRED_TO = frozenset(
     {"HorizontalPodAutoscaler", "VerticalPodAutoscaler", "ScaledObject", "PodDisruptionBudget", "NetworkPolicy"}
@@ -57,10 +57,16 @@ class Group:
     wants: frozenset[Named]
     has_workloads: bool
     added: tuple[Part, ...] = ()
+    root: Root | None = None
+    cluster: str = ""
 
     @property
     def environment(self) -> str:
-        return str(self.claims.get(_ENVIRONMENT, ""))
+        return str(self.claims.get(ENVIRONMENT, ""))
+
+    @property
+    def is_deployed(self) -> bool:
+        return any(part.is_deployed for part in self.parts)
 
     def excludes(self, other: Group) -> bool:
         fewer, more = sorted((self.claims, other.claims), key=len)
@@ -99,7 +105,7 @@ def group_of(part: Part, root: Path) -> Group:
 
 def _claims(part: Part, root: Path) -> Iterator[tuple[Hashable, Hashable]]:
     if environment := environment_of(part, root):
-        yield _ENVIRONMENT, environment
+        yield ENVIRONMENT, environment
     if part.cluster:
         yield "cluster", part.cluster
     if part.is_chart and not part.application:
@@ -166,15 +172,21 @@ def _combined(groups: Sequence[Group]) -> list[Group]:
             values[key].add(value)
     contested = {key for key, own in values.items() if len(own) > 1}
     if not contested:
-        return [_merged(groups)] if len(groups) > 1 else list(groups)
+        return [merged_groups(groups)] if len(groups) > 1 else list(groups)
     alternatives = _by_environment([each for each in groups if not contested.isdisjoint(each.claims)])
     free = [each for each in groups if contested.isdisjoint(each.claims)]
     index, taken, units = _Index(free), set[Group](), []
     for alternative in alternatives:
-        added = index.going_with(alternative)
+        added = [group for group in index.going_with(alternative) if not _is_run_by_hand(group, alternative)]
         taken.update(added)
-        units.append(_merged([alternative], added) if added else alternative)
+        units.append(merged_groups([alternative], added) if added else alternative)
     return [*units, *_linked([each for each in free if each not in taken])]
+
+
+def _is_run_by_hand(group: Group, beside: Group) -> bool:
+    """Whether it is a Job, such as a restore, that GitOps leaves out of what it deploys."""
+    has_job = any(manifest.id.kind == "Job" for part in group.parts for manifest in part.manifests.read)
+    return has_job and not group.has_workloads and beside.is_deployed and not group.is_deployed
 
 
 def _by_environment(alternatives: Sequence[Group]) -> list[Group]:
@@ -187,7 +199,7 @@ def _by_environment(alternatives: Sequence[Group]) -> list[Group]:
             merged.append(fitting := [])
             same.append(fitting)
         fitting.append(group)
-    return [_merged(each) for each in merged]
+    return [merged_groups(each) for each in merged]
 
 
 def _linked(free: Sequence[Group]) -> Iterator[Group]:
@@ -196,7 +208,7 @@ def _linked(free: Sequence[Group]) -> Iterator[Group]:
         if group not in done:
             together = [group, *(each for each in index.going_with(group) if each not in done and each is not group)]
             done.update(together)
-            yield _merged(together)
+            yield merged_groups(together)
 
 
 class _Index:
@@ -229,7 +241,7 @@ class _Index:
         return sorted(found, key=lambda each: each.parts[0].path)
 
 
-def _merged(groups: Sequence[Group], added: Sequence[Group] = ()) -> Group:
+def merged_groups(groups: Sequence[Group], added: Sequence[Group] = ()) -> Group:
     every = [*groups, *added]
     defines = frozenset(each for group in every for each in group.defines)
     own = {word for group in every for _, word in group.defines - group.wants}

@@ -10,20 +10,32 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
+from sim.manifests.discover.containers import at
 from sim.manifests.read.builds import AT_ONCE
-from sim.manifests.read.charts import CHART_FILE, DEFAULT_RELEASE, read_chart
-from sim.manifests.read.manifest_set import ManifestSet, joined
+from sim.manifests.read.chart_values import text_of
+from sim.manifests.read.charts import CHART_FILE, DEFAULT_RELEASE, ChartOptions, read_chart
+from sim.manifests.read.installers import Installation, installations_of
+from sim.manifests.read.manifest_set import Manifest, ManifestSet, joined
 from sim.manifests.read.paths import Found, in_namespace, read_found
-from sim.manifests.read.pipelines import helmfile_of
+from sim.manifests.read.pipelines import has_empty_values, helmfile_of
 from sim.manifests.read.placeholders import substituted
-from sim.manifests.read.recognising import environment_in, environment_named
+from sim.manifests.read.recognising import OF_ENVIRONMENTS, environment_in, environment_named
 from sim.manifests.read.repository import Repository
 from sim.manifests.units.flux import without_flux_itself
-from sim.manifests.units.following import deployers_in, folders_named, follow
+from sim.manifests.units.following import Branch, deployers_in, folders_named, follow
 from sim.manifests.units.target import Scope
 
 _VALUES = re.compile(r"(?:values[-_.](.+)|(.+)[-_.]values)\.ya?ml")
+_APPLICATION = re.compile(r"^kind: Application(?:Set)?\s*$", re.MULTILINE)
 _VALUES_FOLDERS = ("values", "envs", "environments")
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Root:
+    """An Application that deploys others, from ``folder``. Without a ``name``: the ApplicationSets of a folder."""
+
+    folder: Path
+    name: str
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -39,6 +51,11 @@ class Part:
     application: str = ""
     cluster: str = ""
     environment: str = ""
+    roots: frozenset[Root] = frozenset()
+    other_clusters: frozenset[str] = frozenset()
+    """Those that get the same objects."""
+    is_installed: bool = False
+    """A script of the repository installs the chart with these values."""
 
     @property
     def is_deployed(self) -> bool:
@@ -63,6 +80,10 @@ def read_parts(found: Found, scope: Scope, namespace: str) -> tuple[list[Part], 
     plain = [each for each in sets if each.paths[0] in files and (each.read or each.failures)]
     built = [without_flux_itself(each) for each in sets if each.paths[0] not in files]
     parts, covered = _followed([*_by_folder(plain), *built], scope, found.root)
+    for chart in () if scope.as_released else found.charts:
+        if chart / CHART_FILE not in covered and _renders_applications(chart):
+            parts += _deployed_by_chart(chart, scope, namespace, found.root)
+            covered.update({chart / CHART_FILE}, *(part.manifests.entries for part in parts))
     parts += (Part(each.paths[0], each) for each in built if not _is_covered(each, covered))
     left = [each for each in plain if not _is_covered(each, covered)]
     is_alone = not (parts or found.charts) and all(each.paths[0].parent == found.root for each in left)
@@ -108,14 +129,55 @@ def _followed(sets: Sequence[ManifestSet], scope: Scope, root: Path) -> tuple[li
         sources = {key: each for key, each in known.items() if each.id.group.startswith("source.")}
         branches = follow(first, replace(scope, objects=sources))
         apart = [each.by for each in branches if each.by]
+        roots = {branch.root: _root_of(branch.root, branches) for branch in branches if branch.root}
         for branch in branches:
+            own_roots = [roots[by] for by in roots if by is branch.root or branch.by is None]
             manifests, path = branch.manifests(apart), branch.folder
             path = path.parent if path.name == "flux-system" and path != root else path
-            parts.append(
-                Part(path, manifests, application=branch.by.id.name if branch.by else "", cluster=branch.cluster)
-            )
+            application = branch.by.id.name if branch.by else ""
+            part = Part(path, manifests, application=application, cluster=branch.cluster, roots=frozenset(own_roots))
+            parts.append(part if scope.as_released else replace(part, environment=_environment_of(branch)))
             covered |= manifests.entries
     return _each_once([each for each in parts if each.manifests.read or each.manifests.failures]), covered
+
+
+def _renders_applications(chart: Path) -> bool:
+    return any(_APPLICATION.search(text_of(file)) for file in chart.glob("templates/**/*") if file.is_file())
+
+
+def _deployed_by_chart(chart: Path, scope: Scope, namespace: str, folder: Path) -> Iterator[Part]:
+    """Each variant of a chart of Applications is a root, although no Application names it."""
+    for variant in _chart_parts(chart, scope, namespace, is_named=bool(scope.charts.values)):
+        parts, _ = _followed([variant.manifests], scope, folder)
+        if variant.values is None and has_empty_values(chart):  # it passes on what sim does not know
+            parts = [
+                replace(part, manifests=_with_doubts(part.manifests)) if part.application else part for part in parts
+            ]
+        if any(part.application for part in parts):
+            root = Root(chart, variant_of(variant.values) if variant.values else chart.name)
+            deploys_itself = any(part.application and part.path == chart for part in parts)
+            yield from (
+                replace(part, roots=frozenset({root})) for part in parts if part.application or not deploys_itself
+            )
+        else:
+            yield variant
+
+
+def _with_doubts(found: ManifestSet) -> ManifestSet:
+    return replace(found, failures=[replace(failure, doubtful=True) for failure in found.failures])
+
+
+def _root_of(by: Manifest, branches: Sequence[Branch]) -> Root:
+    own = (Root(branch.folder, by.id.name) for branch in branches if branch.by is by)
+    return next(own, Root(branches[0].folder, ""))
+
+
+def _environment_of(branch: Branch) -> str:
+    """Returns the one that an Application's namespace or name ends with, unless its folder has another's name."""
+    if branch.by is None or branch.folder.parent.name in OF_ENVIRONMENTS or environment_named(branch.folder.name):
+        return ""
+    names = (str(at(branch.by.data, "spec", "destination", "namespace")), branch.by.id.name)
+    return next(filter(None, (environment_named(name.rpartition("-")[2]) for name in names)), "")
 
 
 def _each_once(parts: Sequence[Part]) -> list[Part]:
@@ -124,17 +186,19 @@ def _each_once(parts: Sequence[Part]) -> list[Part]:
     for part in parts:
         same = kept[part.path]
         deployed = [each.data for each in part.manifests.read[1:]]
-        for at, other in enumerate(same):
+        for index, other in enumerate(same):
             theirs = [each.data for each in other.manifests.read[1 : len(deployed) + 1]]
             rest = other.manifests.read[len(deployed) + 1 :]
             if (
                 part.application
                 and other.application
+                and part.roots == other.roots
                 and deployed == theirs
                 and all(e.id.kind == "Application" for e in rest)
             ):
                 own = replace(part.manifests, read=part.manifests.read[:1])
-                same[at] = replace(other, manifests=joined([part.path], [other.manifests, own]))
+                manifests = joined([part.path], [other.manifests, own])
+                same[index] = replace(other, manifests=manifests, other_clusters=other.other_clusters | {part.cluster})
                 break
         else:
             same.append(part)
@@ -166,13 +230,26 @@ def _chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) 
         charts = replace(charts, release=helmfile.name or charts.release)
         namespace = namespace or helmfile.namespace
 
+    installations = [] if scope.as_released else installations_of(folder, scope.repository)
+
     def part(values: Path | None) -> Part:
         options = replace(charts, values=[values]) if values else charts
-        return Part(folder, in_namespace(read_chart(folder, options, namespace), namespace), values)
+        found = read_chart(folder, options, namespace)
+        own = namespace or _implied_namespace(found, installations)
+        if own != namespace:
+            found = read_chart(folder, options, own)
+        is_installed = any(values in each.values and not each.is_example for each in installations)
+        return Part(folder, in_namespace(found, own), values, is_installed=is_installed)
 
     default = part(None)
-    files = [] if is_named and (default.manifests.read or scope.charts.values) else sorted(_values_files(folder))
-    parts = list(map(part, files))
+    if is_named and (default.manifests.read or scope.charts.values):
+        return [default]
+    files = sorted(_values_files(folder))
+    # A file that a script lays over others is no variant by itself.
+    meant = (each for each in installations if not (each.is_example and default.manifests.read))
+    installed = {each.values[-1]: each for each in meant if _needs_its_own_rendering(each, files)}
+    parts = [part(file) for file in files if file not in installed]
+    parts += (_as_installed(folder, installation, charts, namespace) for installation in installed.values())
     alike = [each for each in parts if _has_same_result(each.manifests, default.manifests)]
     variants = [each for each in parts if each not in alike]
     environments = sum(bool(environment_named(variant_of(each))) for each in files)
@@ -189,6 +266,27 @@ def _chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) 
         notes.append(f"Helm chart {folder.name}: not verified with its default values alone, which fail at {place}")
     kept = variants if is_only_base or needs_values else [default, *variants]
     return [replace(each, manifests=replace(each.manifests, notes=[*each.manifests.notes, *notes])) for each in kept]
+
+
+def _needs_its_own_rendering(installation: Installation, usual_files: Sequence[Path]) -> bool:
+    return len(installation.values) > 1 or any(file not in usual_files for file in installation.values)
+
+
+def _as_installed(folder: Path, installation: Installation, charts: ChartOptions, namespace: str) -> Part:
+    namespace = namespace or installation.namespace
+    release = installation.release if charts.release == DEFAULT_RELEASE else ""
+    options = replace(charts, values=installation.values, release=release or charts.release)
+    manifests = in_namespace(read_chart(folder, options, namespace), namespace)
+    last = installation.values[-1]
+    return Part(
+        folder, manifests, last, environment=environment_in(f"{last.stem} {last.parent.name}"), is_installed=True
+    )
+
+
+def _implied_namespace(found: ManifestSet, installations: Sequence[Installation]) -> str:
+    """Returns a script's namespace if some of the objects name it: the others must not end up elsewhere."""
+    written = {manifest.id.namespace for manifest in found.read}
+    return next((each.namespace for each in installations if each.namespace and each.namespace in written), "")
 
 
 def _has_same_result(first: ManifestSet, second: ManifestSet) -> bool:

@@ -32,6 +32,8 @@ class Scope:
     charts: ChartOptions
     variables: Mapping[str, str]
     objects: dict[tuple[str, str, str], Manifest] = field(default_factory=dict)
+    as_released: bool = False
+    """Whether to form the units of releases up to 0.5, whose names users have in their scripts and settings."""
 
     def find(self, kind: object, namespace: object, name: object) -> Manifest | None:
         """Also one without a namespace, which goes where its neighbours go."""

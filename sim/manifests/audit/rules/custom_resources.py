@@ -161,7 +161,8 @@ def _not_permitted(audited: Audited) -> Iterator[Remark]:
     for known, data in audited.of("Application"):
         name = str(at(data, "spec", "project"))
         namespace, repository = at(data, "spec", "destination", "namespace"), at(data, "spec", "source", "repoURL")
-        for project in projects[name][:1]:
+        # An empty spec leaves Argo CD's own default project as it is.
+        for project in (project for project in projects[name][:1] if project or name != "default"):
             namespaces = [str(at(each, "namespace") or "") for each in entries(project.get("destinations"))]
             if namespace and not _permits(namespaces, str(namespace)):
                 facts = Facts.about(name, namespace)

@@ -65,7 +65,10 @@ def _violations(audited: Audited) -> Iterator[Remark]:
             found += _restricted(workload)
         for message, path, violation in found:
             facts = replace(violation, values=(level, *violation.values))
-            yield Remark(workload.id, f"namespace {workload.namespace} enforces {level}: {message}", path, facts=facts)
+            # Distributions such as Talos and RKE2 exempt it in the API server's own settings.
+            is_exempt = workload.namespace == "kube-system"
+            said = f"namespace {workload.namespace} enforces {level}: {message}"
+            yield Remark(workload.id, said, path, doubtful=is_exempt, facts=facts)
 
 
 def _baseline(workload: Workload) -> _Found:

@@ -214,7 +214,8 @@ def _voided(audited: Audited) -> Iterator[Remark]:
             for peer in whole
         ):
             whom, scope = "every pod of the namespace", "namespace"
-            certain = between_pods[known.created_in, direction] > 0
+            is_declared = re.search("(?:same|intra|within)-?(?:namespace|ns)", known.name)
+            certain = between_pods[known.created_in, direction] > 0 and not is_declared
         else:
             continue
         message = f"voids {deny_all.name}: for all pods it allows {direction} {_PEERS[direction]} {whom}, on every port"
@@ -227,7 +228,8 @@ RULES = (
         Severity.ERROR,
         "A NetworkPolicy allows what a default deny should block",
         finds="Beside a default-deny NetworkPolicy, another one opens every port of every pod. Opening a namespace "
-        "only to itself is a warning, unless other policies allow specific pairs of pods in it.",
+        "only to itself is a warning, unless other policies allow specific pairs of pods in it "
+        "and its name does not say that it is for the same namespace.",
         reason="NetworkPolicies are additive: a connection that any of them allows is allowed. The default deny and "
         "all narrower rules then isolate nothing.",
         mend="Remove the rule, or limit it to the pods and ports that need it.",

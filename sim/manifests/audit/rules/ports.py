@@ -17,6 +17,7 @@ from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 
 _LISTENS = re.compile(r"^PORT$|(?:HTTP|SERVER|APP|METRICS|HEALTH)\w*_PORT$|LISTEN|BIND|_URLS$", re.IGNORECASE)
+_OF_INJECTED_SIDECARS = frozenset({"http-envoy-prom", "linkerd-admin", "dapr-metrics"})
 _MIN_PORTS_OF_A_RANGE = 10
 
 
@@ -149,7 +150,9 @@ def _monitor_port(audited: Audited) -> Iterator[Remark]:
             members(data, (), "spec", "podMetricsEndpoints" if known.kind == "PodMonitor" else "endpoints")
         )
         wrong = [
-            (path, each["port"]) for path, each in endpoints if each.get("port") and str(each["port"]) not in names
+            (path, each["port"])
+            for path, each in endpoints
+            if each.get("port") and str(each["port"]) not in names | _OF_INJECTED_SIDECARS
         ]
         for path, port in wrong:
             message = f"{selected[0]} has no port named {port}, only {_listed(sorted(names - {'None'}))}"

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
+from sim.manifests.discover.permissions import may_create_pods
+from sim.manifests.discover.spelling import misspelling_of
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import labels, mapping, selector, texts
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.label_index import LabelIndex
+from sim.topology.policy.objects import LabelSelector
 
 _SELECTOR = ("spec", "selector")
 _ANYWHERE = "*"
@@ -99,9 +102,41 @@ def _without_pods(audited: Audited) -> Iterator[Remark]:
         named = (audited.workloads.get((known.created_in, kind, known.name)) for kind in ("Deployment", "StatefulSet"))
         is_plain = any(named) and not audited.pods.is_operated(known.created_in, known.name)
         if not selected and (is_plain or not audited.pods.made_elsewhere(known.created_in, wanted)):
-            doubtful = audited.may_be_for_another(known, known.name)
+            is_typo = is_plain or _is_meant_for_a_workload(known, wanted, audited)
+            creator = "" if is_typo else _creator_of_pods(known, audited)
+            doubtful = bool(creator) or (not is_typo and _stands_alone(known, audited))
+            doubtful |= audited.may_be_for_another(known, known.name)
             facts = Facts.about(wanted)
-            yield Remark(known, f"no workload here has the labels {wanted}", _SELECTOR, doubtful=doubtful, facts=facts)
+            message = f"no workload here has the labels {wanted}" + (
+                f", but {creator} may create pods" if creator else ""
+            )
+            yield Remark(known, message, _SELECTOR, doubtful=doubtful, expected=bool(creator), facts=facts)
+
+
+def _is_meant_for_a_workload(service: ObjectId, wanted: LabelSelector, audited: Audited) -> bool:
+    """Whether it nearly names one that has ports and no Service, or selects one in another namespace."""
+    values = [service.name, *(value for _, value in wanted.match_labels)]
+    for workload in audited.without_service:
+        is_named = service.name.startswith(workload.name) or misspelling_of(workload.name, values)
+        has_ports = any(container.ports for container in workload.containers)
+        if wanted.matches(workload.labels) or (workload.namespace == service.created_in and is_named and has_ports):
+            return True
+    return False
+
+
+def _stands_alone(service: ObjectId, audited: Audited) -> bool:
+    """Whether it has a folder of its name, without a workload: the application's own repository may have that."""
+    manifests = audited.found.manifests
+    part = manifests[service].part
+    others = {manifests[workload.id].part for workload in audited.pods.workloads}
+    return bool(others) and part not in others and part.name in service.name
+
+
+def _creator_of_pods(service: ObjectId, audited: Audited) -> str:
+    """Names a workload beside it that may create its pods."""
+    part = audited.found.manifests[service].part
+    beside = (workload for workload in audited.templates if audited.found.manifests[workload.id].part == part)
+    return next((each.name for each in beside if may_create_pods(audited.inventory, each, service.created_in)), "")
 
 
 def _selects_job(audited: Audited) -> Iterator[Remark]:
@@ -126,7 +161,20 @@ def _backend_missing(audited: Audited) -> Iterator[Remark]:
             each.namespace, each.name
         ):
             facts = audited.absence_facts("Service", each.name)
-            yield Remark(each.route, audited.absence("Service", each.name), (*each.path, "name"), facts=facts)
+            remark = Remark(each.route, audited.absence("Service", each.name), (*each.path, "name"), facts=facts)
+            names = each.name, re.sub("-(?:service|svc)$", "", each.name)
+            for workload in audited.without_service:
+                # One that was exported from a cluster has left its Service there.
+                is_exported = at(audited.objects[workload.id], "metadata", "resourceVersion")
+                if (
+                    workload.namespace == each.namespace
+                    and workload.name in names
+                    and not (facts.values or is_exported)
+                ):
+                    message = f"{remark.message}, and none selects {workload.id.kind} {workload.name}"
+                    fix = f"Add a Service named {each.name} that selects its pods."
+                    remark = replace(remark, message=message, breaks=True, fix=fix)
+            yield remark
 
 
 def _monitor_idle(audited: Audited) -> Iterator[Remark]:
@@ -178,7 +226,8 @@ RULES = (
         Severity.ERROR,
         "A Service selects no pods",
         finds="A Service's selector matches no pod template in its namespace. Pods that an operator creates for a "
-        "custom resource count, and so do those that an Application or a HelmRelease may install there.",
+        "custom resource count, and so do those that an Application or a HelmRelease may install there. "
+        "If a workload beside it has the permission to create pods there, it is a note.",
         reason="The Service has no endpoints, so every connection to it is refused.",
         mend="Set spec.selector to the labels in the workload's spec.template.metadata, and keep both in one "
         "namespace.",
@@ -210,7 +259,7 @@ RULES = (
         Severity.WARNING,
         "An Ingress routes to a Service that does not exist",
         finds="The backend of an Ingress, a Traefik IngressRoute or a Gateway API route is a Service that is not in "
-        "the manifests.",
+        "the manifests. It is an error if the workload of that name is there, and no Service selects it.",
         reason="Unless the cluster already has that Service, the ingress controller answers the route's requests "
         "with 503 or 404.",
         mend="Set the backend's name to a Service in the route's own namespace.",

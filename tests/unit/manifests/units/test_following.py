@@ -84,9 +84,9 @@ def test_a_destination_that_no_workload_goes_to_is_a_contradiction(namespace):
     assert ("gitops-contradiction" in found.warnings) is (namespace != "shop")
 
 
-def test_an_application_set_is_not_checked_and_a_broken_one_is_no_helm_template():
-    valid = made("argoproj.io/v1alpha1", "ApplicationSet", "all", spec={"generators": []})
-    assert "generates Applications" in verified({"set.yaml": valid, "web.yaml": app("web")}).not_read
+def test_another_generator_is_not_checked_and_a_broken_one_is_no_helm_template():
+    valid = made("argoproj.io/v1alpha1", "ApplicationSet", "all", spec={"generators": [{"scmProvider": {}}]})
+    assert "its scmProvider generator" in verified({"set.yaml": valid, "web.yaml": app("web")}).not_read
     broken = {"set.yaml": valid + "  syncPolicy:\n    {{ if .heal }}\n    automated: {}\n    {{ end }}\n"}
     assert verified(broken).errors == [("manifest-refused", "set.yaml")]
 

@@ -12,7 +12,7 @@ from sim.result import Place, Rule, Severity, Step
 
 
 def _finding_in(namespace: str, policy: str) -> tuple[Mock, list]:
-    unit = Mock(added=(), manifests=Mock(manifests={}, ignored=(), beyond=Mock(guessed={})))
+    unit = Mock(added=(), parts=(), manifests=Mock(manifests={}, ignored=(), beyond=Mock(guessed={})))
     unit.name = namespace
     rule = Rule("server-unreachable", Step.ACCEPTED, Severity.ERROR, "")
     facts = Facts(policy=f"{namespace}/{policy}")

@@ -1,0 +1,121 @@
+"""The commands with which a repository's scripts and pipelines deploy it. None is run."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from sim.manifests.read.chart_values import document_of
+from sim.manifests.read.repository import Repository
+
+_HELM = re.compile(r"\bhelm3?\b[^\n|;&]*?\s(?:upgrade|install)\s[^\n|;&]*")
+_EXPRESSION = re.compile(r"\$\{\{.*?\}\}|\$\([^()]*\)|\$\{[^{}]*\}|\$\w+|\{\{.*?\}\}")
+_UNKNOWN = "*"
+_NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,52}")
+_WITH_A_VALUE = re.compile(
+    r"-[fno]|--(?:values|namespace|set[\w-]*|version|timeout|kube-?con\w+|history-max|repo|description|post-renderer)"
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Installation:
+    """``release`` and ``namespace`` are empty unless they are written out. ``values`` has only the files that exist."""
+
+    release: str
+    namespace: str
+    values: tuple[Path, ...]
+    has_unknown_values: bool
+    is_example: bool
+    """It is in a README, or for a test."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Written:
+    release: str
+    chart: str
+    namespace: str
+    values: Sequence[str]
+
+
+def installations_of(chart: Path, repository: Repository) -> list[Installation]:
+    """Lists those by ``helm install`` and ``helm upgrade``, and by Ansible, Skaffold and Terraform."""
+    commands = [
+        (script, _of_command(command))
+        for script, line in repository.deploying_lines
+        for command in _HELM.findall(_EXPRESSION.sub(_UNKNOWN, line))
+    ]
+    commands += ((script, _of_block(_EXPRESSION.sub(_UNKNOWN, block))) for script, block in repository.release_blocks)
+    found = []
+    for script, written in commands:
+        if folder := _working_directory(chart, script, written.chart, repository):
+            files = [_file(name, (folder, script.parent), repository) for name in written.values]
+            paths = [str(file.relative_to(repository.root)) for file in files if file]
+            installation = Installation(
+                release=written.release if _NAME.fullmatch(written.release) else "",
+                namespace=written.namespace if _NAME.fullmatch(written.namespace) else "",
+                values=tuple(file for file in files if file and file != chart / "values.yaml"),
+                has_unknown_values=None in files,
+                is_example=script.suffix == ".md" or any(map(_is_for_tests, (*written.values, *paths))),
+            )
+            found.append(installation)
+    return list(dict.fromkeys(found))
+
+
+def _is_for_tests(file: str) -> bool:
+    return not {"ci", "test", "tests", "e2e", "example", "examples"}.isdisjoint(re.split(r"[\W_]+", file))
+
+
+def is_applied_by_hand(path: Path, repository: Repository) -> bool:
+    """Whether a script or a README has a command that names this file or folder."""
+    name = re.compile(rf"""[\s/"'=]{re.escape(path.name)}(?:/(?:[\w.*-]+\.ya?ml)?)?(?![\w./-])""")
+    return any(name.search(line) for _, line in repository.deploying_lines)
+
+
+def _of_command(command: str) -> _Written:
+    arguments, values, namespace = [], [], ""
+    words = iter(re.sub("[\"'`]", "", command).split()[1:])
+    for word in words:
+        flag, equals, value = word.partition("=")
+        if _WITH_A_VALUE.fullmatch(flag) and not equals:
+            value = next(words, "")
+        if flag in {"-f", "--values"}:
+            values += value.split(",")
+        elif flag in {"-n", "--namespace"}:
+            namespace = value
+        elif not word.startswith("-") and word not in {"secrets", "diff", "upgrade", "install"}:
+            arguments.append(word)
+    release, chart, *_ = (*arguments, "", "")
+    return _Written(release=release, chart=chart, namespace=namespace, values=values)
+
+
+def _of_block(block: str) -> _Written:
+    def setting(keys: str) -> str:
+        found = re.search(rf"""^[\s-]*(?:{keys}) *[:=] *["']?([^\s"']+)""", block, re.MULTILINE)
+        return found[1] if found else ""
+
+    return _Written(
+        release=setting("name|release_name"),
+        chart=setting("chart|chart_ref|chartPath"),
+        namespace=setting("namespace|release_namespace"),
+        values=re.findall(r"[\w./*-]+\.ya?ml\b", block),
+    )
+
+
+def _working_directory(chart: Path, script: Path, written: str, repository: Repository) -> Path | None:
+    """Returns the folder from which that argument names the chart."""
+    relative = written.removeprefix(f"{_UNKNOWN}/")
+    is_plausible = written and Path(relative).name in {chart.name, "", ".."}
+    folders = (script.parent, *chart.parents) if is_plausible else ()
+    return next((folder for folder in folders if repository.inside(folder, relative) == chart), None)
+
+
+def _file(name: str, folders: Sequence[Path], repository: Repository) -> Path | None:
+    """Returns None for one that is missing, is encrypted, or is filled in first."""
+    for folder in folders:
+        file = repository.inside(folder, name.removeprefix(f"{_UNKNOWN}/"))
+        if file and file.is_file():
+            values = document_of(file).data
+            return file if isinstance(values, dict) and "sops" not in values else None
+    return None
