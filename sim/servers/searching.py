@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from sim.clock import Clock
-from sim.servers.usage import IdSearch, Location, SearchResult
+from sim.servers.usage import OTHER_JOBS, IdSearch, Location, SearchResult
 
 _TRANSIENT_WORDS = frozenset(
     {"log", "logs", "audit", "cache", "cached", "caches", "session", "sessions", "sess", "tmp"}
@@ -59,6 +59,10 @@ class Searching:
         for entry_id in ids:
             for counted_in in asked if self.search.only else {location}:
                 self.counts[counted_in][entry_id] += 1
+
+    def count_other_job(self, location: Location) -> None:
+        if self.search.counts_other_jobs and location.role.is_of_a_job:
+            self.counts[location][OTHER_JOBS] += 1
 
     def result(self) -> SearchResult:
         empty: dict[Location, Counter[str]] = {location: Counter() for location in self.search.only}

@@ -9,6 +9,8 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 ID_DIGITS = 5
+OTHER_JOBS = ""
+"""In place of an id: the entries of a queue that have none. A job may carry only the key of a row."""
 
 
 class Role(StrEnum):
@@ -20,8 +22,14 @@ class Role(StrEnum):
     """It waits for a worker, or is parked as failed."""
     IN_FLIGHT = "in-flight"
     """A worker has taken it and not acknowledged it, so the broker would redeliver it."""
+    DELAYED = "delayed"
+    """It is due at a later time, such as that of its next attempt."""
     TRANSIENT = "transient"
     """It is in a cache or a log, or expires."""
+
+    @property
+    def is_of_a_job(self) -> bool:
+        return self in {Role.QUEUED, Role.IN_FLIGHT, Role.DELAYED}
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -48,6 +56,7 @@ class IdSearch:
     prefix: str
     only: Collection[Location] = ()
     """Where to look; everywhere if empty."""
+    counts_other_jobs: bool = False
     max_bytes: int = 64 * 2**20
     timeout_s: float = 15.0
 

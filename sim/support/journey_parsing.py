@@ -13,7 +13,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from sim.errors import BadInput
-from sim.support.journeys import ID, JOURNEY_KEYS, REQUEST_KEYS, Journey, Request, Upload
+from sim.support.journeys import COMMAND_KEYS, ID, JOURNEY_KEYS, REQUEST_KEYS, Command, Journey, Request, Upload
 
 _MAX_JOURNEYS = 20
 _MAX_UPLOAD_BYTES = 2**20
@@ -61,15 +61,17 @@ def _journey(given: object, where: _Where) -> Journey:
     where = replace(where, part=f"journey {name!r}")
     if table.get("repeats", "forbidden") not in JOURNEY_KEYS["repeats"].schema["enum"]:
         raise where.at("repeats").error('must be "allowed" or "forbidden"', 'repeats = "allowed"')
-    writes = _requests(table["write"], where.at("write"), last_method="POST")
+    headers = _headers(table.get("headers", {}), where.at("headers"))
+    entries = _numbered(table["write"], where.at("write"))
+    writes = [_request(*entry, headers, "POST" if entry is entries[-1] else "") for entry in entries]
     if not writes:
         raise where.at("write").error("has no request", f"write = {JOURNEY_KEYS['write'].example}")
     journey = Journey(
         name=name,
-        setup=_requests(table.get("setup", []), where.at("setup")),
-        preparations=writes[:-1],
+        setup=_setup(table.get("setup", []), where.at("setup"), headers),
+        preparations=tuple(writes[:-1]),
         write=writes[-1],
-        read=_request(table["read"], where.at("read")) if "read" in table else None,
+        read=_request(table["read"], where.at("read"), headers) if "read" in table else None,
         allows_repeats=table.get("repeats") == "allowed",
     )
     _check_placeholders(journey, where)
@@ -78,7 +80,7 @@ def _journey(given: object, where: _Where) -> Journey:
 
 def _check_placeholders(journey: Journey, where: _Where) -> None:
     """Raises BadInput unless each placeholder will have a value, and the writes can be told apart."""
-    if journey.requests[0].uses_an_answer:
+    if any(name.startswith("answer") for name in journey.steps[0].placeholders):
         raise where.error("uses {answer} in its first request, before there is one")
     if any("id" in request.placeholders for request in journey.setup):
         raise where.at("setup").error("uses {id}, which only a write has", "write = [FIRST_REQUEST, SECOND_REQUEST]")
@@ -90,16 +92,33 @@ def _check_placeholders(journey: Journey, where: _Where) -> None:
         raise where.at("write").error("carries no {id}", f"write = {JOURNEY_KEYS['write'].example}")
 
 
-def _requests(given: object, where: _Where, last_method: str = "") -> tuple[Request, ...]:
+def _numbered(given: object, where: _Where) -> list[tuple[object, _Where]]:
     if not isinstance(given, list):
-        return (_request(given, where, last_method),)
-    return tuple(
-        _request(entry, where.at(f"request {number}"), last_method if number == len(given) else "")
-        for number, entry in enumerate(given, 1)
+        return [(given, where)]
+    return [(entry, where.at(f"request {number}")) for number, entry in enumerate(given, 1)]
+
+
+def _setup(given: object, where: _Where, headers: Mapping[str, str]) -> tuple[Request | Command, ...]:
+    """It gets only those of the journey's headers that need no answer: it is what brings the token."""
+    constant = {name: value for name, value in headers.items() if not re.search(r"\{(?:id|answer|cookie)\b", value)}
+    steps: list[Request | Command] = []
+    for entry, place in _numbered(given, where):
+        is_command = isinstance(entry, dict) and not COMMAND_KEYS.keys().isdisjoint(entry)
+        steps.append(_command(entry, place) if is_command else _request(entry, place, constant))
+    return tuple(steps)
+
+
+def _command(given: object, where: _Where) -> Command:
+    table = _table(given, COMMAND_KEYS, ("workload", "command"), where)
+    words = table["command"]
+    if not isinstance(words, list) or not words or not all(isinstance(word, str) for word in words):
+        raise where.at("command").error("is not a list of strings", f"command = {COMMAND_KEYS['command'].example}")
+    return Command(
+        workload=_text(table, "workload", where), words=tuple(words), container=_text(table, "container", where)
     )
 
 
-def _request(given: object, where: _Where, default_method: str = "") -> Request:
+def _request(given: object, where: _Where, headers: Mapping[str, str], default_method: str = "") -> Request:
     table = _table(given, REQUEST_KEYS, ("url",), where)
     bodies = [key for key in _BODIES if key in table]
     if "files" in table and "form" not in table:
@@ -112,7 +131,7 @@ def _request(given: object, where: _Where, default_method: str = "") -> Request:
     return Request(
         url=_url(_text(table, "url", where), where.at("url")),
         method=method.upper(),
-        headers=_headers(table.get("headers", {}), where.at("headers")),
+        headers={**headers, **_headers(table.get("headers", {}), where.at("headers"))},
         json=_json(table.get("json"), where.at("json")),
         form=_scalars(table["form"], where.at("form")) if "form" in table else None,
         body=_text(table, "body", where) if "body" in table else None,
@@ -147,8 +166,8 @@ def _url(url: str, where: _Where) -> str:
         has_host = bool(parts.hostname) and parts.port != 0
     except ValueError:
         raise where.error("is not a valid URL", example) from None
-    if parts.scheme != "http" or not has_host or "{" in parts.netloc:
-        raise where.error("must begin with http:// and the name of a Service", example)
+    if parts.scheme not in {"http", "https"} or not has_host or "{" in parts.netloc:
+        raise where.error("must begin with http:// or https://, and the name of a Service or a public host", example)
     if parts.username is not None:
         raise where.error("has a user in it", 'headers = {Authorization = "Basic …"}')
     return url

@@ -10,21 +10,20 @@ from urllib.parse import urlsplit
 
 from sim.support.keys import TEXT, Key, Schema, table_of
 
-PLACEHOLDER = re.compile(r"""\{(id|answer(?:\.[^\s{}."']+)*|secret\.[a-z0-9.-]+/[\w.-]+)\}""")
+PLACEHOLDER = re.compile(r"""\{(id|answer(?:\.[^\s{}."']+)*|secret\.[a-z0-9.-]+/[\w.-]+|cookie\.[\w.-]+)\}""")
 ID = "{id}"
 SECRET = "secret."  # noqa: S105 - how such a placeholder begins
+COOKIE = "cookie."
 _SCALARS: Schema = {"type": "object", "additionalProperties": {"type": ["string", "number"]}}
 
 REQUEST_KEYS: Mapping[str, Key] = {
     "url": Key(
-        {"type": "string", "pattern": "^http://"},
+        {"type": "string", "pattern": "^https?://"},
         '"http://web.shop/orders?note={id}"',
-        "Required. It begins with `http://`, and its host is a Service of the manifests.",
+        "Required. Its host is a Service of the manifests, or a host of one of their Ingresses.",
     ),
     "method": Key(TEXT, '"PUT"', "Default: POST for the write and for a request with a body, and otherwise GET."),
-    "headers": Key(
-        _SCALARS, '{Authorization = "Bearer {answer.token}"}', "Further headers. `Host` replaces the URL's."
-    ),
+    "headers": Key(_SCALARS, '{Authorization = "Bearer {answer.token}"}', "Further headers. They replace sim's own."),
     "json": Key({}, '{note = "{id}"}', "A body that is sent as JSON."),
     "form": Key(_SCALARS, '{user = "test"}', "A body that is sent as a form."),
     "body": Key(
@@ -43,14 +42,27 @@ REQUEST_KEYS: Mapping[str, Key] = {
         " must have to count as a success.",
     ),
 }
+COMMAND_KEYS: Mapping[str, Key] = {
+    "workload": Key(
+        TEXT, '"shop/web"', "Required. The command runs in one of its Ready pods. The namespace is optional."
+    ),
+    "container": Key(TEXT, '"app"', "Default: the first that is no known sidecar."),
+    "command": Key(
+        {"type": "array", "items": {"type": "string"}, "minItems": 1},
+        '["./manage.py", "loaddata", "users"]',
+        "Required. The program and its arguments. No shell reads them.",
+    ),
+}
+_COMMAND: Schema = {**table_of(COMMAND_KEYS), "required": ["workload", "command"]}
 _REQUEST: Schema = {**table_of(REQUEST_KEYS), "required": ["url"]}
 _REQUESTS: Schema = {**_REQUEST, "type": ["object", "array"], "items": _REQUEST}
 JOURNEY_KEYS: Mapping[str, Key] = {
     "name": Key(TEXT, '"order"', "Required. Its name in the report."),
+    "headers": Key(_SCALARS, '{Accept = "application/json"}', "Headers for all of its requests."),
     "setup": Key(
-        _REQUESTS,
+        {"anyOf": [_REQUEST, _COMMAND, {"type": "array", "items": {"anyOf": [_REQUEST, _COMMAND]}}]},
         '[{url = "http://web.shop/login", form = {user = "test", password = "test"}}]',
-        "The requests that come first, such as a login. They are sent again if the session may have been lost.",
+        "Requests and commands that come first, such as a login. They are repeated if the session may have been lost.",
     ),
     "write": Key(
         _REQUESTS,
@@ -111,9 +123,26 @@ class Request:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Command:
+    """A step of the setup that runs in a pod. Its ``words`` may have placeholders."""
+
+    workload: str
+    words: tuple[str, ...]
+    container: str = ""
+
+    def __str__(self) -> str:
+        """Without the arguments, which may hold a password."""
+        return f"{self.words[0].partition(' ')[0]} in {self.workload}"
+
+    @property
+    def placeholders(self) -> set[str]:
+        return {name for word in self.words for name in PLACEHOLDER.findall(word)}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Journey:
     name: str
-    setup: tuple[Request, ...] = ()
+    setup: tuple[Request | Command, ...] = ()
     preparations: tuple[Request, ...] = ()
     """They are sent before each write."""
     write: Request
@@ -121,8 +150,16 @@ class Journey:
     allows_repeats: bool = False
 
     @property
-    def requests(self) -> tuple[Request, ...]:
+    def steps(self) -> tuple[Request | Command, ...]:
         return *self.setup, *self.preparations, self.write, *([self.read] if self.read else [])
+
+    @property
+    def requests(self) -> tuple[Request, ...]:
+        return tuple(step for step in self.steps if isinstance(step, Request))
+
+    @property
+    def commands(self) -> tuple[Command, ...]:
+        return tuple(step for step in self.setup if isinstance(step, Command))
 
 
 def texts_in(value: object) -> Iterator[str]:

@@ -170,7 +170,7 @@ def _journeys(
 
 
 def _journey_line(path: JourneyPath) -> str:
-    return f"{path.journey.name}: {', '.join(map(str, path.journey.requests))}"
+    return f"{path.journey.name}: {', '.join(map(str, path.journey.steps))}"
 
 
 def plan_lines(planned: Sequence[Planned], survey: Survey, remit: Remit) -> Iterator[str]:

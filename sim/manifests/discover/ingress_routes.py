@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 
+from sim.errors import BadInput
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
@@ -22,6 +24,10 @@ _CHANGES_REQUESTS = re.compile(r"rewrite|strip|replace-?path|path-?prefix|add-?p
 _ANSWERS_ITSELF = re.compile(r"(permanent|temporal)-redirect$")
 _IN_A_SNIPPET = re.compile(r"\b(rewrite|return|deny|proxy_pass|set-path|proxy_set_header\s+Host)\b")
 _NAMES_A_PROTOCOL = re.compile(r"backend-protocol|ssl-passthrough|server-ssl|(ssl|grpc)-services|serversscheme")
+_ENDS_TLS = re.compile(
+    r"certificate-arn|managed-certificates|pre-shared-cert|ssl-certificate|router\.tls(?:=true|\.)|websecure"
+    r'|force-ssl-redirect=true|"HTTPS"'
+)
 _NOT_PLAIN_HTTP = re.compile(r"https|tls|ssl|grpc|h2")
 
 
@@ -41,6 +47,16 @@ class IngressRoute:
     is_sticky: bool
     """A cookie keeps each visitor with one pod."""
     obstacle: str
+    is_https: bool
+    """Its visitors come with TLS."""
+    rule: _Rule
+
+    def forwarded(self, path: str) -> str:
+        """Returns the path that the Service gets for a visitor's. Raises BadInput if sim cannot tell."""
+        try:
+            return self.rule.forwarded(path, self.service, self.port)
+        except _UnknownRequestError as error:
+            raise BadInput(f"{self.written} cannot be followed: {error}.", next_step="name the Service") from error
 
 
 class _UnknownRequestError(Exception):
@@ -68,6 +84,19 @@ def public_hosts(inventory: Inventory, workload: Workload) -> list[str]:
     return list(dict.fromkeys(route.host for route in routes if route.host))
 
 
+def https_hosts(inventory: Inventory) -> list[str]:
+    """Lists the hosts whose requests reach the Services with ``X-Forwarded-Proto: https``."""
+    return sorted({route.host for route in ingress_routes(inventory) if route.host and route.is_https})
+
+
+def route_for(host: str, path: str, routes: Iterable[IngressRoute]) -> IngressRoute | None:
+    """Returns the route of a visitor's request. One for any host does not count: it would hide a misspelt one."""
+    matching = [route for route in routes if fnmatchcase(host, route.rule.host) and route.rule.matches(path)]
+    return max(
+        matching, key=lambda route: (route.rule.host == host, len(route.rule.path), not route.is_prefix), default=None
+    )
+
+
 def _entries_of(ingress: Mapping[str, Plain]) -> Iterator[tuple[FieldPath, str, Plain]]:
     for rule_index, rule in enumerate(entries(at(ingress, "spec", "rules"))):
         for path_index, entry in enumerate(entries(at(rule, "http", "paths"))):
@@ -77,7 +106,7 @@ def _entries_of(ingress: Mapping[str, Plain]) -> Iterator[tuple[FieldPath, str, 
         yield ("spec", "defaultBackend"), "", {"backend": at(ingress, "spec", "defaultBackend")}
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False, repr=False)
 class _Rule:
     inventory: Inventory
     ingress: ObjectId
@@ -85,14 +114,28 @@ class _Rule:
     host: str
     entry: Plain
 
+    @property
+    def path(self) -> str:
+        return str(at(self.entry, "path") or "/")
+
+    def matches(self, path: str) -> bool:
+        path_type = at(self.entry, "pathType")
+        if path_type == "Exact":
+            return path == self.path
+        if path_type == "Prefix" and not _PATTERN.search(self.path):
+            return f"{path}/".startswith(f"{self.path.rstrip('/')}/")
+        try:
+            return bool(re.match(self.path, path))
+        except re.error:
+            return False
+
     def route_to(self, service: Service, port: ServicePort) -> IngressRoute:
         annotations = {**self._annotations_of(service.id), **self._annotations_of(self.ingress)}
-        written = str(at(self.entry, "path") or "/")
+        written = self.path
         host = annotations.get(f"{_NGINX}upstream-vhost", self.host.replace("*", "www"))
         obstacle = ""
         try:
-            _require_plain_http(annotations, port)
-            path = self._forwarded(written, annotations)
+            path = self.forwarded(_PATTERN.split(written.removeprefix("^"))[0], service, port)
         except _UnknownRequestError as error:
             obstacle = str(error)
             path = "/" if _PATTERN.search(written) else written
@@ -109,27 +152,37 @@ class _Rule:
                 re.search("affinity|stick|cookie-pers", f"{key}={value}") for key, value in annotations.items()
             ),
             obstacle=obstacle,
+            is_https=self._has_certificate()
+            or any(_ENDS_TLS.search(f"{key}={text}") for key, text in annotations.items()),
+            rule=self,
         )
+
+    def _has_certificate(self) -> bool:
+        for tls in entries(at(self.inventory.objects[self.ingress], "spec", "tls")):
+            if any(fnmatchcase(self.host, host) for host in texts(at(tls, "hosts")) or ["*"]):
+                return True
+        return False
 
     def _annotations_of(self, object_id: ObjectId) -> Mapping[str, str]:
         return labels(at(self.inventory.objects.get(object_id, {}), "metadata", "annotations"))
 
-    def _forwarded(self, written: str, annotations: Mapping[str, str]) -> str:
-        """Returns what becomes of the shortest path that the rule matches."""
-        path = _PATTERN.split(written.removeprefix("^"))[0]
+    def forwarded(self, path: str, service: Service, port: ServicePort) -> str:
+        """Returns what becomes of a path that the rule matches."""
+        annotations = {**self._annotations_of(service.id), **self._annotations_of(self.ingress)}
+        _require_plain_http(annotations, port)
         for key, value in annotations.items():
             if key == f"{_NGINX}rewrite-target":
-                path = _rewritten_by_nginx(written, path, value)
+                path = _rewritten_by_nginx(self.path, path, value)
             elif key == f"{_NGINX}app-root" and path == "/":
                 path = value
             elif key == "konghq.com/strip-path":
-                path = "/" if value == "true" else path
+                path = path.removeprefix(_PATTERN.split(self.path)[0]) if value == "true" else path
             elif key == _MIDDLEWARES:
                 for name in filter(None, map(str.strip, value.split(","))):
                     path = self._after_middleware(name, path)
             elif _may_change_requests(key, value):
                 raise _UnknownRequestError(f"sim does not follow the annotation {key}")
-        return path
+        return f"/{path.lstrip('/')}"
 
     def _after_middleware(self, name: str, path: str) -> str:
         for known, middleware in self.inventory.of("Middleware"):

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from sim.support.accepted_keys import ENTRY_KEYS
 from sim.support.image_build import BUILD_KEYS
-from sim.support.journeys import JOURNEY_KEYS, REQUEST_KEYS
+from sim.support.journeys import COMMAND_KEYS, JOURNEY_KEYS, REQUEST_KEYS
 from sim.support.keys import TEXT, Key, Schema, table_of
 from sim.support.objectives import OBJECTIVE_KEYS
 from sim.support.project import SETTINGS
@@ -43,6 +43,10 @@ Its texts may use `{{id}}`, `{{answer}}`, `{{answer.FIELD}}` and `{{secret.NAME/
 see [Journeys](../guides/journeys.md).
 
 {_table(REQUEST_KEYS)}
+
+A step of `setup` may be a command instead:
+
+{_table(COMMAND_KEYS)}
 
 ## The table `supply`
 Its files must be in or below the folder of the settings. See [What comes from outside](../guides/outside.md).

@@ -82,7 +82,11 @@ class _KeySearch:
         found = _ids_by_entry(search, key, list(_entries(database, key, value, is_one_of_many="*" in pattern)))
         if not asked or asked[0].name == pattern + suffix:
             for role, ids in found:
-                self.searching.count(Location(kind, pattern + suffix, role), ids)
+                location = Location(kind, pattern + suffix, role)
+                self.searching.count(location, ids)
+                # A job that has a hash of its own is also in a list.
+                if not ids and not (key.type == "hash" and "*" in pattern):
+                    self.searching.count_other_job(location)
         elif asked[0].name.count(":") == pattern.count(":"):
             for location in asked:
                 self._maybe[location].update(*(ids for _, ids in found))
@@ -98,7 +102,7 @@ def _ids_by_entry(search: IdSearch, key: Key, entries: Sequence[_Entry]) -> list
     """An id that only the key's name has counts once."""
     found = [(role, search.ids_in(b" ".join(map(_unpacked, values)))) for role, values in entries]
     only_in_name = search.ids_in(key.raw).difference(*(ids for _, ids in found))
-    return [*found, (entries[0][0], only_in_name)] if entries else []
+    return [*found, (entries[0][0], only_in_name)] if entries and only_in_name else found
 
 
 def _unpacked(value: bytes) -> bytes:

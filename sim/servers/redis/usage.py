@@ -13,7 +13,6 @@ from sim.servers.redis.key_roles import is_registry, pattern_of, role_of
 from sim.servers.redis.keyspace import Database, Key, as_mapping, databases_of
 from sim.servers.redis.monitor import overhear, watch_pushes
 from sim.servers.redis.search import NOUNS, search_keys
-from sim.servers.usage import Role
 from sim.servers.usage_access import Contents, PodAccess, Rejection, Rejections, Session, UsageAccess, Waits
 
 _MAX_COUNTED_KEYS = 5000
@@ -101,7 +100,7 @@ def _contents(pod: PodAccess) -> Contents:
 
 
 def _belongs_to_a_queue(key: Key) -> bool:
-    return is_registry(key.name) or role_of(key.name, key.type, expires=key.expires) in {Role.QUEUED, Role.IN_FLIGHT}
+    return is_registry(key.name) or role_of(key.name, key.type, expires=key.expires).is_of_a_job
 
 
 def _signs_in_commands(database: Database) -> Iterator[str]:

@@ -24,7 +24,7 @@ _SCALARS = frozenset({str, int, float, bool, type(None)})
 DRILL_GROUP = "drill_group"
 COPY = "copy"
 FIRST_COPY = 1
-FREE_TEXT = frozenset({"message", "evidence", "log"})
+FREE_TEXT = frozenset({"message", "evidence", "log", "transcript"})
 """The fields that quote a server or an event. Names stay as they are, even if a password is called the same."""
 NOT_WRITTEN = {"written": False}
 """The metadata of a field that :meth:`Event.to_detail` leaves out."""

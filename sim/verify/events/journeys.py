@@ -61,6 +61,8 @@ class JourneyTried(Event):
     """That of the request that failed."""
     log: str = ""
     """The culprit's."""
+    transcript: str = ""
+    """How each of its steps was last answered, in a line for each."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -83,7 +85,7 @@ class Tally(Record):
 
 @dataclass(frozen=True, kw_only=True)
 class Unfinished(Record):
-    """The missing writes that one queue still has. A broker tells only their ``count``, and not their ``ids``."""
+    """The missing writes that one queue still has. Without ``ids``, it has ``count`` more jobs than usual."""
 
     queue: DataPlace
     count: int

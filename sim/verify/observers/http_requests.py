@@ -17,6 +17,7 @@ from sim.backends.kubernetes.probing.http_clients import HttpAnswer, HttpClient,
 from sim.backends.kubernetes.resources import Object, name_of, uid_of
 from sim.errors import SimError
 from sim.history import Outcome
+from sim.manifests.discover.ingress_routes import https_hosts
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
@@ -184,7 +185,12 @@ def _queues_requests(platform: Deployed, routes: Sequence[Route], alone: dict[Ro
 
 def ask(platform: Deployed, clients: Sequence[HttpClient]) -> list[HttpAnswer]:
     platform.cluster.raise_if_stopped()
-    return all_answers(platform.relay, clients, platform.recorder.clock)
+    return all_answers(platform.relay, _behind_ingress(clients, platform), platform.recorder.clock)
+
+
+def _behind_ingress(clients: Sequence[HttpClient], platform: Deployed) -> list[HttpClient]:
+    hosts = https_hosts(platform.inventory)
+    return [replace(client, https_hosts=hosts) for client in clients]
 
 
 def _by_port(routes: Sequence[Route]) -> list[list[Route]]:
@@ -252,7 +258,8 @@ def requesting(
     plan = _plan(platform, routes, replaced)
 
     def send(stop: threading.Event) -> None:
-        for answer in answers_of(platform.relay, [client for client, _ in plan], recorder.clock, stop):
+        clients = _behind_ingress([client for client, _ in plan], platform)
+        for answer in answers_of(platform.relay, clients, recorder.clock, stop):
             _, client_routes = plan[answer.client]
             route = client_routes[answer.request]
             outcome = outcome_of_answer(answer)

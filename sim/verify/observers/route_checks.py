@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from http import HTTPStatus
-from urllib.parse import unquote, urlsplit
+from urllib.parse import unquote
 
 from sim.backends.kubernetes.probing.http_clients import HttpAnswer, HttpClient
 from sim.backends.kubernetes.resources import name_of
@@ -263,8 +263,9 @@ class _Checks:
         for journey in self.options.journeys:
             for request in journey.requests:
                 with suppress(BadInput):
-                    if destination_of(request, self.platform.inventory).service.id == route.service.id:
-                        yield urlsplit(request.url).path
+                    entrance = destination_of(request, self.platform.inventory)
+                    if entrance.service.id == route.service.id:
+                        yield entrance.path
 
 
 def _forwards(rule: IngressRoute, path: str) -> bool:

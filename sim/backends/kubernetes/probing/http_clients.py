@@ -28,6 +28,8 @@ class HttpClient:
     after_s: float = 0.0
     keeps_alive: bool = False
     timeout_s: float = 5.0
+    https_hosts: Sequence[str] = ()
+    """Their requests say that an Ingress has ended TLS."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from typing import Any
 from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse, HttpSender
 from sim.errors import RigError
 from sim.history import Outcome
+from sim.manifests.discover.ingress_routes import https_hosts
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
@@ -72,6 +73,8 @@ def _service_host(route: Route) -> str:
 def _site(platform: Deployed, sender: HttpSender, route: Route, ends_s: float) -> Site:
     address, port = platform.view.address_of(route.service), route.port.number
     headers = {"Host": route.host, "User-Agent": "sim-verify", "Accept": "text/html, application/json, */*"}
+    if route.host in https_hosts(platform.inventory):
+        headers["X-Forwarded-Proto"] = "https"
 
     @cache
     def get(target: str) -> HttpResponse:

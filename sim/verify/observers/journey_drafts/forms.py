@@ -12,6 +12,7 @@ from sim.verify.observers.journey_drafts.pages import Field, Form
 _TEXTS = ("textarea", "text")
 _MAX_LOGIN_NAMES = 2
 _FILE_ENDING = re.compile(r"\.(?!php|html?|aspx?|jsp)\w{2,5}$")
+_LOGIN_PATH = re.compile(r"^[^?]*\b(?:log|sign)[-_]?in\b", re.IGNORECASE)
 _BY_KIND = {"email": words.EMAIL, "number": "1", "date": "2030-01-01", "url": "https://example.com/"}
 
 
@@ -51,7 +52,7 @@ def _is_sign_up(form: Form) -> bool:
 
 def _may_store(form: Form) -> bool:
     has_room_for_an_id = bool(form.of_kind(*_TEXTS, "email", "file"))
-    is_about_a_login = bool(form.of_kind("password")) and not _is_sign_up(form)
+    is_about_a_login = bool(form.of_kind("password") or _LOGIN_PATH.search(form.action)) and not _is_sign_up(form)
     return has_room_for_an_id and not is_about_a_login and not words.NO_WRITE.search(form.action)
 
 

@@ -32,6 +32,7 @@ _DOCUMENT_PATHS = (
     "/openapi.yaml",
 )
 _MAX_LINKED_PAGES = 5
+_MAX_LINK_DEPTH = 2
 _MAX_REDIRECTS = 2
 _MAX_PAGE_LENGTH = 2**19
 
@@ -58,10 +59,13 @@ class Site:
         return None
 
     def _draft_from_pages(self) -> Draft | None:
-        first = self._read("/")
-        links = [link for link in links_to_follow(first.links) if link != "/"]
-        pages = [first, *map(self._read, links[:_MAX_LINKED_PAGES])]
-        return draft_from_forms([form for page in pages for form in page.forms], self.origin)
+        pages = {"/": self._read("/")}
+        for _ in range(_MAX_LINK_DEPTH):
+            links = dict.fromkeys(link for page in pages.values() for link in page.links if link not in pages)
+            pages |= {link: self._read(link) for link in links_to_follow(list(links))[:_MAX_LINKED_PAGES]}
+            if draft := draft_from_forms([form for page in pages.values() for form in page.forms], self.origin):
+                return draft
+        return None
 
     def _read(self, target: str) -> Page:
         for _ in range(_MAX_REDIRECTS + 1):

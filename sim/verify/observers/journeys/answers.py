@@ -8,24 +8,45 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from html.parser import HTMLParser
+from http import HTTPStatus
 
 from sim.backends.kubernetes.probing.http_sender import HttpResponse
 
+_LOGIN_PAGE = re.compile(
+    r"/(?:(?:wp-)?log[-_]?[io]n|sign[-_]?in|sessions?/new|authorize|openid-connect/auth|oauth2/start)(?:\.\w+)?$",
+    re.IGNORECASE,
+)
 _URL_PART = re.compile(r"([/?&=#])")
 
 
 @dataclass(frozen=True)
 class Answer:
-    """``was_redirected``: it is that of another URL than the request's."""
+    """``was_redirected``: it is that of another URL than the request's. The last two fields say what was asked."""
 
     response: HttpResponse
     was_redirected: bool = False
+    target: str = ""
+    is_https: bool = False
 
     @property
     def location(self) -> str:
         """The target of a redirect; empty for any other answer."""
         is_redirect = 300 <= self.response.status < 400
         return next(iter(self.response.header_values("Location")), "") if is_redirect else ""
+
+    @property
+    def asks_to_repeat(self) -> bool:
+        """Whether it redirects the request itself, as to HTTPS, instead of to a page that shows its result."""
+        status = self.response.status
+        if status in {HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT}:
+            return True
+        wants_https = status == HTTPStatus.FOUND and self.location.startswith("https:") and not self.is_https
+        is_same_path = bool(self.location) and _path_of(self.location) == _path_of(self.target)
+        return is_same_path and (wants_https or status == HTTPStatus.MOVED_PERMANENTLY)
+
+    @property
+    def asks_to_log_in(self) -> bool:
+        return bool(_LOGIN_PAGE.search(_path_of(self.location)))
 
     @property
     def whole(self) -> str:
@@ -88,13 +109,25 @@ class Acknowledgement:
     def shared_by(cls, answers: Sequence[Answer]) -> Acknowledgement | None:
         """None unless the answers are alike. A part of the target that differs among them may be anything similar."""
         statuses = {answer.response.status for answer in answers}
-        targets = [_URL_PART.split(answer.location) for answer in answers]
+        targets = [_URL_PART.split(_without_path_parameters(answer.location)) for answer in answers]
         if len(statuses) != 1 or len(set(map(len, targets))) != 1:
             return None
         return cls(statuses.pop(), re.compile("".join(map(_pattern_of, zip(*targets, strict=True)))))
 
     def matches(self, answer: Answer) -> bool:
-        return answer.response.status == self.status and bool(self.target.fullmatch(answer.location))
+        return answer.response.status == self.status and bool(
+            self.target.fullmatch(_without_path_parameters(answer.location))
+        )
+
+
+def _without_path_parameters(url: str) -> str:
+    """Tomcat adds ``;jsessionid=`` until it has seen its cookie."""
+    path, mark, query = url.partition("?")
+    return re.sub(r";[^/#]*", "", path) + mark + query
+
+
+def _path_of(url: str) -> str:
+    return re.sub(r"^(?:\w+:)?//[^/]*|[?#;].*", "", url).rstrip("/")
 
 
 def _pattern_of(parts: Sequence[str]) -> str:

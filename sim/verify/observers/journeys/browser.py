@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import re
 from dataclasses import dataclass, field, replace
 from http import HTTPStatus
-from urllib.parse import quote, urljoin, urlsplit
+from urllib.parse import quote, unquote, urljoin, urlsplit
 
-from sim.support.journeys import Journey, Request
+from sim.support.journeys import COOKIE, Journey, Request
 from sim.verify.observers.journeys.answers import Answer
 from sim.verify.observers.journeys.confidential import CONFIDENTIAL_NAME, quoted_error
+from sim.verify.observers.journeys.entrances import Approach
 from sim.verify.observers.journeys.site import Site
 from sim.verify.observers.journeys.templates import Encoded, Values, encode
 
@@ -18,6 +19,7 @@ _MIN_TOKEN_LENGTH = 12
 """A shorter cookie, such as a language, is no secret, and redacting it would garble the report."""
 _MAX_LEARNT_SECRETS = 200
 """A server may renew a cookie with every answer."""
+_CSRF_HEADERS = {"XSRF-TOKEN": "X-Xsrf-Token", "csrftoken": "X-Csrftoken"}
 _FAILURES = {"cut": "was cut off", "timeout": "timed out", "refused": "was refused"}
 
 
@@ -31,8 +33,7 @@ class Browser:
     site: Site
     journey: Journey
     secrets: set[str]
-    public_hosts: Mapping[str, str] = field(default_factory=dict)
-    """The Host to send in place of a Service's name."""
+    approach: Approach = Approach.AS_VISITOR
     _cookies: dict[str, str] = field(default_factory=dict)
     _learnt_secrets: int = 0
 
@@ -40,8 +41,8 @@ class Browser:
         """Raises SimError when sim's own means fail."""
         self._learn_tokens(request, values)
         encoded = encode(request, values)
-        if public_host := self.public_hosts.get(encoded.headers["Host"]):
-            encoded = replace(encoded, headers={**encoded.headers, "Host": public_host})
+        if self.approach is not Approach.AS_WRITTEN:
+            encoded = replace(encoded, headers=self._visitors_headers(request, encoded))
         answer = self._send_once(request, encoded, timeout_s)
         for _ in range(_MAX_REDIRECTS if follows_redirects and request.method == "GET" else 0):
             target = _target_on_same_host(answer.location, request, encoded)
@@ -51,6 +52,26 @@ class Browser:
             answer = replace(self._send_once(request, encoded, timeout_s), was_redirected=True)
         return answer
 
+    @property
+    def cookie_values(self) -> dict[str, str]:
+        """By their placeholders, as a page's script would read them."""
+        return {COOKIE + name: unquote(value.strip('"')) for name, value in self._cookies.items()}
+
+    def _visitors_headers(self, request: Request, encoded: Encoded) -> dict[str, str]:
+        """Adds what the Ingress, a browser and a page's script would. The journey's own headers win."""
+        scheme, host = self.site.public_origin(request)
+        scheme = encoded.headers.get("X-Forwarded-Proto", "https" if self.approach is Approach.AS_HTTPS else scheme)
+        if "host" in map(str.lower, request.headers):
+            host = encoded.headers["Host"]
+        added = {"X-Forwarded-Proto": scheme, "X-Forwarded-Host": host}
+        if request.method not in {"GET", "HEAD"}:
+            added |= {"Origin": f"{scheme}://{host}", "Referer": f"{scheme}://{host}/"}
+            for cookie, header in _CSRF_HEADERS.items():
+                if (token := self.cookie_values.get(COOKIE + cookie)) and not _has_csrf_field(request):
+                    added[header] = token
+                    self._learn_secret(token)
+        return {**added, **encoded.headers, "Host": host}
+
     def _send_once(self, request: Request, encoded: Encoded, timeout_s: float) -> Answer:
         if self._cookies:
             cookies = [encoded.headers.get("Cookie"), *(f"{name}={value}" for name, value in self._cookies.items())]
@@ -58,7 +79,7 @@ class Browser:
         response = self.site.send(request, encoded, timeout_s)
         for header in response.header_values("Set-Cookie"):
             self._keep_cookie(header)
-        return Answer(response)
+        return Answer(response, target=encoded.target, is_https=encoded.headers.get("X-Forwarded-Proto") == "https")
 
     def _keep_cookie(self, header: str) -> None:
         pair, *attributes = (part.strip() for part in header.split(";"))
@@ -89,10 +110,15 @@ class Browser:
         if answer.was_redirected:
             text += " after a redirect"
         if answer.location:
-            text += f" and redirected to {quote(answer.location.partition('?')[0], safe='/:%')}"
+            text += f" and redirected to {quote(re.split('[?;]', answer.location)[0], safe='/:%')}"
         if response.status >= HTTPStatus.BAD_REQUEST and (body := quoted_error(response, self.journey, self.secrets)):
             text += f": {body}"
         return text
+
+
+def _has_csrf_field(request: Request) -> bool:
+    """Spring prefers the header, and expects another encoding of the token there."""
+    return any("csrf" in name.lower() for name in request.form or ())
 
 
 def _target_on_same_host(location: str, request: Request, encoded: Encoded) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import html
 import re
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
@@ -30,7 +31,7 @@ def values_from_secrets(journey: Journey, inventory: Inventory) -> dict[str, str
     """The value of each ``{secret.NAME/KEY}``, from the namespace of the write's Service. Raises RigError."""
     namespace = destination_of(journey.write, inventory).service.id.created_in
     sources, values = Sources(inventory.objects), {}
-    for placeholder in {name for request in journey.requests for name in request.placeholders}:
+    for placeholder in {name for step in journey.steps for name in step.placeholders}:
         if placeholder.startswith(SECRET):
             name, _, key = placeholder.removeprefix(SECRET).partition("/")
             text = sources.value(namespace, "Secret", name, key).text
@@ -75,11 +76,12 @@ def _values_under_confidential_names(node: object) -> Iterator[str]:
 def quoted_error(response: HttpResponse, journey: Journey, secrets: Collection[str]) -> str:
     """The beginning of an error's body, as plain text.
 
-    It may repeat the request, and sim cannot tell a password in a plain body. So none of such a body's words stays.
+    It may repeat the request, and sim cannot tell a password in a plain body or a command. So none of those words stay.
     """
-    plain_bodies = texts_in([request.body for request in journey.requests])
+    arguments = [word for command in journey.commands for word in command.words[1:]]
+    plain_bodies = texts_in([*(request.body for request in journey.requests), *arguments])
     words = {word for body in plain_bodies for word in re.split(r"""[\s<>"'&=:,{}]+""", body)}
     text = redact(response.text[:_SCANNED_CHARACTERS], {*secrets, *words})
-    text = _TOKEN_LIKE.sub(MARK, _MARKUP.sub(" ", text))
+    text = _TOKEN_LIKE.sub(MARK, redact(html.unescape(_MARKUP.sub(" ", text)), {*secrets, *words}))
     printable = "".join(character if character.isprintable() else " " for character in text)
     return " ".join(printable.split())[:_QUOTED_CHARACTERS]

@@ -1,4 +1,4 @@
-"""Finds out whether a journey fails because of the application, by trying it under the public host and on each pod."""
+"""Finds out whether a journey fails because of the application, by trying it with other headers and on each pod."""
 
 from __future__ import annotations
 
@@ -6,12 +6,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from http import HTTPStatus
-from urllib.parse import urlsplit
 
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.ingress_routes import ingress_routes, public_hosts
+from sim.manifests.discover.ingress_routes import ingress_routes
 from sim.manifests.discover.model import Workload
 from sim.support.journeys import Request
 from sim.support.waiting import poll
@@ -21,6 +20,7 @@ from sim.verify.cluster.view import Backend
 from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.journeys.answers import Answer
 from sim.verify.observers.journeys.counters import ReadCounter
+from sim.verify.observers.journeys.entrances import Approach
 from sim.verify.observers.journeys.failing_workers import FailingWorker, WorkerSearch
 from sim.verify.observers.journeys.path import destination_of
 from sim.verify.observers.journeys.session import Session
@@ -40,7 +40,7 @@ _CHECK_WORKER = "Check that the worker runs, and uses the same queue and databas
 
 @dataclass(frozen=True, slots=True)
 class Diagnosis:
-    """In the user's cluster it sends nothing."""
+    """In the user's cluster it tries no pod alone."""
 
     site: ClusterSite
     session: Session
@@ -50,19 +50,19 @@ class Diagnosis:
     def _may_experiment(self) -> bool:
         return self.site.platform.cluster.capabilities.may_change_workloads
 
-    def switch_to_public_hosts(self) -> bool:
-        """Sends the Ingress's host from now on, if no write has succeeded without it. Returns whether that is new."""
-        browser = self.session.browser
-        inventory = self.site.platform.inventory
-        if not self._may_experiment or browser.public_hosts or self.session.last_answer:
+    def find_another_approach(self) -> bool:
+        """Switches to one with which a write is acknowledged, if none has been yet. Returns whether it has."""
+        session = self.session
+        answers = [answer for answer in (session.last_failure_answer, *session.failed_setup) if answer]
+        if session.last_answer or (answers and all(answer.response.failure for answer in answers)):
             return False
-        hosts = {}
-        for request in browser.journey.requests:
-            public = public_hosts(inventory, destination_of(request, inventory).service.workloads[0])
-            if public and "host" not in map(str.lower, request.headers):
-                hosts[urlsplit(request.url).netloc] = public[0]
-        browser.public_hosts = hosts
-        return bool(hosts)
+        # The first comes again, so that the session ends with its failure.
+        for approach in (Approach.AS_HTTPS, Approach.AS_WRITTEN, Approach.AS_VISITOR):
+            session.browser.approach = approach
+            session.set_up()
+            if not self._try_once(reads=False):
+                return True
+        return False
 
     def of_failure(self, tried: JourneyTried, error: SimError) -> JourneyTried:
         """Returns the record of a trial that has ended with that error."""
@@ -180,6 +180,8 @@ class Diagnosis:
     def _is_lost(self, error: NotArrivedError, *, has_workers: bool) -> bool:
         """Whether the application has dropped the writes. A redirect or a page may only be asking for a login."""
         session = self.session
+        if error.are_delayed:
+            return False
         if error.are_queued:
             return has_workers  # sim runs no CronJob, and scales nothing up from zero
         if session.failed_setup or not session.last_answer or not session.last_read or error.are_stored:

@@ -137,12 +137,14 @@ class Journeys(TurnObserver):
             baseline = self._first_writes(writer, recorder, diagnosis)
         except SimError as error:
             platform.cluster.raise_if_stopped()
+            failed = replace(failed, transcript=writer.session.transcript())
             if stand_ins := self._stand_ins_among(path.workloads):
                 message = f"{error.what}, and a stand-in runs for {stand_ins}"
                 recorder.record(replace(undecided, message=message, evidence=error.evidence, fix=_FOR_A_STAND_IN))
             else:
                 recorder.record(diagnosis.of_failure(failed, error))
             return None
+        failed = replace(failed, transcript=writer.session.transcript())
         if partly := diagnosis.of_a_broken_pod(failed) or diagnosis.of_unfinished_jobs(failed, baseline):
             recorder.record(partly)
             return None
@@ -159,10 +161,10 @@ class Journeys(TurnObserver):
         for request in journey.requests if self.platform.cluster.capabilities.deploys_workloads else ():
             if dead_end := dead_end_of(request.url, self.platform.inventory):
                 return replace(failed, culprit=str(dead_end.subject), message=dead_end.why, fix=dead_end.fix)
-        return replace(failed, message=error.what, evidence=error.evidence, fix="Correct its URL in sim.toml.")
+        return replace(failed, message=error.what, evidence=error.evidence, fix="Correct that name in sim.toml.")
 
     def _first_writes(self, writer: Writer, recorder: Recorder, diagnosis: Diagnosis) -> Baseline:
-        """Tries the journey as it is written, and then under the public host. Raises SimError."""
+        """Tries the journey as a visitor, and then with other headers. Raises SimError."""
         path = diagnosis.site.path
         attempt = partial(try_journey, writer, recorder, has_workers=bool(path.workers), caches=_caches(self.platform))
         if first := self._on_first_copy.get(path.journey.name):
@@ -170,10 +172,10 @@ class Journeys(TurnObserver):
         try:
             return attempt()
         except NotAcknowledgedError as error:
-            if not diagnosis.switch_to_public_hosts():
+            if not diagnosis.find_another_approach():
                 raise
-            hosts = listed(writer.session.browser.public_hosts.values())
-            self.platform.note(f"journey {path.journey.name} was sent with Host: {hosts}; without it, {error.what}")
+            approach = writer.session.browser.approach
+            self.platform.note(f"journey {path.journey.name} was sent {approach}; at first, {error.what}")
         return attempt()
 
     def _why_left_out(self, path: JourneyPath) -> Refusal | None:

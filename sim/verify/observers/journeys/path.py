@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from urllib.parse import urlsplit
 
 from sim.errors import BadInput
 from sim.manifests.discover.dependencies import is_program, likely_dependencies
 from sim.manifests.discover.inventory import Inventory
 from sim.support.journeys import Journey, Request
 from sim.topology.object_id import ObjectId
-from sim.verify.observers.http_load import Target, target_of
+from sim.verify.observers.journeys.entrances import Entrance, Entrances, workload_for
 
 _Needs = Mapping[ObjectId, Collection[ObjectId]]
 
@@ -38,13 +37,9 @@ class JourneyPath:
         return {workload.created_in for workload in self.workloads}
 
 
-def origin_of(request: Request) -> str:
-    return f"http://{urlsplit(request.url).netloc}"
-
-
-def destination_of(request: Request, inventory: Inventory) -> Target:
-    """The Service and port that the request names. Raises BadInput."""
-    return target_of(origin_of(request), inventory)
+def destination_of(request: Request, inventory: Inventory) -> Entrance:
+    """The Service and port that the request leads to. Raises BadInput."""
+    return Entrances(inventory).of(request.url)
 
 
 def paths_of(journeys: Iterable[Journey], inventory: Inventory) -> Iterator[JourneyPath]:
@@ -55,14 +50,16 @@ def paths_of(journeys: Iterable[Journey], inventory: Inventory) -> Iterator[Jour
 
 
 def path_of(journey: Journey, inventory: Inventory) -> JourneyPath:
-    """Raises BadInput if one of its URLs names no Service of the manifests."""
+    """Raises BadInput if one of its steps leads to nothing in the manifests."""
 
     def behind(request: Request) -> set[ObjectId]:
         return {workload.id for workload in destination_of(request, inventory).service.workloads}
 
     needs = likely_dependencies(inventory)
     entries = behind(journey.write)
-    workloads = _with_dependencies({called for request in journey.requests for called in behind(request)}, needs)
+    called = {workload for request in journey.requests for workload in behind(request)}
+    called.update(workload_for(command, inventory).id for command in journey.commands)
+    workloads = _with_dependencies(called, needs)
     workers: set[ObjectId] = set()
     while new_workers := _workers_of(workloads, needs, inventory) - workers - entries:
         workers |= new_workers

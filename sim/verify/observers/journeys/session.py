@@ -2,23 +2,31 @@
 
 from __future__ import annotations
 
+import re
 import threading
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from http import HTTPStatus
+from typing import cast
 
+from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.servers.messaging_protocol import OperationResult
-from sim.support.journeys import PLACEHOLDER, Request
+from sim.support.journeys import PLACEHOLDER, Command, Request, texts_in
+from sim.verify.checks.telling_lines import telling_lines
 from sim.verify.observers.journeys.answers import Acknowledgement, Answer
 from sim.verify.observers.journeys.browser import Browser
+from sim.verify.observers.journeys.confidential import quoted_error
 from sim.verify.observers.journeys.templates import MissingFieldError, Values, filled, values_of
 
 _SETUP_TIMEOUT_S = 30.0
 """An installer takes a while."""
 _REQUEST_TIMEOUT_S = 10.0
 _MIN_SETUP_INTERVAL_S = 3.0
+_MIN_COMMAND_INTERVAL_S = 20.0
+"""A command starts a second copy of the application within its container's limits."""
+_SIGN_UP = re.compile(r"passw|regist|sign.?up", re.IGNORECASE)
 
 
 class _StepError(RigError):
@@ -40,7 +48,7 @@ class _StepError(RigError):
 
 @dataclass(slots=True)
 class Session:
-    """Until it has an ``acknowledgement``, any status below 400 is one.
+    """Until it has an ``acknowledgement``, any status below 400 is one, unless it sends the write elsewhere.
 
     ``read_values``: for each acknowledged write, the values of the placeholders in ``read`` as they were then.
     A write holds the ``lock``, and so must whoever reads while another thread writes.
@@ -62,10 +70,22 @@ class Session:
     last_read: Answer | None = None
     has_failed_for_now: bool = False
     """That failure may pass by itself."""
+    has_setup_failed_for_now: bool = False
     lock: threading.Lock = field(default_factory=threading.Lock)
     _setup_answers: dict[int, Answer] = field(default_factory=dict)
     _setup_s: float = float("-inf")
+    _commands_s: float = float("-inf")
     _may_be_logged_out: bool = False
+    _latest: dict[int, Answer | str] = field(default_factory=dict)
+    """By the id of a step: its latest answer, or what has happened instead."""
+
+    def transcript(self) -> str:
+        """Says how each step has last been answered."""
+        lines = []
+        for step in self.browser.journey.steps:
+            latest = self._latest.get(id(step), f"{step} was not sent")
+            lines.append(latest if isinstance(latest, str) else self.browser.describe(cast("Request", step), latest))
+        return "\n".join(lines)
 
     @property
     def last_failure_status(self) -> int:
@@ -79,12 +99,20 @@ class Session:
         """
         failures = []
         self.failed_setup = []
-        for number, request in enumerate(self.browser.journey.setup):
-            earlier = [answer for step, answer in sorted(self._setup_answers.items()) if step < number]
+        self.has_setup_failed_for_now = False
+        # An account goes with a server's data.
+        since_commands_s = self.browser.site.clock.now_s() - self._commands_s
+        repeats_commands = self._may_be_logged_out and since_commands_s > _MIN_COMMAND_INTERVAL_S
+        for number, step in enumerate(self.browser.journey.setup):
+            earlier = [answer for other, answer in sorted(self._setup_answers.items()) if other < number]
             try:
-                self._setup_answers[number] = self._send(request, "", earlier, _SETUP_TIMEOUT_S)
+                if isinstance(step, Request):
+                    self._setup_answers[number] = self._send(step, "", earlier, _SETUP_TIMEOUT_S)
+                elif repeats_commands or not (self.acknowledgement or number in self._setup_answers):
+                    self._setup_answers[number] = self._run(step, earlier)
             except _StepError as error:
-                failures.append(f"setup request {number + 1}: {error.what}")
+                self.has_setup_failed_for_now |= error.is_transient
+                failures.append(f"setup {type(step).__name__.lower()} {number + 1}: {error.what}")
                 if number not in self._setup_answers:
                     self.failed_setup.append(error.answer)
         self._setup_s = self.browser.site.clock.now_s()
@@ -117,11 +145,38 @@ class Session:
         for request in journey.preparations:
             answers.append(self._send(request, entry_id, answers, _REQUEST_TIMEOUT_S))
         answer = self._send(journey.write, entry_id, answers, _REQUEST_TIMEOUT_S, follows_redirects=False)
+        if why := self._why_not_carried_out(answer):
+            raise _StepError(f"{self.browser.describe(journey.write, answer)}: {why}", answer)
         if self.acknowledgement and not self.acknowledgement.matches(answer):
             raise _StepError(self.browser.describe(journey.write, answer), answer)
         if journey.read:
             self.read_values[entry_id] = self._values_for(journey.read, entry_id, [*answers, answer])
         self.last_answer = answer
+
+    def _why_not_carried_out(self, answer: Answer) -> str:
+        journey = self.browser.journey
+        if answer.asks_to_repeat:
+            return "the application wants the request at that URL"
+        # Whoever has just registered is rightly sent to the login.
+        texts = texts_in([str(journey.write), journey.write.form, journey.write.json, journey.write.body])
+        if answer.asks_to_log_in and not any(map(_SIGN_UP.search, texts)):
+            return "the login in its setup has failed" if journey.setup else "it needs a login in its setup"
+        return ""
+
+    def _run(self, command: Command, earlier: Sequence[Answer]) -> Answer:
+        """Returns its output as an answer. Raises _StepError unless it succeeds."""
+        browser = self.browser
+        values = self._values_for(command, "", earlier)
+        try:
+            code, output = browser.site.execute(command, [filled(word, values) for word in command.words])
+        except SimError as error:
+            raise _StepError(f"{command} could not run: {error.what}") from error
+        self._commands_s = browser.site.clock.now_s()
+        ending = self._latest[id(command)] = f"{command} exited with {code}"
+        if code:
+            last_error = HttpResponse(body="".join(telling_lines(output, 1)).encode())
+            raise _StepError(f"{ending}: {quoted_error(last_error, browser.journey, browser.secrets)}")
+        return Answer(HttpResponse(status=HTTPStatus.OK, body=output.encode()))
 
     def _send(
         self,
@@ -135,6 +190,7 @@ class Session:
         """Raises _StepError unless it succeeds."""
         values = self._values_for(request, entry_id, earlier)
         answer = self.browser.send(request, values, timeout_s, follows_redirects=follows_redirects)
+        self._latest[id(request)] = answer
         if answer.response.failure or answer.response.status >= HTTPStatus.BAD_REQUEST:
             raise _StepError(self.browser.describe(request, answer), answer)
         if filled(request.contains, values) not in answer.response.text:
@@ -148,6 +204,7 @@ class Session:
         """
         renewed = {name: value for name in self.header_placeholders(request) if (value := self.setup_value(name))}
         self.last_read = self.browser.send(request, {**values, **renewed}, _REQUEST_TIMEOUT_S)
+        self._latest[id(request)] = self.last_read
         return self.last_read
 
     def header_placeholders(self, request: Request) -> set[str]:
@@ -158,16 +215,20 @@ class Session:
     def setup_value(self, placeholder: str) -> object:
         """The value that the setup's answers have for it; None if they have none."""
         try:
-            return values_of([placeholder], self.from_secrets, self._answers_of_setup())[placeholder]
+            return values_of([placeholder], self._known_values(), self._answers_of_setup())[placeholder]
         except MissingFieldError:
             return None
 
     def _answers_of_setup(self) -> list[Answer]:
         return [answer for _, answer in sorted(self._setup_answers.items())]
 
-    def _values_for(self, request: Request, entry_id: str, answers: Sequence[Answer]) -> Values:
-        placeholders = {"id", *request.placeholders, *PLACEHOLDER.findall(request.contains)}
+    def _known_values(self) -> Values:
+        return {**self.from_secrets, **self.browser.cookie_values}
+
+    def _values_for(self, request: Request | Command, entry_id: str, answers: Sequence[Answer]) -> Values:
+        contains = request.contains if isinstance(request, Request) else ""
+        placeholders = {"id", *request.placeholders, *PLACEHOLDER.findall(contains)}
         try:
-            return values_of(placeholders, {**self.from_secrets, "id": entry_id}, answers)
+            return values_of(placeholders, {**self._known_values(), "id": entry_id}, answers)
         except MissingFieldError as error:
             raise _StepError(f"{request} cannot be sent: {error.what}") from error

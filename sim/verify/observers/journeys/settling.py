@@ -12,7 +12,7 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import DataPlace, Tally, Unfinished
 from sim.verify.observers.journeys.counters import Source
 from sim.verify.observers.journeys.site import Site
-from sim.verify.observers.journeys.trial import Baseline, search_interval_s
+from sim.verify.observers.journeys.trial import Baseline, other_jobs_in, search_interval_s
 from sim.verify.observers.journeys.writer import Writer
 
 _POLL_S = 0.3
@@ -25,6 +25,8 @@ _LOSS_TIMEOUT_S = 30.0
 """A program may keep a write in its memory, and retry it after a back-off."""
 _STUCK_TIMEOUT_S = 60.0
 """Longer than a worker's usual back-off, and than the common checks for stalled jobs take."""
+_REDELIVERY_TIMEOUT_S = 100.0
+"""For a job that is reserved or delayed. Laravel hands one out again after 90 s."""
 _KNOWN_TIMEOUT_S = 6.0
 """Once such a wait has been in vain, the journey has that finding anyway."""
 _MAX_WAIT_S = 600.0
@@ -106,11 +108,14 @@ class Settler:
         count.read(count.ids())
         # No fault has come between the two counts, so what has gone was pushed out by the new writes.
         self.limited |= {source for source, ids in count.whole_by_source().items() if whole_before[source] - ids}
-        is_queued = bool(count.unfinished())
+        roles = {unfinished.queue.location.role for unfinished in count.unfinished()}
+        is_queued = bool(roles)
         may_be_cut_off = self.baseline.counter.may_show_a_part and probes and not is_flowing and not is_queued
         if may_be_cut_off or self.limited.issuperset(self.baseline.usual):
             raise RigError("only a part of them can be seen", next_step=_ONLY_A_PART)
         timeout_s = _STUCK_TIMEOUT_S if is_queued or not is_flowing else _LOSS_TIMEOUT_S
+        if is_flowing and roles & {Role.IN_FLIGHT, Role.DELAYED}:
+            timeout_s = _REDELIVERY_TIMEOUT_S
         if is_flowing and not set(count.missing()) & set(self.arrived):  # what was there once is not on its way
             count.wait(self._timeout_s(timeout_s))
         if count.missing():
@@ -214,13 +219,19 @@ class _Count:
                     moved_s = clock.now_s()
 
     def unfinished(self) -> list[Unfinished]:
-        """The queues that have some of the missing writes, or more messages than before any fault."""
+        """The queues that have some of the missing writes, or more jobs than before any fault."""
         missing = set(self.missing())
         unfinished = []
-        for place, counts in sorted(self._site.search_everywhere(self.writer.prefix).items()):
-            is_queue = place.location.role in {Role.QUEUED, Role.IN_FLIGHT} or place in self.baseline.queues
+        everywhere = self._site.search_everywhere(self.writer.prefix)
+        for place, counts in sorted(everywhere.items()):
+            is_queue = place.location.role.is_of_a_job or place in self.baseline.queues
             if is_queue and (ids := sorted(missing.intersection(+counts))):
                 unfinished.append(Unfinished(queue=place, count=len(ids), ids=tuple(ids)))
+        with_ids = {found.queue.workload for found in unfinished}  # there, the others may only be their index
+        for queue, count in sorted(other_jobs_in(everywhere).items()):
+            growth = count - self.baseline.other_jobs.get(queue, 0)
+            if growth > 0 and queue.workload not in with_ids:
+                unfinished.append(Unfinished(queue=queue, count=int(growth)))
         return [*unfinished, *self._grown_backlogs()]
 
     def _grown_backlogs(self) -> Iterator[Unfinished]:

@@ -4,25 +4,28 @@ from __future__ import annotations
 
 import threading
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Protocol
+from urllib.parse import urlsplit
 
+from sim.backends.kubernetes import streams
 from sim.backends.kubernetes.drilled import Activity
 from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse, HttpSender
 from sim.clock import Clock
 from sim.errors import BadInput, RigError, SimError
+from sim.manifests.discover.dependencies import main_container
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.usage import Backlog, IdSearch, Location, SearchResult
-from sim.support.journeys import Request
+from sim.support.journeys import Command, Request
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to
 from sim.verify.cluster.view import Backend
 from sim.verify.events.journeys import DataPlace
 from sim.verify.observers.files import search_files
-from sim.verify.observers.http_load import Target
-from sim.verify.observers.journeys.path import JourneyPath, destination_of, origin_of
+from sim.verify.observers.journeys.entrances import Entrance, Entrances, workload_for
+from sim.verify.observers.journeys.path import JourneyPath
 from sim.verify.observers.journeys.templates import Encoded
 from sim.verify.observers.ledgers import why_not_written
 from sim.verify.observers.safeguards import why_spared
@@ -46,7 +49,15 @@ class Site(Protocol):
         ...
 
     def send(self, request: Request, encoded: Encoded, timeout_s: float) -> HttpResponse:
-        """Sends it once, to the Service that ``request`` names."""
+        """Sends it once, to the Service that ``request`` leads to."""
+        ...
+
+    def public_origin(self, request: Request) -> tuple[str, str]:
+        """Returns the scheme and the host under which a visitor would send it."""
+        ...
+
+    def execute(self, command: Command, words: Sequence[str]) -> tuple[int, str]:
+        """Returns the exit code and the output."""
         ...
 
     def search(self, prefix: str, places: Collection[DataPlace]) -> Counts:
@@ -54,7 +65,7 @@ class Site(Protocol):
         ...
 
     def search_everywhere(self, prefix: str) -> Counts:
-        """Leaves out what cannot be searched."""
+        """Leaves out what cannot be searched. It also counts the ``OTHER_JOBS`` of each queue."""
         ...
 
     def backlogs(self) -> Backlogs:
@@ -81,7 +92,7 @@ class ClusterSite:
     search_failures: dict[str, str] = field(default_factory=dict)
     only_pod: Backend | None = None
     """The pod that gets all requests to its Service."""
-    _destinations: dict[str, Target] = field(default_factory=dict)
+    _entrances: Entrances | None = None
 
     @property
     def clock(self) -> Clock:
@@ -89,11 +100,15 @@ class ClusterSite:
 
     def move_to(self, platform: Deployed, path: JourneyPath) -> None:
         """From now on it has the Services and servers of the new version."""
-        self.platform, self.path, self._destinations = platform, path, {}
+        self.platform, self.path, self._entrances = platform, path, None
 
     def send(self, request: Request, encoded: Encoded, timeout_s: float) -> HttpResponse:
         self._raise_if_stopped()
-        address, port = self._address_of(request)
+        path, mark, query = encoded.target.partition("?")
+        entrance = self._entrance_of(urlsplit(request.url)._replace(path=path).geturl())
+        if entrance.service.id.created_in not in self.path.namespaces:  # nobody has consented to that one
+            raise RigError(f"{request} leads to {entrance.service.id}, which none of the journey's URLs names")
+        address, port = self._address_of(entrance)
         if not address:
             return HttpResponse(failure="refused", was_sent=False)
         return self.sender.send(
@@ -101,22 +116,38 @@ class ClusterSite:
                 address=address,
                 port=port,
                 method=request.method,
-                target=encoded.target,
+                target=entrance.path + mark + query,
                 headers=encoded.headers,
                 body=encoded.body,
                 timeout_s=timeout_s,
             )
         )
 
-    def _address_of(self, request: Request) -> tuple[str, int]:
+    def public_origin(self, request: Request) -> tuple[str, str]:
+        entrance = self._entrance_of(request.url)
+        return "https" if entrance.is_https else "http", entrance.host
+
+    def execute(self, command: Command, words: Sequence[str]) -> tuple[int, str]:
+        self._raise_if_stopped()
+        platform = self.platform
+        workload = workload_for(command, platform.inventory)
+        pods = platform.view.ready_pods(workload)
+        if not pods:
+            raise RigError(f"{workload.name} has no Ready pod")
+        if not platform.cluster.capabilities.may_change_workloads and (why := why_spared(platform.view, workload)):
+            raise RigError(f"{workload.name} is left alone: {why}")
+        return streams.execute(platform.cluster.api, pods[0], command.container or main_container(workload).name, words)
+
+    def _entrance_of(self, url: str) -> Entrance:
+        self._entrances = self._entrances or Entrances(self.platform.inventory)
+        try:
+            return self._entrances.of(url)
+        except BadInput as error:
+            raise RigError(error.what) from error
+
+    def _address_of(self, destination: Entrance) -> tuple[str, int]:
         """The Service's cluster IP and port, or those of a headless one's first endpoint. Empty while there is none."""
-        origin, view = origin_of(request), self.platform.view
-        if origin not in self._destinations:
-            try:
-                self._destinations[origin] = destination_of(request, self.platform.inventory)
-            except BadInput as error:
-                raise RigError(error.what) from error
-        destination = self._destinations[origin]
+        view = self.platform.view
         if self.only_pod and self.only_pod in view.backends(destination.service, destination.port):
             return self.only_pod.address, self.only_pod.port
         if address := view.address_of(destination.service):
@@ -143,7 +174,7 @@ class ClusterSite:
         for workload in self._workloads():
             self._raise_if_stopped()
             try:
-                for result in self._search_in(workload, IdSearch(prefix=prefix)):
+                for result in self._search_in(workload, IdSearch(prefix=prefix, counts_other_jobs=True)):
                     counts |= _by_place(workload, result)
                     if not result.is_complete:
                         self.search_failures[workload.name] = "the search did not get to the end"

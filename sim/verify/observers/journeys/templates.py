@@ -11,7 +11,7 @@ from urllib.parse import quote, urlencode, urlsplit
 from urllib3 import encode_multipart_formdata
 
 from sim.errors import RigError
-from sim.support.journeys import PLACEHOLDER, Request
+from sim.support.journeys import COOKIE, PLACEHOLDER, Request
 from sim.verify.observers.journeys.answers import Answer
 
 Values = Mapping[str, object]
@@ -40,6 +40,8 @@ def values_of(placeholders: Iterable[str], known: Values, answers: Sequence[Answ
 
 
 def _from_answers(placeholder: str, answers: Sequence[Answer]) -> object:
+    if placeholder.startswith(COOKIE):
+        raise MissingFieldError(f"no answer before it has set the cookie {placeholder.removeprefix(COOKIE)}")
     _, *path = placeholder.split(".")
     for answer in reversed(answers):
         value = answer.field(path) if path else answer.whole

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
+import math
 import statistics
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 
 from sim.errors import RigError, SimError
-from sim.servers.usage import Location, Role
+from sim.servers.usage import OTHER_JOBS, Location, Role
 from sim.support.wording import counted
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import DataPlace
 from sim.verify.observers.journeys.answers import Acknowledgement, Answer
 from sim.verify.observers.journeys.counters import ReadCounter, Source, StoreCounter, WriteCounter
-from sim.verify.observers.journeys.site import Backlogs, Site
+from sim.verify.observers.journeys.site import Backlogs, Counts, Site
 from sim.verify.observers.journeys.writer import MAX_RATE_PER_S, Writer
 
 _FIRST_WRITES = 4
@@ -30,7 +31,7 @@ _MAX_MISSED_READS = 60
 """Writes that a read has shown and then missed this often are not on their way: it depends on who answers."""
 _UTILISATION = 0.8
 _MIN_RATE_PER_S = 0.05
-_CHECK_REQUESTS = "Correct that request in sim.toml. --keep leaves the cluster running, so that you can try it there."
+_CHECK_REQUESTS = "Correct that request in sim.toml. Try it again in seconds with --drills none --keep --reuse."
 
 
 class NotAcknowledgedError(RigError):
@@ -42,6 +43,7 @@ class NotArrivedError(RigError):
 
     are_queued = False
     are_unfinished = False
+    are_delayed = False
     are_stored = False
     """A search finds them, although the journey's read does not."""
 
@@ -63,6 +65,8 @@ class Baseline:
     rate_per_s: float
     are_unfinished: bool = False
     """The first writes are stored, but their jobs are still in a queue."""
+    other_jobs: Mapping[DataPlace, float] = field(default_factory=dict)
+    """How many jobs without an id each queue usually has. Infinite for one that keeps a job for every write."""
 
     @property
     def jobs_per_s(self) -> float:
@@ -86,6 +90,7 @@ def try_journey(
     site, journey = session.browser.site, session.browser.journey
     setup_failures = session.set_up()
     backlogs_before = site.backlogs()
+    jobs_before = other_jobs_in(site.search_everywhere(writer.prefix)) if has_workers else {}
     with site.watching_pushes(writer.prefix) as pushed_to:
         acknowledged_as = _send_first_writes(writer, recorder, setup_failures)
     reader = ReadCounter(session, journey.read) if journey.read else None
@@ -100,6 +105,7 @@ def try_journey(
         error.are_queued = arrivals.are_queued(backlogs_before)
         error.are_unfinished = arrivals.are_unfinished(backlogs_before)
         error.are_stored = bool(stores)
+        error.are_delayed = arrivals.are_delayed()
         raise error
     if reader:
         reader.is_learning = False
@@ -114,7 +120,15 @@ def try_journey(
         latency_s=max(arrivals.changed_s.values()) - arrivals.began_s,
         rate_per_s=expected.rate_per_s if expected else arrivals.rate_per_s(),
         are_unfinished=arrivals.are_unfinished(backlogs_before),
+        other_jobs={
+            queue: math.inf if count - jobs_before.get(queue, 0) >= _FIRST_WRITES else count
+            for queue, count in arrivals.other_jobs.items()
+        },
     )
+
+
+def other_jobs_in(found: Counts) -> dict[DataPlace, int]:
+    return {queue: counts[OTHER_JOBS] for queue, counts in found.items() if counts[OTHER_JOBS]}
 
 
 def _send_first_writes(writer: Writer, recorder: Recorder, setup_failures: Sequence[str]) -> str:
@@ -126,7 +140,7 @@ def _send_first_writes(writer: Writer, recorder: Recorder, setup_failures: Seque
     while len(answers) < _FIRST_WRITES:
         if writer.write(recorder) and session.last_answer:
             answers.append(session.last_answer)
-        elif site.clock.now_s() < ends_s and (session.has_failed_for_now or setup_failures):
+        elif site.clock.now_s() < ends_s and (session.has_failed_for_now or session.has_setup_failed_for_now):
             site.pause(2.0)
             setup_failures = session.set_up() if setup_failures else []
         elif setup_failures and not session.last_failure_status:  # the write may only lack what the setup gives it
@@ -174,6 +188,7 @@ class _Arrivals:
     reader: ReadCounter | None
     counts: dict[Source, tuple[int, ...]] = field(default_factory=dict)
     backlogs: Backlogs = field(default_factory=dict)
+    other_jobs: Mapping[DataPlace, int] = field(default_factory=dict)
     changed_s: dict[str, float] = field(default_factory=dict)
     began_s: float = 0.0
     _left: set[DataPlace] = field(default_factory=set)
@@ -215,7 +230,9 @@ class _Arrivals:
             except SimError as error:
                 self._read_error = error.what
         now_s = self.site.clock.now_s()
-        for place, counts in self.site.search_everywhere(self.prefix).items():
+        everywhere = self.site.search_everywhere(self.prefix)
+        self.other_jobs = other_jobs_in(everywhere)
+        for place, counts in everywhere.items():
             if place.location.role is not Role.TRANSIENT:
                 found[place] = counts
         self.backlogs = self.site.backlogs()
@@ -287,6 +304,11 @@ class _Arrivals:
             return all((queue.workload, queue.location.name) in grown for queue in self.queues_of_brokers(before))
         return any(place.location.role is Role.QUEUED and self.usual(place) for place in self._places())
 
+    def are_delayed(self) -> bool:
+        """Whether the writes may all be jobs that are not due yet."""
+        queues = [*self._places(), *(queue for queue, count in self.other_jobs.items() if count >= len(self.ids))]
+        return any(queue.location.role is Role.DELAYED for queue in queues)
+
     def are_unfinished(self, before: Backlogs) -> bool:
         """Whether all the writes still wait for a worker, or one has taken them and has acknowledged none."""
         for key, backlog in self.backlogs.items():
@@ -301,6 +323,9 @@ class _Arrivals:
         if self.reader:
             evidence.append(self._read_error or self.reader.last_answer)
         evidence += (f"{sum(map(bool, self.counts[place]))} of them are in {place}" for place in self._places())
+        evidence += (
+            f"{queue} has {counted(count, 'job')} ({queue.location.role})" for queue, count in self.other_jobs.items()
+        )
         for (broker, name), backlog in self.backlogs.items():
             if backlog.waiting:
                 evidence.append(f"queue {name} of {broker} has {backlog.waiting}, for {backlog.consumers} consumers")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 from collections import Counter
 from contextlib import nullcontext
 from dataclasses import asdict, dataclass, field
@@ -14,7 +15,7 @@ from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.errors import SimError
 from sim.history import History, Outcome
 from sim.result import Result
-from sim.servers.usage import Backlog, Location, Role
+from sim.servers.usage import OTHER_JOBS, Backlog, Location, Role
 from sim.support.journey_parsing import parse_journeys
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.cluster.recorder import Recorder
@@ -39,6 +40,7 @@ WRITE = {"url": "http://web.shop/orders", "json": {"note": "{id}"}}
 READ = {"url": "http://web.shop/orders?note={id}"}
 JOBS = DataPlace(STORE, Location("list", "jobs", Role.QUEUED))
 TAKEN = DataPlace(STORE, Location("hash", "unacked", Role.IN_FLIGHT))
+REMINDERS = DataPlace(STORE, Location("sorted set", "schedule", Role.DELAYED))
 ORDERS = DataPlace(STORE, Location("list", "orders", Role.STORED))
 LOG = DataPlace(WEB, Location("file", "/var/log/web.log", Role.TRANSIENT))
 
@@ -49,6 +51,9 @@ class Shop:
 
     job_s: float = 0.01
     is_broker: bool = False
+    jobs_have_ids: bool = True
+    has_reminders: bool = False
+    redelivers_s: float = math.inf
     listed: int = 0
     echoes: bool = False
     has_worker: bool = True
@@ -72,6 +77,8 @@ class Shop:
 
     def sleep_s(self, seconds: float) -> None:
         self.time_s += seconds
+        if self.taken and self.time_s > self.redelivers_s:
+            self.jobs.append(self.taken.pop())
         while self.has_worker and self.jobs and self._idle_s + self.job_s <= self.time_s:
             self._idle_s += self.job_s
             self.orders.append(self.jobs.pop(0))
@@ -100,13 +107,19 @@ class Shop:
         shown = [order for order in self.orders[-self.listed :] if note in order]
         return HttpResponse(status=200, body=" ".join([*shown, note if self.echoes else ""]).encode())
 
+    def public_origin(self, _request: Any) -> tuple[str, str]:
+        return "https", "shop.example.org"
+
     def search(self, prefix: str, places: Any) -> Any:
         return {place: self.search_everywhere(prefix).get(place, Counter()) for place in places}
 
     def search_everywhere(self, _prefix: str) -> Any:
         lists = {ORDERS: self.orders[-self.listed :], LOG: self.posted}
         if not self.is_broker:
-            lists |= {JOBS: self.jobs, TAKEN: self.taken}
+            for queue, jobs in ((JOBS, self.jobs), (TAKEN, self.taken)):
+                lists[queue] = jobs if self.jobs_have_ids else [OTHER_JOBS] * len(jobs)
+        if self.has_reminders:
+            lists[REMINDERS] = [OTHER_JOBS] * len(self.posted)
         return {place: Counter(entries) for place, entries in lists.items() if entries}
 
     def watching_pushes(self, _prefix: str) -> Any:

@@ -214,3 +214,24 @@ def test_an_application_that_takes_no_more_writes_after_the_last_drill_does_not_
     (unknown,) = (result for result in drilled.results() if result.status == "UNKNOWN")
     assert "POST /orders answered 503" in unknown.message
     assert not unknown.beyond_fidelity
+
+
+def _reserve_a_job_for_90_s(shop):
+    _hold_a_job(shop)
+    shop.redelivers_s = shop.time_s + 90
+
+
+@pytest.mark.parametrize("has_reminders", [False, True])
+@pytest.mark.parametrize(
+    ("fault", "findings"),
+    [
+        (_reserve_a_job_for_90_s, []),
+        (_hold_a_job, [("journey-writes-stuck", "worker", "warning")]),
+        (_stop_worker, [("journey-writes-stuck", "worker", "error")]),
+        (_drop_jobs, [("journey-loses-writes", "worker", "critical")]),
+    ],
+)
+def test_a_job_with_only_a_rows_key_is_followed_by_the_size_of_its_queue(fault, findings, has_reminders):
+    drilled = Drilled(Shop(jobs_have_ids=False, has_reminders=has_reminders))
+    drilled.drill("pod killed", [WORKER], fault)
+    assert drilled.not_passed() == findings

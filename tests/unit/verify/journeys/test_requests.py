@@ -72,7 +72,12 @@ def site():
                 sent = {"target": encoded.target, "headers": encoded.headers, "body": encoded.body}
                 return sender.send(HttpRequest(address="127.0.0.1", port=port, method=request.method, **sent))
 
-            yield SimpleNamespace(clock=SystemClock(), send=send, requests=server.requests)
+            yield SimpleNamespace(
+                clock=SystemClock(),
+                send=send,
+                public_origin=lambda _request: ("http", "web.shop"),
+                requests=server.requests,
+            )
         server.shutdown()
 
 

@@ -78,6 +78,8 @@ class _Client:
             connection.close()
         reused, failure = connection.sock is not None, ""
         headers = {"Host": host, "User-Agent": "sim-verify", "Accept": "*/*"}
+        if host in self._plan["https_hosts"]:
+            headers["X-Forwarded-Proto"] = "https"
         headers["Connection"] = "keep-alive" if self._plan["keeps_alive"] else "close"
         try:
             if not reused:

@@ -138,7 +138,10 @@ def _held_in_queues(count: JourneyCounted, missing: Sequence[str], held_before: 
         else:
             held = set(unexplained[::-1][: max(0, unfinished.count - held_before)])
             held_before = max(0, held_before - unfinished.count)
-        (delayed if unfinished.queue.location.role is Role.IN_FLIGHT else stuck).update(held)
+        role = unfinished.queue.location.role
+        # If new jobs are postponed as well, the worker fails at each.
+        is_on_its_way = role is Role.IN_FLIGHT or (role is Role.DELAYED and count.is_flowing)
+        (delayed if is_on_its_way else stuck).update(held)
     if not count.is_flowing and not count.unfinished:  # they may be in a queue that sim does not know
         stuck.update(missing)
     return stuck, delayed

@@ -1,0 +1,101 @@
+"""Where a journey's request enters the cluster, and what the Ingress and a browser would add to it. Pure."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from enum import StrEnum
+from urllib.parse import urlsplit
+
+from sim.errors import BadInput
+from sim.manifests.discover.ingress_routes import ingress_routes, route_for
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Service, ServicePort, Workload
+from sim.manifests.discover.spelling import misspelling_of
+from sim.support.journeys import Command
+from sim.verify.observers.http_load import target_of
+
+
+class Approach(StrEnum):
+    """How a journey's requests present themselves, in the order in which sim tries that."""
+
+    AS_VISITOR = "as its Ingress would"
+    AS_HTTPS = "with X-Forwarded-Proto: https"
+    """A load balancer before the Ingress may end TLS."""
+    AS_WRITTEN = "without the headers of an Ingress and a browser"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Entrance:
+    """``host`` and ``path`` are what the Service gets."""
+
+    service: Service
+    port: ServicePort
+    host: str
+    path: str
+    is_https: bool
+
+
+class Entrances:
+    """A URL leads to a Service of the manifests or nowhere: no host name is ever looked up."""
+
+    def __init__(self, inventory: Inventory) -> None:
+        self._inventory = inventory
+        self._routes = [route for route in ingress_routes(inventory) if route.service.workloads]
+        self._by_service_name: dict[str, Entrance] = {}
+
+    def of(self, url: str) -> Entrance:
+        """Raises BadInput."""
+        parts = urlsplit(url)
+        host, path = parts.hostname or "", parts.path or "/"
+        try:
+            entrance = replace(self._of_service(parts.netloc), path=path)
+        except BadInput as error:
+            route = route_for(host, path, self._routes)
+            if route is None:
+                raise self._leads_nowhere(host, path, error) from None
+            entrance = Entrance(
+                service=route.service,
+                port=route.port,
+                host=host if "*" in route.rule.host else route.host or host,
+                path=route.forwarded(path),
+                is_https=route.is_https,
+            )
+        return replace(entrance, is_https=entrance.is_https or parts.scheme == "https")
+
+    def _of_service(self, netloc: str) -> Entrance:
+        if netloc not in self._by_service_name:
+            target = target_of(f"http://{netloc}", self._inventory)
+            routes = [route for route in self._routes if route.service.workloads == target.service.workloads]
+            route = max(routes, key=lambda route: (route.port == target.port, bool(route.host)), default=None)
+            self._by_service_name[netloc] = Entrance(
+                service=target.service,
+                port=target.port,
+                host=(route and route.host) or netloc,
+                path="/",
+                is_https=bool(route and route.is_https),
+            )
+        return self._by_service_name[netloc]
+
+    def _leads_nowhere(self, host: str, path: str, error: BadInput) -> BadInput:
+        if paths := [route.rule.path for route in self._routes if route.rule.host == host]:
+            return BadInput(f"No route of {host} leads {path} to pods.", evidence=f"its paths: {', '.join(paths)}")
+        hosts = [route.rule.host for route in self._routes]
+        for service in self._inventory.services:
+            hosts += (service.id.name, f"{service.id.name}.{service.id.created_in}")
+        if host not in hosts and (meant := misspelling_of(host, hosts)):
+            return BadInput(error.what, evidence=f"did you mean {meant}?")
+        return error
+
+
+def workload_for(command: Command, inventory: Inventory) -> Workload:
+    """Returns the workload in which the command runs. Raises BadInput."""
+    lasting = {f"{each.namespace}/{each.name}": each for each in inventory.workloads if not each.runs_to_completion}
+    named = [name for name, workload in lasting.items() if command.workload in {name, workload.name}]
+    if len(named) != 1:
+        what = f"{command.workload!r} names {'several workloads' if named else 'no workload'} in the manifests."
+        raise BadInput(what, evidence=", ".join(named or lasting)[:400])
+    workload = lasting[named[0]]
+    containers = [container.name for container in workload.containers if not container.init]
+    if command.container and command.container not in containers:
+        raise BadInput(f"{workload.name} has no container {command.container!r}.", evidence=", ".join(containers))
+    return workload

@@ -1,0 +1,47 @@
+"""A job that is reserved or delayed is told from one that waits, also without a journey's id."""
+
+from __future__ import annotations
+
+import time
+from datetime import UTC, datetime
+
+import pytest
+
+from sim.clock import SystemClock
+from sim.servers.redis.key_roles import role_of
+from sim.servers.searching import Searching
+from sim.servers.tables import Table, search_tables
+from sim.servers.usage import OTHER_JOBS, IdSearch, Role
+
+
+@pytest.mark.parametrize(
+    ("row", "role"),
+    [
+        ({"reserved_at": None, "available_at": 5}, Role.QUEUED),
+        ({"reserved_at": 7, "available_at": 5}, Role.IN_FLIGHT),
+        ({"reserved_at": None, "available_at": int(time.time()) + 10**6}, Role.DELAYED),
+        ({"state": "scheduled", "scheduled_at": datetime(2999, 1, 1, tzinfo=UTC)}, Role.DELAYED),
+        ({"state": "failed", "locked_at": 7}, Role.QUEUED),
+        ({"state": "done", "locked_at": 7}, None),
+    ],
+)
+def test_a_row(row, role):
+    table = Table(name="jobs", label="jobs", quoted="jobs", size_bytes=0, columns=list(row), row_text="payload")
+    searching = Searching(IdSearch(prefix="sim", counts_other_jobs=True), SystemClock())
+    search_tables(searching, [table], lambda _statement: [("order 7", *row.values())], ())
+    assert {place.role: counts[OTHER_JOBS] for place, counts in searching.counts.items()} == ({role: 1} if role else {})
+
+
+@pytest.mark.parametrize(
+    ("key", "key_type", "role"),
+    [
+        ("{bull}:mail:active", "list", Role.IN_FLIGHT),
+        ("{shop}:orders:all", "list", Role.STORED),
+        ("queue:audit_log", "list", Role.QUEUED),
+        ("audit_log", "list", Role.TRANSIENT),
+        ("app_queues:default:delayed", "zset", Role.DELAYED),
+        ("app_queues:default:notify", "list", Role.TRANSIENT),
+    ],
+)
+def test_a_key(key, key_type, role):
+    assert role_of(key, key_type, expires=False) is role
