@@ -9,6 +9,7 @@ ADMINISTRATOR = "sim_admin"
 """The account with which sim watches such a server. No application has it."""
 INIT_SCRIPTS = "/docker-entrypoint-initdb.d"
 DUMP_DIRECTORY = "/dump"
+AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE = "/tls/ca.crt", "/tls/tls.crt", "/tls/tls.key"
 PRINT_DUMP = f"cat {DUMP_DIRECTORY}/part-* | gzip -dc"
 """A dump is gzipped, and split so that each part fits into a ConfigMap."""
 
@@ -28,7 +29,23 @@ class Order:
 
     accounts: Sequence[Account]
     administrators_password: str = field(repr=False)
+    version: str
     has_dump: bool = False
+    challenged: Sequence[Account] = ()
+    """Those whose clients refuse a server that asks for no password."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TlsPort:
+    """For a protocol that does not negotiate TLS. Clients that are given no port connect to ``default_port``."""
+
+    port: int
+    default_port: int
+    only_below: tuple[str, ...] = ("",)
+    """The domains in which ``port`` always means TLS."""
+
+    def is_meant_by(self, host: str, port: int) -> bool:
+        return port == self.port and host.endswith(self.only_below)
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -49,7 +66,9 @@ class Managed:
     roles: str
     """The words that name only its purpose, and so suit other kinds too."""
     scheme: str
-    tls_scheme: str = ""
+    tls: TlsPort | None = None
+    authority_variable: str = ""
+    """Names the file of trusted certificates, for a client that ignores the system's."""
     url_variable: str
     """The variable from which applications most often take its URL."""
     defaults: Account

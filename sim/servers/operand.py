@@ -14,7 +14,8 @@ class Operand:
     """Its image and resources are directly in its ``spec``. The operator's objects have its name and a suffix."""
 
     kind: str
-    ports: Mapping[int, str]
+    ports: Callable[[Plain], Mapping[int, str]]
+    """From its spec: those of its Service, with their names."""
     stateful_set_suffix: str
     service_suffixes: Mapping[str, bool]
     """Each with whether that Service is headless."""

@@ -6,6 +6,7 @@ import difflib
 import os
 import re
 import tomllib
+import unicodedata
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -158,6 +159,19 @@ def default_stack() -> str:
     return os.environ.get(STACK_VARIABLE, "").strip() or find_project().stack
 
 
+def _repair(text: str) -> str:
+    """Says how to undo what an editor or a web page has done to the text; empty if there is no sign of that."""
+    if re.search(r"\r(?!\n)", text):
+        return "save it with LF or CRLF line ends: it has a lone CR"
+    for number, line in enumerate(text.split("\n"), 1):
+        outside_strings = re.sub(r""""[^"]*"|'[^']*'|#.*""", "", line)
+        if line.lstrip().startswith("```"):
+            return f"remove line {number}, which is a Markdown code fence"
+        if odd := re.search(r"[^\x00-\x7f]", outside_strings):
+            return f"retype the {unicodedata.name(odd[0], 'character').lower()} (U+{ord(odd[0]):04X}) in line {number}"
+    return ""
+
+
 def _read_project(file: Path) -> Project | None:
     """None for a ``pyproject.toml`` that has no settings."""
     text = ""
@@ -169,7 +183,9 @@ def _read_project(file: Path) -> Project | None:
     except (UndecodableError, tomllib.TOMLDecodeError, RecursionError) as error:
         if file.name == PYPROJECT and not _MENTIONS_SIM.search(text):
             return None  # it is some other tool's problem
-        raise BadInput(f"{file}: not valid TOML: {getattr(error, 'message', error)}.") from error
+        raise BadInput(
+            f"{file}: not valid TOML: {getattr(error, 'message', error)}.", next_step=_repair(text)
+        ) from error
     tool = document.get("tool")
     nested = tool.get("sim") if isinstance(tool, dict) else None
     if nested is not None:

@@ -16,6 +16,7 @@ SERVER_KINDS = ("postgresql", "mysql", "mariadb", "redis", "rabbitmq")
 OPTIONAL_OPERATORS = ("cert-manager", "prometheus-operator")
 _MAX_PORT = 65535
 _VERSION = r"^[0-9]{1,3}(\.[0-9]{1,3}){0,2}$"
+_FILE_IN_POD = r"^(/[^/:]+)+$"
 _OBJECT_KEY = r"^[-._a-zA-Z0-9]{1,253}$"
 _SERVER_NAME = re.compile(r"[\w.-]{1,253}", re.ASCII)
 SERVER_KEYS: Mapping[str, Key] = {
@@ -30,6 +31,16 @@ SERVER_KEYS: Mapping[str, Key] = {
         {"type": "integer", "minimum": 1, "maximum": _MAX_PORT},
         "3307",
         "A port on which it is reached, beside those in the manifests and its usual one.",
+    ),
+    "tls": Key(
+        {"type": "boolean"},
+        "true",
+        "Whether the clients of a Redis or RabbitMQ connect with TLS. Default: as their variables say.",
+    ),
+    "ca_file": Key(
+        {"type": "string", "pattern": _FILE_IN_POD},
+        '"/etc/ssl/provider.pem"',
+        "The file in which its clients have your provider's authority. sim mounts its own there.",
     ),
     "user": Key(TEXT, '"shop"', "An account to create, beside those that sim has found in the manifests."),
     "password": Key({"type": "string"}, '"only-for-tests"', "The password of that account."),
@@ -76,6 +87,8 @@ class ServerSettings:
     version: str = ""
     load: Path | None = None
     port: int = 0
+    tls: bool | None = None
+    ca_file: str = ""
     user: str = ""
     password: str = field(default="", repr=False)
     database: str = ""
@@ -148,12 +161,14 @@ def _server(given: object, where: KeyPath) -> ServerSettings:
 def _is_valid(key: str, value: object) -> bool:
     if key == "port":
         return type(value) is int and 0 < value <= _MAX_PORT
+    if key == "tls":
+        return isinstance(value, bool)
     if not isinstance(value, str):
         return False
     if key == "kind":
         return value in SERVER_KINDS
-    if key == "version":
-        return bool(re.fullmatch(_VERSION, value))
+    if pattern := {"version": _VERSION, "ca_file": _FILE_IN_POD}.get(key):
+        return bool(re.fullmatch(pattern, value))
     return key == "password" or bool(value.strip())
 
 

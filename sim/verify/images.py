@@ -60,12 +60,24 @@ def wanted_image(workload: Workload, container: Container, chosen: Mapping[str, 
 def _names_for(workload: Workload, container: Container) -> list[str]:
     """The most specific first. A workload's name means its first container's image, also in its other containers."""
     own = [workload.name] if container.image == workload.containers[0].image else []
-    return [*own, container.image, repository_of(container.image) + _ANY_TAG]
+    spellings = container.image, _without_default_registry(container.image)
+    return [*own, *spellings, *(repository_of(image) + _ANY_TAG for image in spellings)]
+
+
+def _without_default_registry(image: str) -> str:
+    repository = repository_of(image)
+    return short_reference(repository) + image.removeprefix(repository)
 
 
 def with_repositories(inventory: Inventory, given: Mapping[str, str]) -> dict[str, str]:
     """What ``--image`` chooses. A name without a tag stands for all tags, unless a workload has that name."""
     workloads = {workload.name for workload in inventory.workloads}
+    written = {container.image for workload in inventory.workloads for container in workload.containers}
+    short = {_without_default_registry(name) for image in written for name in (image, repository_of(image))} - workloads
+    given = {
+        _without_default_registry(name) if _without_default_registry(name) in short else name: reference
+        for name, reference in given.items()
+    }
     repositories = (name for name in given if name == repository_of(name) and name not in workloads)
     return {**{name + _ANY_TAG: given[name] for name in repositories}, **given}
 

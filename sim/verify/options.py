@@ -16,6 +16,7 @@ from sim.backends.kubernetes.drilled import (
 )
 from sim.support.journeys import Journey
 from sim.support.objectives import Objective
+from sim.support.project import Project
 from sim.support.shard_choice import ShardChoice
 from sim.support.supply_settings import SupplySettings
 from sim.topology.object_id import ObjectId
@@ -25,6 +26,10 @@ if TYPE_CHECKING:
     from sim.backends.kubernetes.ephemeral.site import Site
     from sim.backends.kubernetes.shared.cluster import Remit
     from sim.backends.kubernetes.shared.consent import Consent
+
+
+NO_DRILLS = "none"
+"""As the value of ``--drills``: step 5 only tries the journeys."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,6 +70,8 @@ class LiveOptions:
     urls: tuple[str, ...] = ()
     """The project's URLs, which the drills request."""
     journeys: tuple[Journey, ...] = ()
+    project: Project = field(default_factory=Project, repr=False)
+    """The settings as they are written, whichever steps run. Step 1 checks them."""
 
     url: str = ""
     locustfile: Path | None = None

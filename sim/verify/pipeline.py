@@ -213,7 +213,7 @@ def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, to
     context, saved = prepared.context, prepared.saved
     for unit in context.units:
         yield from unit.manifests.notes
-    yield from context.supplies.notes
+    yield from context.supplies.unused.values()
     yield from context.state.notes
     has_all_drills = not context.options.drills and not context.options.shard
     ran_everything = len(context.steps) == len(Step) and not outcome.interrupted and has_all_drills

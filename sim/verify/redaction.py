@@ -107,7 +107,7 @@ def _is_a_quoted_setting(line: str) -> bool:
 
 def _everyday_words(secrets: set[str], inventories: Sequence[Inventory]) -> set[str]:
     """The secrets that are short, or that a report has anyway: in a common word, a name, an address or an image."""
-    public = "\n".join([_EVERYDAY, *(name for inventory in inventories for name in _public_names(inventory))])
+    public = "\n".join([_EVERYDAY, *STORES, *(name for inventory in inventories for name in _public_names(inventory))])
     short_or_public = {secret for secret in secrets if secret and (len(secret) < MIN_LENGTH or secret in public)}
     parts_of_variable_names = secrets.intersection(_EVERYDAY.upper().split())
     return short_or_public | parts_of_variable_names | set(filter(_MADE_UP_HOST.fullmatch, secrets))
@@ -117,7 +117,7 @@ def _public_names(inventory: Inventory) -> set[str]:
     objects = {str(object_id) for object_id in inventory.objects}
     addresses = {f"{service.host}:{port.number}" for service in inventory.services for port in service.ports}
     images = {container.image for workload in inventory.workloads for container in workload.containers}
-    return objects | addresses | images
+    return objects | addresses | images | {server.store.title for server in inventory.servers}
 
 
 def _as_password(words: Collection[str]) -> re.Pattern[str] | None:

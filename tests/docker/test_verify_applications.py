@@ -22,6 +22,8 @@ _MISTAKES = {
     "wordpress": ("mountPath: /var/lib/mysql}", "mountPath: /var/lib/mysql-data}", "StatefulSet mistaken/db"),
     "gitea": ("persistentVolumeClaim: {claimName: data}", "emptyDir: {}", "Deployment mistaken/gitea"),
     "celery": ('ACKS_LATE, value: "true"', 'ACKS_LATE, value: "false"', "Deployment mistaken/worker"),
+    "django": ("persistentVolumeClaim: {claimName: data}", "emptyDir: {}", "Deployment mistaken/web"),
+    "laravel": ('DELETE_FIRST, value: "false"', 'DELETE_FIRST, value: "true"', "Deployment mistaken/worker"),
 }
 """What is written in place of what, and the workload at which the writes then vanish."""
 
@@ -55,16 +57,19 @@ def _write_project(folder: Path, application: str, password: str, mistakes: dict
     (folder / "sim.toml").write_text("\n".join(settings))
 
 
+def _run(folder: Path, *options: str) -> subprocess.CompletedProcess[str]:
+    environment = {name: value for name, value in os.environ.items() if name != "SIM_PROJECT"}
+    command = [*SIM, "verify", "all.yaml", *options]
+    return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
+
+
 def _verify(folder: Path, application: str, mistakes: dict[str, tuple], *drills: str) -> list[dict]:
     """Returns the results of a run that fails, and in which the sound application's journey has lost nothing."""
     password = f"pw-{secrets.token_hex(8)}"
     _write_project(folder, application, password, mistakes)
     options = ("--build", "--no-topology", "--no-server", "--only", "3,5", "--drills", ",".join(drills), "--json")
-    environment = {name: value for name, value in os.environ.items() if name != "SIM_PROJECT"}
 
-    done = subprocess.run(
-        [*SIM, "verify", "all.yaml", *options], cwd=folder, env=environment, capture_output=True, text=True, check=False
-    )
+    done = _run(folder, *options)
 
     assert done.returncode == 1, done.stderr
     assert_judged_alike(folder / "reports/verify/latest", 1, password)
@@ -90,3 +95,24 @@ def test_one_mistake_loses_writes(tmp_path: Path, application: str) -> None:
     (lost,) = (result for result in results if (result["rule"], result["status"]) == ("journey-loses-writes", "FAIL"))
     assert lost["subject"] == _MISTAKES[application][-1]
     assert 0 < lost["numbers"]["lost"] <= lost["numbers"]["acknowledged"]
+
+
+def test_journeys_alone_show_each_answer_and_a_failed_login(tmp_path: Path) -> None:
+    password = f"pw-{secrets.token_hex(8)}"
+    _write_project(tmp_path, "django", password, {})
+    settings = (tmp_path / "sim.toml").read_text().replace("http://web.sound", "https://office.example.org")
+    stranger = journey_of("django", "sound", password).replace('"sound"', '"stranger"').replace('"clerk"', '"nobody"')
+    without_command = [line for line in stranger.splitlines() if "command" not in line]
+    (tmp_path / "sim.toml").write_text("\n".join([settings, *without_command]))
+
+    done = _run(tmp_path, "--build", "--drills", "none")
+
+    assert done.returncode == 3, done.stdout + done.stderr
+    said = " ".join(done.stdout.split())
+    assert "python3 in sound/web exited with 0" in said
+    assert "POST /admin/auth/group/add/ answered 302 and redirected to /admin/auth/group/" in said
+    assert "the login in its setup has failed" in said
+    assert_judged_alike(tmp_path / "reports/verify/latest", 3, password)
+    results = json.loads((tmp_path / "reports/verify/latest/verify.json").read_text())["results"]
+    of_journeys = {result["aspect"]: result["status"] for result in results if result["rule"].startswith("journey")}
+    assert of_journeys == {"journey sound": "PASS", "journey stranger": "UNKNOWN"}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 from collections import defaultdict
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from docker.errors import APIError
@@ -17,10 +18,12 @@ from sim.backends.images.reference import repository_of, short_reference
 from sim.backends.images.server_versions import ServerVersions, chosen_versions
 from sim.backends.images.store import local_images
 from sim.servers.kinds import STORES
+from sim.servers.mirrors import official_image_behind_mirror
 from sim.topology.load import load_topology
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.topology.software import component_images
+from sim.verdict import Fidelity
 
 if TYPE_CHECKING:
     import docker
@@ -52,6 +55,11 @@ def resolve_documented(
     """
     lock, named = load_lock(), dict(component_images(topology))
     component = component_of(reference, lock, topology)
+    official = official_image_behind_mirror(reference)
+    if component is None and official and not _is_there(client, reference):
+        closest = resolve_documented(client, topology, official, say, cluster, may_build=may_build)
+        reason = f"{reference} is not available, and is taken for a copy of {official}"
+        return closest and replace(closest, fidelity=Fidelity.SAME_SOFTWARE, reason=reason)
     if component is None:
         return None
     if short_reference(reference) not in _references(component, lock.components[component], topology):
@@ -81,17 +89,18 @@ def absent_images(client: docker.DockerClient, references: Iterable[str]) -> lis
     """Those that the engine lacks, and that :func:`resolve_documented` would not pull."""
     lock, topology = load_lock(), load_topology()
 
-    def is_there(reference: str) -> bool:
-        try:
-            return bool(client.api.inspect_image(reference))
-        except APIError:  # also a reference that is none
-            return False
-
     def is_pulled_anyway(reference: str) -> bool:
         component = component_of(reference, lock, topology)
         return component is not None and not lock.components[component].is_repository_of(reference)
 
-    return [each for each in references if not is_pulled_anyway(each) and not is_there(each)]
+    return [each for each in references if not is_pulled_anyway(each) and not _is_there(client, each)]
+
+
+def _is_there(client: docker.DockerClient, reference: str) -> bool:
+    try:
+        return bool(client.api.inspect_image(reference))
+    except APIError:  # also a reference that is none
+        return False
 
 
 def component_of(reference: str, lock: Lock, topology: Topology) -> str | None:

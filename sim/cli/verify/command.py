@@ -24,7 +24,7 @@ from sim.report.write import new_run_directory, point_latest
 from sim.verdict import Status
 from sim.verify.context import Hooks, RunState, Verification
 from sim.verify.images import notes_on_unmatched
-from sim.verify.options import LiveOptions
+from sim.verify.options import NO_DRILLS, LiveOptions
 from sim.verify.pipeline import Request, verify
 from sim.verify.report import write
 from sim.verify.report.model import Report
@@ -164,7 +164,9 @@ def _notes_on(live: LiveOptions, inventory: Inventory) -> Iterator[str]:
         if build.target:
             yield f"--build takes {image} from the target {build.target} of {build.dockerfile}"
     yield from notes_on_unmatched(inventory, live.images)
-    if live.drills:
+    if NO_DRILLS in live.drills:
+        yield "step 5 only tried the journeys: no fault was injected"
+    elif live.drills:
         yield f"step 5 ran only these drills: {', '.join(live.drills)}"
     if live.workloads:
         yield f"step 5 drilled only these workloads: {', '.join(sorted(workload.name for workload in live.workloads))}"

@@ -132,7 +132,12 @@ _OPTIONS = (
         "--only", multiple=True, metavar="STEPS", help="Run only these steps, by name or number: 1,2 or survives."
     ),
     click.option("--skip", multiple=True, metavar="STEPS", help="Skip these steps."),
-    click.option("--drills", multiple=True, metavar="NAMES", help="Step 5 runs only these drills: rollout,power-loss."),
+    click.option(
+        "--drills",
+        multiple=True,
+        metavar="NAMES",
+        help="Step 5 runs only these drills: rollout,power-loss. With none, it only tries the journeys.",
+    ),
     click.option(
         "--workload", "workloads", multiple=True, metavar="NAMES", help="Step 5 drills only these: web,shop/db."
     ),

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from sim.cli.options import named_images
-from sim.cli.spinner import spinner
+from sim.cli.spinner import say, spinner
 from sim.cli.verify.baseline import earlier_report
 from sim.cli.verify.command_lines import deploying_command
 from sim.cli.verify.contradictions import refuse_contradictions
@@ -26,8 +26,8 @@ from sim.support.decoding import UndecodableError, decode_text
 from sim.support.project import Project, find_project
 from sim.support.shard_choice import ShardChoice
 from sim.verify.checks import acceptance
-from sim.verify.images import with_repositories
-from sim.verify.options import LiveOptions
+from sim.verify.images import notes_on_unmatched, with_repositories
+from sim.verify.options import NO_DRILLS, LiveOptions
 from sim.verify.report.repeat_command import Command
 from sim.verify.sources import Sources
 
@@ -74,6 +74,8 @@ def make_plan(options: VerifyOptions) -> Plan:
     acceptances = _acceptances(options.accepted, project)
     since = earlier_report(options.since, options.against)
     live = _live_options(options, steps, project)
+    if NO_DRILLS in live.drills and not live.journeys:
+        raise BadInput("--drills none tries the journeys, and sim.toml has none.", next_step="sim docs journeys")
 
     sources = _sources(options)
     with spinner("reading the manifests"):
@@ -87,6 +89,8 @@ def make_plan(options: VerifyOptions) -> Plan:
     inventory = units[0].inventory
     workloads = chosen_workloads(options, steps, inventory)
     images = with_repositories(inventory, live.images)
+    for note in notes_on_unmatched(inventory, images) if has_live_step(steps) else ():
+        say(note)  # the notes come only after minutes
     live = replace(live, workloads=workloads, images=images, purpose=f"{sources.base}: {sources.command()}")
     command = deploying_command(sources, options)
     kind_advice = ""
@@ -148,6 +152,7 @@ def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Projec
         # A journey's setup may create what a URL shows, and only step 5 sends it.
         urls=project.urls if Step.SURVIVES in steps or not any(journey.setup for journey in project.journeys) else (),
         journeys=project.journeys if Step.SURVIVES in steps else (),
+        project=project,
         url=options.url,
         locustfile=options.locustfile,
         workers=options.workers or 0,

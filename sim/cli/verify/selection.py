@@ -15,6 +15,7 @@ from sim.result import Step
 from sim.topology.object_id import ObjectId
 from sim.topology.problems import suggest
 from sim.verify.checks.repeats import names_of, shortest_name
+from sim.verify.options import NO_DRILLS
 
 if TYPE_CHECKING:
     from sim.verify.drills.drill import Drill
@@ -25,7 +26,8 @@ _STEPS_BY_NAME = {name: step for step in Step for name in (step.value, str(step.
 
 def chosen_steps(options: VerifyOptions) -> tuple[Step, ...]:
     """Those that ``--only``, ``--skip`` and ``--no-topology`` leave. Raises BadInput if none is left."""
-    left = (_named_steps(options.only) or set(Step)) - _named_steps(options.skip)
+    usual = {Step.STARTS, Step.SURVIVES} if NO_DRILLS in split_names(*options.drills) else set(Step)
+    left = (_named_steps(options.only) or usual) - _named_steps(options.skip)
     if options.no_topology:
         left.discard(Step.DOCUMENTED)
     if not left:
@@ -51,6 +53,11 @@ def chosen_drills(options: VerifyOptions, steps: Sequence[Step]) -> tuple[str, .
     names = tuple(dict.fromkeys(split_names(*options.drills)))
     if Step.SURVIVES not in steps:
         raise BadInput("--drills is for step 5, which is skipped.", next_step="add it to --only, or omit --drills")
+    if NO_DRILLS in names:
+        if len(names) > 1 or options.fix or options.against or options.shard or options.since:
+            what = "--drills none only tries the journeys."
+            raise BadInput(what, next_step="omit other drills, --fix, --against, --shard and --since")
+        return names
     drills = {drill.option: drill for drill in DRILLS}
     for name in names or ("",):  # an empty value must not select all
         _require_drill(name, drills, options)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
+from sim.manifests.discover.addresses import addresses_in
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.hosts import by_name, resolve
 from sim.manifests.discover.inventory import Inventory
@@ -16,7 +17,7 @@ from sim.servers.kinds import STORES
 from sim.topology.object_id import ObjectId
 
 _NAME = r"([a-z][a-z0-9.-]{0,252})(?![\w.-])"
-# A Service is often called like an ordinary word, so the name alone is no reference.
+# For scripts and templates. A Service is often called like an ordinary word, so the name alone is no reference.
 _AS_A_HOST = re.compile(
     rf"""(?:://|@|\s-h\s?|nslookup\s|(?i:host|hostname|server)["']?\s?[=:\s]\s?["']?){_NAME}"""
     rf"""|(?<![\w./-]){_NAME}["']?(?::|,?\s)\d{{2,5}}\b"""
@@ -141,8 +142,10 @@ def _texts(workload: Workload) -> Iterable[str]:
 
 
 def _hosts_in(written: Iterable[str], workload: Workload, inventory: Inventory) -> set[ObjectId]:
-    text = "\n\0".join(written)
-    hosts = {before or after for before, after in _AS_A_HOST.findall(text)}
+    parts = list(written)
+    text = "\n\0".join(parts)
+    hosts = {address.host for part in parts for address in addresses_in(part) if address.host}
+    hosts.update(before or after for before, after in _AS_A_HOST.findall(text))
     named = by_name(inventory.services) if hosts else {}
     services = [resolve(host, workload.namespace, named) for host in hosts]
     # The name of a host outside is no ordinary word, so it counts wherever it stands.

@@ -11,21 +11,22 @@ from urllib.parse import unquote
 
 import yaml
 
+from sim.manifests.discover.addresses import addresses_in
+
 _SECRET_NAME = re.compile(r"PASSWORD|PASSWD|(?<![A-Z])PASS$|PWD|SECRET|TOKEN|COOKIE|CREDENTIAL|(?:^|[_.-])KEY$")
 _ABOUT_A_SECRET = re.compile(
     r"[_.-](?:FILE|PATH|DIR|NAME|TTL|URL|URI|LENGTH|ENABLED|LIFETIME|TIMEOUT|HEADER|COMPLEXITY|POLICY|ALGO|ALGORITHM)$"
     r"|[_.-]MODE$|ALLOW|RANDOM"
 )
-_IN_URL = re.compile(r"://[^/:@\s]*:([^/@\s]+)@")
-_UNESCAPED_IN_URL = re.compile(r"://[^/:@\s]*:([^/\s\"']+)@")
+_IN_ANY_URL = re.compile(r"://[^/:@\s]*:([^/\s\"']+)@")
+"""Also of one that no driver would read, or that is inside another. To redact too much does no harm."""
 _IN_COMMAND = re.compile(
     r"""(?:--(?:requirepass|masterauth|password)[= ]+|\bmysql\w*\b[^\n|;&]*?\s-p|\bredis-cli\b[^\n|;&]*?\s-a\s+"""
     r"""|\bmc\s+(?:alias\s+set|config\s+host\s+add)\s+\S+\s+\S+\s+\S+\s+|IDENTIFIED\s+(?:WITH\s+\w+\s+)?BY\s+)"""
     r"""["']?([^\s"'$;\\-][^\s"';\\]*)"""
 )
-_IN_GO_DSN = re.compile(r"(?<![\w/.-])[\w.-]+:(\S+)@(?:tcp|unix)\(")
 _IN_REDIS_CONF = re.compile(r"""^\s*(?:(?:requirepass|masterauth)\s+["']?|user\s.*?\s>)([^\s"']+)""", re.MULTILINE)
-_FORMS = (_UNESCAPED_IN_URL, _IN_GO_DSN, _IN_REDIS_CONF)
+_FORMS = (_IN_COMMAND, _IN_ANY_URL, _IN_REDIS_CONF)
 _QUOTED = r"""(?:"((?:[^"\\\n]|\\.)*)"|'([^'\n]*)'|\{([^{}\n]*)\}"""
 _LINE = re.compile(rf"^[ \t]*(?:export +|- +)?([\w.-]+)[ \t]*[=:][ \t]*{_QUOTED}|(\S.*))", re.MULTILINE)
 """Of a .env, INI, TOML or properties file."""
@@ -44,8 +45,13 @@ def names_a_secret(name: str) -> bool:
 
 
 def passwords_in(text: str) -> list[str]:
-    """The passwords that are written out in URLs and in the command lines of the usual clients."""
-    return [found for found in (*_IN_URL.findall(text), *_IN_COMMAND.findall(text)) if not found.startswith("$")]
+    """The passwords that are written out in connection strings and in the command lines of the usual clients."""
+    written = [*_of_connection_strings(text), *_IN_COMMAND.findall(text)]
+    return [password for password in written if not password.startswith("$")]
+
+
+def _of_connection_strings(text: str) -> list[str]:
+    return list(dict.fromkeys(address.written_password for address in addresses_in(text) if address.written_password))
 
 
 def secrets_inside(text: str, *, is_secret: bool, depth: int = 0) -> set[str]:
@@ -53,7 +59,7 @@ def secrets_inside(text: str, *, is_secret: bool, depth: int = 0) -> set[str]:
 
     ``is_secret``: the text is a Secret's, so a value that looks random counts too, whatever its name.
     """
-    found = {*passwords_in(text), *(each for form in _FORMS for each in form.findall(text))}
+    found = {*_of_connection_strings(text), *(each for form in _FORMS for each in form.findall(text))}
     inner = set(decoded(text)) if is_secret else set()
     for name, value in (*_assignments(text), *leaves(text)):
         words = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", name)

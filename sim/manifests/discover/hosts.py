@@ -5,16 +5,20 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 
+from sim.manifests.discover.addresses import Address, addresses_in, plain_addresses
 from sim.manifests.discover.model import HostReference, Service, Workload
 from sim.manifests.discover.spelling import misspelling_of
 from sim.manifests.read.values import entries, mapping, texts
 from sim.servers.kinds import STORES
 from sim.topology.object_id import ObjectId
 
-_NAME = r"[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?"
-_URL = re.compile(rf"\b([a-z][a-z0-9+]{{1,15}})://(?:[^/@\s]*@)?({_NAME})(?::(\d{{1,5}}))?(?=[/?,;\s]|$)")
-_ADDRESS = re.compile(rf"({_NAME})(?::(\d{{1,5}}))?")
-_HOST_VARIABLE = re.compile(r"(?:^|_)(HOSTS?|HOSTNAME|ADDR|ADDRESS|ENDPOINT|SERVERS?|URL|URI)$", re.IGNORECASE)
+_NETWORK_SCHEME = re.compile(
+    r"|(?:http|ws|grpc|amqp|redis|mqtt|smtp|imap|ldap|s?ftp|stomp)s?|h2c?|tcp|udp|tls|ssl|plaintext|sasl_\w+|ecto|valkey"
+    r"|postg\w+|pgsql|psql|\w*mysql\w*|mariadb|trilogy|mssql|sqlserver|sqlsrv|cockroachdb|mongodb|clickhouse|cassandra"
+    r"|bolt|neo4j|nats|kafka|pulsar|rabbitmq|\w*memcached?|elasticsearch|(?:redis\+)?sentinel|redis\+cluster"
+)
+"""After any other, such as ``s3`` or ``github``, only a port or the cluster's domain makes the next word a host."""
+_HOST_VARIABLE = re.compile(r"(?:^|_)(HOSTS?|HOSTNAME|ADDRS?|ADDRESS(?:ES)?|ENDPOINT|SERVERS?|URL|URI)$", re.IGNORECASE)
 # What a program listens on or admits is not what it connects to.
 _OWN_ADDRESS = re.compile(r"ROOT_HOST|ALLOWED|TRUSTED|BIND|LISTEN|ORIGIN|PUBLIC|^HOST(NAME)?$|^APP_URL$", re.IGNORECASE)
 # Named like hosts, and none: a broker's or a proxy's virtual host, and the choice of a program.
@@ -38,18 +42,21 @@ def by_name(services: Iterable[Service]) -> Services:
 
 
 def hosts_in(variable: str, text: str) -> list[tuple[str, int | None]]:
-    """Host and port of each URL in ``text``; of plain addresses too, if the variable's name says that it holds some."""
+    """Lists the host and port of each connection string; of plain addresses too, if the variable is named for some."""
     if _OWN_ADDRESS.search(variable):
         return []
-    found = [
-        (host, int(port) if port else _SCHEME_PORTS.get(scheme))
-        for scheme, host, port in _URL.findall(text)
-        if scheme not in {"file", "unix", "sqlite", "s3", "gs"}
-    ]
-    if not found and _HOST_VARIABLE.search(variable) and not _OTHER_MEANING.search(variable):
-        addresses = (_ADDRESS.fullmatch(part.strip()) for part in text.split(","))
-        found = [(each[1], int(each[2]) if each[2] else None) for each in addresses if each]
-    return [(host, port) for host, port in found if not _NO_HOST.fullmatch(host)]
+    addresses = addresses_in(text)
+    if not addresses and _HOST_VARIABLE.search(variable) and not _OTHER_MEANING.search(variable):
+        addresses = plain_addresses(text)
+    # A name in capitals is a placeholder.
+    named = (address for address in addresses if _names_a_host(address) and address.host in text)
+    return [(address.host, address.port or _SCHEME_PORTS.get(address.scheme)) for address in named]
+
+
+def _names_a_host(address: Address) -> bool:
+    if not address.host or "_" in address.host or address.has_unknown_port or _NO_HOST.fullmatch(address.host):
+        return False
+    return bool(address.port or ".svc" in address.host or _NETWORK_SCHEME.fullmatch(address.scheme))
 
 
 def host_references(workload: Workload, services: Services, namespaces: frozenset[str]) -> Iterator[HostReference]:

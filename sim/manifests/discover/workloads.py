@@ -47,7 +47,8 @@ def read_services(objects: Objects, workloads: Sequence[Workload]) -> Iterator[S
         for key, value in workload.labels.items():
             labelled[workload.namespace, key, value].append(workload)
         if operand := OPERANDS.get(workload.id.kind):
-            own = tuple(ServicePort(number, number, name) for number, name in operand.ports.items())
+            ports = operand.ports(objects[workload.id].get("spec"))
+            own = tuple(ServicePort(number, number, name) for number, name in ports.items())
             for suffix, headless in operand.service_suffixes.items():
                 made = ObjectId(workload.id.namespace, "Service", workload.name + suffix)
                 yield Service(made, "ClusterIP", own, (workload,), headless=headless)

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
+from sim.manifests.discover.addresses import URL, addresses_in
 from sim.manifests.discover.hosts import hosts_in
 from sim.manifests.first_topology.part import Part, Variable
 from sim.servers.store import Section
@@ -49,10 +50,6 @@ _GIVEN: Mapping[Section, Mapping[str, str]] = {
         "path": "AWS_BUCKET",
     },
 }
-_URL = re.compile(
-    r"(?P<scheme>[a-z][a-z0-9+:]*)://(?:(?P<login>[^/\s]*)@)?(?P<host>[^/:?\s]+)(?::[0-9]+)?"
-    r"(?P<path>/[^?\s]*)?(?P<query>\?\S*)?"
-)
 _SECRET_NAME = re.compile(r"PASS|PWD|SECRET|TOKEN|CREDENTIAL|SALT|(^|_)(API)?KEY(_ID)?$", re.IGNORECASE)
 _SECRET_INSIDE = re.compile(r"://[^/\s]+@|(pass(word)?|pwd|secret|token|key)=", re.IGNORECASE)
 _HARMLESS = re.compile(r"true|false|[0-9]{1,5}|[a-z]{0,12}")
@@ -68,8 +65,8 @@ def kind_in(variable: str) -> Section | None:
 def named_parts(name: str, variable: Variable, by_host: Mapping[str, Part]) -> Iterator[tuple[Part, int | None]]:
     """The parts whose host names are in a variable, with the port if it has one."""
     text = variable.text or ""
-    url = _URL.fullmatch(text)
-    found = hosts_in(name, text) or ([(url["host"], None)] if url else [])
+    # Compose allows names that Kubernetes does not.
+    found = hosts_in(name, text) or [(address.host, None) for address in addresses_in(text)]
     if re.search(r"HOST|ADDR|SERVER", name.upper()):
         found.append((text.partition(":")[0], None))
     for host, port in found:
@@ -117,7 +114,7 @@ class Rewriter:
     def _value(self, name: str, variable: Variable, uses: frozenset[Section], called: frozenset[str]) -> str | None:
         text = variable.text or ""
         target = next((part for part, _ in named_parts(name, variable, self.by_host)), None)
-        url = _URL.fullmatch(text)
+        url = URL.fullmatch(text)
         if target and target.kind in uses:
             return _of_server(target.kind, text, url)
         if (kind := kind_in(name)) in uses and (given := _given_for(kind, name)):
@@ -155,6 +152,8 @@ def _of_server(kind: Section | None, text: str, url: re.Match[str] | None) -> st
     given = {role: f"${{{name}}}" for role, name in _GIVEN[kind].items()} if kind else {}
     if "host" not in given:
         return given["url"] + (url["path"] or "") if url else f"${{{ENDPOINT_HOST}}}"
+    if url is None and addresses_in(text):  # its form would be lost
+        return None
     if url is None:
         return f"{given['host']}:{given['port']}" if ":" in text else given["host"]
     # JDBC takes the account from properties of its own.

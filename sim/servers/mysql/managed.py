@@ -4,7 +4,18 @@ from __future__ import annotations
 
 import shlex
 
-from sim.servers.managed import ADMINISTRATOR, INIT_SCRIPTS, PRINT_DUMP, Account, Managed, Order, Setup
+from sim.servers.managed import (
+    ADMINISTRATOR,
+    AUTHORITY_FILE,
+    CERTIFICATE_FILE,
+    INIT_SCRIPTS,
+    KEY_FILE,
+    PRINT_DUMP,
+    Account,
+    Managed,
+    Order,
+    Setup,
+)
 from sim.servers.mysql.plan import DATA_PATH
 
 _PRIVILEGES = (
@@ -42,8 +53,9 @@ def _setup(order: Order) -> Setup:
         "MYSQL_PASSWORD": order.administrators_password,
         "MYSQL_DATABASE": ADMINISTRATOR,
     }
+    tls = (f"--ssl-ca={AUTHORITY_FILE}", f"--ssl-cert={CERTIFICATE_FILE}", f"--ssl-key={KEY_FILE}")
     # With a binary log, only SUPER may create a trigger.
-    return Setup(variables, ("--max-connections=1000", "--skip-log-bin"), files)
+    return Setup(variables, ("--max-connections=1000", "--skip-log-bin", *tls), files)
 
 
 MANAGED = Managed(

@@ -1,16 +1,30 @@
-"""PostgreSQL in place of a provider's. It accepts any password, and TLS with a certificate of its own."""
+"""PostgreSQL in place of a provider's. It accepts any password, unless the client insists on SCRAM."""
 
 from __future__ import annotations
 
 import shlex
 
-from sim.servers.managed import ADMINISTRATOR, INIT_SCRIPTS, PRINT_DUMP, Account, Managed, Order, Setup
+from sim.servers.managed import (
+    ADMINISTRATOR,
+    CERTIFICATE_FILE,
+    INIT_SCRIPTS,
+    KEY_FILE,
+    PRINT_DUMP,
+    Account,
+    Managed,
+    Order,
+    Setup,
+)
 
 _DATA_PATH = "/data"
 _BUILT_IN_DATABASES = frozenset({"postgres", "template1", ADMINISTRATOR})
 _PSQL = f"psql -X -q -v ON_ERROR_STOP=1 --username {ADMINISTRATOR}"
-_SETTINGS = """\
-openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=sim -keyout "$PGDATA/server.key" -out "$PGDATA/server.crt"
+_CHALLENGED = "sim_challenged"
+# The server rejects a key that others may read.
+_SETTINGS = f"""\
+cat {CERTIFICATE_FILE} >"$PGDATA/server.crt"
+(umask 077 && cat {KEY_FILE} >"$PGDATA/server.key")
+sed -i '1i host all +{_CHALLENGED} all scram-sha-256' "$PGDATA/pg_hba.conf"
 printf '%s\\n' 'ssl = on' 'max_connections = 1000' >>"$PGDATA/postgresql.conf"
 """
 
@@ -25,6 +39,11 @@ def _setup(order: Order) -> Setup:
     # Superusers, since a provider lets its master account create extensions.
     statements = [f"CREATE ROLE {_quoted(user)} LOGIN SUPERUSER;" for user in users]
     statements += (f"CREATE DATABASE {_quoted(name)};" for name in databases if name not in _BUILT_IN_DATABASES)
+    statements += (f"CREATE ROLE {_CHALLENGED};", "SET password_encryption = 'scram-sha-256';")
+    for account in order.challenged:
+        password = account.password.replace("'", "''")
+        statements.append(f"ALTER ROLE {_quoted(account.user)} PASSWORD '{password}';")
+        statements.append(f"GRANT {_CHALLENGED} TO {_quoted(account.user)};")
     files = {f"{INIT_SCRIPTS}/1-accounts.sql": "\n".join(statements), f"{INIT_SCRIPTS}/2-settings.sh": _SETTINGS}
     if order.has_dump:
         loads = (f"{PRINT_DUMP} | PGDATABASE={shlex.quote(name)} {_PSQL} >/dev/null\n" for name in databases)
@@ -42,6 +61,7 @@ MANAGED = Managed(
     names="POSTGRES(?:QL)?(?:DB)?|POSTGIS|PG|PGSQL|PSQL|PGBOUNCER|ALLOYDB|NEON|SUPABASE",
     roles="DB|DATABASE|DATASOURCE|JDBC|RDS|SQL",
     scheme="postgresql",
+    authority_variable="PGSSLROOTCERT",
     url_variable="DATABASE_URL",
     defaults=Account("postgres"),
     image="postgres:{version}",

@@ -18,9 +18,28 @@ ABSOLUTE_DISK_LIMIT = "disk_free_limit.absolute"
 """The operator sets it to 2 GB, and it wins over a relative limit."""
 
 _PORTS = {5672: "amqp", 15672: "management", 15692: "prometheus"}
+_TLS_PORTS = {5671: "amqps", 15671: "management-tls", 15691: "prometheus-tls"}
+_PLUGIN_PORTS = {1883: "mqtt", 15675: "web-mqtt", 61613: "stomp", 15674: "web-stomp", 5552: "stream"}
 _SETTINGS = "cluster_formation.peer_discovery_backend = k8s\ncluster_partition_handling = pause_minority"
 _MOST_HEADROOM_BYTES = 2 * 2**30
 _TAG = re.compile(r"rabbitmq:(\d+(?:\.\d+)*)[^:/]*$")
+
+
+def client_ports(spec: Plain) -> dict[int, str]:
+    """Returns the ports on which a RabbitmqCluster's nodes take clients, with their names."""
+    plugins = entries(at(spec, "rabbitmq", "additionalPlugins"))
+    of_plugins = {port: name for port, name in _PLUGIN_PORTS.items() if f"rabbitmq_{name.replace('-', '_')}" in plugins}
+    if not at(spec, "tls", "secretName"):
+        return _PORTS | of_plugins
+    return _TLS_PORTS if at(spec, "tls", "disableNonTLSListeners") else _PORTS | of_plugins | _TLS_PORTS
+
+
+def _service_ports(spec: Plain) -> dict[int, str]:
+    ports = dict(client_ports(spec))
+    for added in entries(at(spec, "override", "service", "spec", "ports")):
+        if isinstance(number := at(added, "port"), int):
+            ports.setdefault(number, str(at(added, "name") or ""))
+    return ports
 
 
 def node_memory_bytes(limit_bytes: int) -> int:
@@ -56,7 +75,7 @@ def _templates(name: str, spec: Plain) -> tuple[Plain, Plain]:
     container: Plain = {
         "name": "rabbitmq",
         "image": at(spec, "image") or "rabbitmq",
-        "ports": [{"containerPort": number, "name": port} for number, port in _PORTS.items()],
+        "ports": [{"containerPort": number, "name": port} for number, port in client_ports(spec).items()],
         "env": [*account, *entries(at(own, "env"))],
         "resources": at(spec, "resources"),
         "volumeMounts": [{"name": "persistence", "mountPath": "/var/lib/rabbitmq"}, *entries(at(own, "volumeMounts"))],
@@ -64,6 +83,10 @@ def _templates(name: str, spec: Plain) -> tuple[Plain, Plain]:
     pod_labels = {"app.kubernetes.io/name": name, "app.kubernetes.io/component": "rabbitmq"}
     pod_labels |= {"app.kubernetes.io/part-of": "rabbitmq", **labels(at(override, "metadata", "labels"))}
     volumes: list[Plain] = [{"name": "persistence", "emptyDir": {}}, *entries(at(override, "spec", "volumes"))]
+    for field, keys in (("secretName", ("tls.crt", "tls.key")), ("caSecretName", ("ca.crt",))):
+        if secret := at(spec, "tls", field):
+            items: list[Plain] = [{"key": key, "path": key} for key in keys]
+            volumes.append({"name": f"tls-{field.lower()}", "secret": {"secretName": secret, "items": items}})
     pod: Plain = {"containers": [container], "volumes": volumes, "affinity": at(spec, "affinity")}
     storage = at(spec, "persistence", "storage")
     claim: Plain = {
@@ -75,7 +98,7 @@ def _templates(name: str, spec: Plain) -> tuple[Plain, Plain]:
 
 OPERAND = Operand(
     kind="RabbitmqCluster",
-    ports=_PORTS,
+    ports=_service_ports,
     stateful_set_suffix="-server",
     service_suffixes={"": False, "-nodes": True},
     storage_field="persistence",

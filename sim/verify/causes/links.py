@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from sim.facts import Facts, Problem
 from sim.result import Result
 from sim.verify.causes.edits import name_of, namespace_of, namespaced_name
-from sim.verify.checks.starts.doubts import NETWORK_ERROR
+from sim.verify.checks.doubts.failure import NETWORK_ERROR
 from sim.verify.checks.symptoms.refused_clients import EXPLAINED
 from sim.verify.events.drill_names import DRAINED, PARTITION, ROLLOUT
 
@@ -56,6 +56,10 @@ def _service_of_host(result: Result) -> Iterable[str]:
     name, _, domain = result.facts.host.partition(".")
     namespace = domain.partition(".")[0] or namespace_of(result.subject)
     return [f"{namespace}/{name}"]
+
+
+def _referenced_name(result: Result) -> Iterable[str]:
+    return [f"{namespace_of(result.subject)}/{name_of(result.facts.referenced)}"]
 
 
 def _always(_: Facts) -> bool:
@@ -220,6 +224,9 @@ LINKS = (
         _has(Problem.CONNECTION_REFUSED),
         about=_service_of_host,
         cause_about=_name,
+    ),
+    Link(
+        "host-without-service", "backend-missing", about=_service_of_host, cause_about=_referenced_name, keeps_key=True
     ),
     Link("password-literal server-password-weak", "documented-credentials"),
     Link("upgrade-loses-data", "data-not-persistent"),

@@ -12,8 +12,8 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import is_supplied
 from sim.result import Origin, Result, Step
 from sim.verify.checks.basis import applications_in
+from sim.verify.checks.doubts.on_own_cluster import failed_on_guesses
 from sim.verify.checks.outcome import Application, Basis, Coverage, JourneyWrites, no_evidence
-from sim.verify.checks.starts.doubts import failed_on_guesses
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
 from sim.verify.checks.survives.same_shape import stood_for

@@ -12,6 +12,7 @@ from sim.result import Result, Step
 from sim.topology.model import Topology
 from sim.verdict import Status
 from sim.verify.checks.coverage import coverage_of, no_evidence_result
+from sim.verify.checks.doubts.on_own_cluster import failed_on_guesses
 from sim.verify.checks.fast import judge_fast
 from sim.verify.checks.isolated.buckets import judge_buckets
 from sim.verify.checks.isolated.connections import judge_isolated
@@ -19,10 +20,9 @@ from sim.verify.checks.isolated.host_names import judge_needs
 from sim.verify.checks.left_out import left_out
 from sim.verify.checks.operated import with_operators_advice
 from sim.verify.checks.outcome import counted_status
-from sim.verify.checks.starts.doubts import failed_on_guesses
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.starts.running import Running
-from sim.verify.checks.subjects import is_shared
+from sim.verify.checks.subjects import Subjects, is_shared
 from sim.verify.checks.supplied import about_applications
 from sim.verify.checks.survives.attempts import all_attempt_observations, judge_all_attempts
 from sim.verify.checks.survives.cascades import judge_cascades
@@ -33,7 +33,7 @@ from sim.verify.checks.survives.dropped_requests import judge_dropped
 from sim.verify.checks.survives.failover import judge_failover
 from sim.verify.checks.survives.files import judge_files
 from sim.verify.checks.survives.full_stop import judge_full_stop
-from sim.verify.checks.survives.journeys.judge import judge_journeys
+from sim.verify.checks.survives.journeys.judge import has_only_tried_journeys, judge_journeys, judge_trials
 from sim.verify.checks.survives.logins import judge_logins
 from sim.verify.checks.survives.memory import judge_memory
 from sim.verify.checks.survives.open_servers import judge_open_servers
@@ -195,7 +195,9 @@ def _judge_drills(evidence: Evidence) -> Iterator[Result]:
     has_drills = any(
         observation.op not in {ops.ROUTE, ops.ROUTE_CHECKED, ops.CLIENT_REFUSED} for observation in drilled
     )
-    if has_drills or not upgraded:  # otherwise the upgrade was the only drill
+    if has_only_tried_journeys(drilled):
+        yield from judge_trials([*started, *drilled], evidence.inventory)
+    elif has_drills or not upgraded:  # otherwise the upgrade was the only drill
         yield from judge_all_attempts(partial(_judge_drills_and_same_shapes, evidence.inventory), [*started, *drilled])
     yield from judge_upgrade(upgraded, evidence.inventory)
     yield from judge_journeys(upgraded, evidence.inventory)
@@ -234,7 +236,9 @@ def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, resu
             return "none of your applications ran"
         if step in _steps_that_need_programs(steps) and _have_all_failed_on_guesses(evidence):
             return "none of your applications started with what sim has guessed"
-        if step is Step.SURVIVES and not coverage.disrupted and not _leaves_drills_to_other_shards(evidence):
+        if step in _steps_that_need_programs(steps)[:1] and (failed := _failed_on_guesses(evidence)):
+            return f"{Subjects(evidence.inventory).names(sorted(failed))} did not start with what sim has supplied"
+        if step is Step.SURVIVES and not coverage.disrupted and not _needs_no_drill(evidence):
             return "none of your applications was disrupted"
     is_owed = any(omission.owed for omission in LeftOut.all_in(evidence.of(step)))
     if is_owed and all(result.status is Status.UNKNOWN for result in results):
@@ -242,8 +246,18 @@ def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, resu
     return ""
 
 
-def _leaves_drills_to_other_shards(evidence: Evidence) -> bool:
-    return any(plan.drills != plan.of_this_shard for plan in DrillsPlanned.all_in(evidence.observations))
+def _needs_no_drill(evidence: Evidence) -> bool:
+    """Whether other shards have them, or the user wants none."""
+    return any(
+        plan.only_journeys or plan.drills != plan.of_this_shard for plan in DrillsPlanned.all_in(evidence.observations)
+    )
+
+
+def _failed_on_guesses(evidence: Evidence) -> set[str]:
+    """Those that keep the run from passing. Releases up to 0.5 let it pass, and their reports stay as they are."""
+    starts = Start.all_in(evidence.observations)
+    is_released = all(start.ignored_fields is None for start in starts)
+    return set() if is_released else failed_on_guesses(starts, evidence.inventory)
 
 
 def _have_all_failed_on_guesses(evidence: Evidence) -> bool:

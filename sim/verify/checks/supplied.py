@@ -11,8 +11,8 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import is_supplied
 from sim.result import Origin, Result, Step
 from sim.verdict import Status
+from sim.verify.checks.doubts.on_own_cluster import failed_on_guesses
 from sim.verify.checks.predicted.queues import NOT_DURABLE
-from sim.verify.checks.starts.doubts import failed_on_guesses
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.availability import INTERRUPTED, SINGLE_POINT

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import re
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
@@ -25,8 +24,9 @@ from sim.support.contention import Contention, Meter, NoMeter
 from sim.support.waiting_text import waiting_text
 from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity, furthest
+from sim.verify.checks.doubts.failure import NETWORK_ERROR, NOT_PULLED
+from sim.verify.checks.doubts.on_foreign_nodes import doubt_about_api_server, doubt_about_scheduling
 from sim.verify.checks.repeats import shortest_name
-from sim.verify.checks.starts.doubts import NETWORK_ERROR, NOT_PULLED, doubt_about_api_server
 from sim.verify.checks.telling_lines import error_lines, telling_lines
 from sim.verify.cluster.existing_workloads import has_unread_secrets
 from sim.verify.cluster.mesh import mesh_of
@@ -80,6 +80,8 @@ class Deployed:
     """The readiness delays that sim has shortened."""
     meter: Meter = field(default_factory=NoMeter)
     """Measures contention. Its times are those of the clock."""
+    ignored_fields: Mapping[ObjectId, Sequence[str]] = field(default_factory=dict)
+    """By workload, what the stand-ins for operators leave out."""
     supplies: Supplies = field(default_factory=Supplies)
     operators: dict[ObjectId, Sequence[Workload]] = field(default_factory=dict)
     """For each workload that an operator has created, the workloads of that operator."""
@@ -356,13 +358,6 @@ def _telling_part(lines: Sequence[str]) -> str:
 
 
 def _may_be_the_cluster(workload: Workload, cause: Cause) -> str:
-    """Why the cause may lie in a cluster that the manifests are not meant for, as with ``--deploy``; else empty."""
     if cause.container == egress.CHECK:
         return "sim's init container had not yet seen its egress blocked"
-    if cause.reason in NOT_PULLED:
-        return "this cluster may lack the image or its pull secret: load it, or name another with --image"
-    if cause.reason == UNSCHEDULABLE and re.search("Insufficient|Too many pods|unbound", cause.message):
-        return "this cluster may lack the capacity or the volumes for it"
-    if cause.reason == UNSCHEDULABLE and "taint" in cause.message and workload.spec.get("tolerations"):
-        return "sim has dropped its tolerations, without which it may fit on no node"
-    return ""
+    return doubt_about_scheduling(workload, cause.reason, cause.message)

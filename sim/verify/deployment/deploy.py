@@ -33,6 +33,7 @@ from sim.verify.deployment.confinement import (
 from sim.verify.deployment.image_supply import supply_for
 from sim.verify.deployment.inspection import inspect_servers
 from sim.verify.deployment.operators.adapting import adapt_to_operators, available_operators
+from sim.verify.deployment.operators.ignored import ignored_fields
 from sim.verify.deployment.operators.starting import Operators
 from sim.verify.deployment.placement import crowd_one_node
 from sim.verify.deployment.readiness_delays import shorten_delays
@@ -119,6 +120,9 @@ def _deploy(context: Verification, platform: Deployed) -> None:
         installed = context.once(installed_operators)
         adapt_to_operators(adapted, context.inventory, installed.running, context.options.images)
         operators = Operators(context, manifests, installed, available_operators(adapted, context.inventory))
+        platform.ignored_fields = ignored_fields(context.inventory, real_groups={*installed.running, *operators.own})
+        if ignored := sorted(set(chain(*platform.ignored_fields.values()))):
+            platform.note(f"sim's stand-ins for operators ignore {', '.join(ignored)}")
     if cluster.capabilities.deploys_on_foreign_nodes:
         confinement = egress_block.start_listener(cluster)
         confine(adapted, context.inventory, confinement)

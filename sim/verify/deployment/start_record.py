@@ -9,12 +9,12 @@ from itertools import chain
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.manifests.discover.dependencies import is_program, probe_paths
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.permissions import has_role
 from sim.topology.object_id import ObjectId
-from sim.verify.checks.starts.doubts import has_role
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import outcome_of
-from sim.verify.deployment.operators.absent import made_by_operators
+from sim.verify.deployment.operators.absent import has_made_up_values, made_by_operators
 from sim.verify.events.pods import STOPPED_BY_KUBELET
 from sim.verify.events.start import Crash, Start
 
@@ -107,6 +107,8 @@ def _with_surroundings(start: Start, platform: Deployed, workload: Workload, nee
         needs=tuple(sorted(map(str, needs.get(workload.id, set()) | {job.id for job in jobs}))),
         skipped_jobs=tuple(job.name for job in jobs if platform.has_stand_in(job)),
         may_miss_api_server=is_confined and has_role(platform.inventory, workload),
+        has_made_up_values=is_confined and has_made_up_values(platform.inventory, workload),
+        ignored_fields=tuple(platform.ignored_fields.get(workload.id, ())),
         guesses=tuple(platform.supplies.guesses.get(workload.id, ())),
     )
     if platform.cluster.capabilities.has_operators:

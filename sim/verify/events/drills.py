@@ -26,6 +26,8 @@ class DrillsPlanned(Event):
 
     drills: tuple[str, ...]
     of_this_shard: tuple[str, ...]
+    only_journeys: bool = False
+    """The user has asked for no drill."""
 
 
 @dataclass(frozen=True, kw_only=True)

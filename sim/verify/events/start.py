@@ -88,9 +88,14 @@ class Guess(Record):
     holder: str = ""
     """The name of that object. Without ``keys``, not even these are known."""
     keys: tuple[str, ...] = ()
+    readers: tuple[str, ...] = ()
+    """The variables that have those values, and the paths at which that object is mounted."""
+    has_all_keys: bool = False
     server: str = ""
     """Its name in ``supply.servers``."""
     kind: str = ""
+    is_configured: bool = False
+    """The settings describe that server, so that only its certificate and its ports are sim's choice."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -121,6 +126,8 @@ class Start(Awaited):
     """With ``--deploy``: it has permissions there, and its egress is blocked."""
     guesses: tuple[Guess, ...] = ()
     """What sim has supplied for it without knowing it."""
+    ignored_fields: tuple[str, ...] | None = None
+    """What a stand-in for an operator has ignored, of it or of a resource that it uses. None in released reports."""
     withheld_hosts: tuple[str, ...] = ()
     """Its variables with a host outside the cluster that sim has not supplied, because it is probably misspelt."""
     skipped_jobs: tuple[str, ...] = ()

@@ -27,6 +27,7 @@ from sim.topology.policy.kinds import decides_elsewhere
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.incremental.relations import Relations, strings_in
 from sim.verify.saved.inputs import Inputs, WorkloadInputs
+from sim.verify.supplied.authority import generated_texts
 
 KEY_VARIABLE = "SIM_REPORT_KEY"
 _KEY_FILE = "report.key"
@@ -70,8 +71,10 @@ class Signer:
         return cls(key)
 
     def __call__(self, *values: object) -> str:
-        # Each run has another password in what it supplies.
+        # Each run has another password and other certificates in what it supplies.
         text = json.dumps(_ordered(values), default=str).replace(generated_password(), "")
+        for generated in generated_texts():
+            text = text.replace(json.dumps(generated), "")
         return hmac.new(self.key, text.encode(), "sha256").hexdigest()[:32]
 
 

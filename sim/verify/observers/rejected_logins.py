@@ -14,13 +14,15 @@ from sim.backends.kubernetes.resources import name_of
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Server, Workload
-from sim.manifests.discover.supplied import is_supplied
 from sim.servers.usage_access import LogLine, Rejection, Rejections
 from sim.topology.object_id import ObjectId
+from sim.verify.checks.doubts.on_own_cluster import doubt_about_login
+from sim.verify.checks.subjects import Subjects
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.deployment.operators.absent import has_made_up_values
+from sim.verify.events import operations as ops
 from sim.verify.events.connections import LoginRejected
+from sim.verify.events.start import Start
 from sim.verify.observers.server_data import recent_log, usage_of
 from sim.verify.observers.sessions import ClientPod, Links, ask_each, client_pods, pods_of
 
@@ -192,14 +194,5 @@ def doubt_about_account(platform: Deployed, program: Workload, server: Server) -
     """Why sim's cluster may be the reason; empty if it is not."""
     if not platform.cluster.capabilities.deploys_workloads:
         return ""
-    if is_supplied(server.workload.id):
-        return "sim has supplied that server, with only the accounts that it found; add others under supply.servers"
-    pair = (program, server.workload)
-    if any(has_made_up_values(platform.inventory, each) or platform.supplies.guesses.get(each.id) for each in pair):
-        return "it or its server ran with values that sim generated or does not know"
-    namespaces = {program.namespace, server.workload.namespace}
-    jobs = [job for job in platform.workloads if job.runs_to_completion and job.namespace in namespaces]
-    for workload in (program, server.workload, *jobs):
-        if None in platform.provided[workload.id].values():
-            return f"a stand-in ran in {workload.id}, which may set its account up"
-    return ""
+    starts = {start.target: start for start in Start.all_in(platform.recorder.observations(ops.STARTS))}
+    return doubt_about_login(str(program.id), str(server.workload.id), starts, Subjects(platform.inventory))

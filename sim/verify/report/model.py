@@ -111,6 +111,8 @@ class Report:
     journey_drafts: str = ""
     """Lines for ``sim.toml``, if no journey was given."""
     supplied: tuple[SuppliedRow, ...] = ()
+    transcripts: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """With ``--drills none``: each journey's steps, and how they were answered."""
     supply_draft: str = ""
     """Lines for ``sim.toml``, if a workload did not start with what sim has guessed."""
     timeline: tuple[Span, ...] = ()

@@ -10,12 +10,13 @@ from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.report.groups import short_name
 from sim.servers.kinds import STORES
+from sim.support.toml_text import toml_key, toml_value
 from sim.support.wording import counted, listed
-from sim.verify.checks.starts.doubts import failed_on_guesses
+from sim.verify.checks.doubts.failure import TLS_ERROR, UNTRUSTED_CERTIFICATE
+from sim.verify.checks.doubts.on_own_cluster import failed_on_guesses
 from sim.verify.checks.supplied import users_of_supplied
 from sim.verify.events import operations as ops
 from sim.verify.events.start import Guess, Start
-from sim.verify.report.toml_text import toml_key, toml_value
 
 SERVER, NODE_POOL = "server", "node pool"
 SUPPLY_FILE = "supply.toml"
@@ -82,15 +83,19 @@ def settling_lines(observations: Sequence[Observation], inventory: Inventory) ->
             servers[guess.server] = guess
         else:
             keys.setdefault(guess.holder, {}).update(dict.fromkeys(guess.keys))
-    lines = [line for guess in servers.values() for line in _server_lines(guess)]
+    lines = [line for guess in servers.values() for line in _server_lines(guess, log)]
     lines += (line for holder, own in keys.items() for line in _value_lines(holder, list(own), log))
     return "".join(f"{line}\n" for line in lines)
 
 
-def _server_lines(guess: Guess) -> Iterator[str]:
+def _server_lines(guess: Guess, log: str) -> Iterator[str]:
     yield f"[supply.servers.{toml_key(guess.server)}]"
     yield f"kind = {toml_value(guess.kind)}"
     managed = STORES[guess.kind].managed
+    if UNTRUSTED_CERTIFICATE.search(log):
+        yield '# ca_file = "/etc/ssl/provider.pem"  # where the pod has that authority'
+    elif managed and managed.tls and TLS_ERROR.search(log):
+        yield "# tls = true"
     if managed and managed.loads_sql:
         yield '# load = "schema.sql"  # if no Job creates its tables'
 

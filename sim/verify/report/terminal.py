@@ -35,6 +35,8 @@ class View:
         fixes = self._section()
         fixes.fixes(report.fixes)
         fixes.supply_draft(report)
+        for journey, lines in report.transcripts.items():
+            fixes.listing(journey, lines)
         if self._everything:
             end = self._end(report, causes, page, with_scope=True)
             return _joined(self._all_findings(report, causes), fixes, self._steps(report, table=True), end)
@@ -171,7 +173,7 @@ class View:
         """The command that applies the patch, writes one, or prints everything; empty if none of them is of use."""
         if any(fix.is_in_patch for fix in report.fixes):
             return _git_apply(folder / PATCH_FILE, report.patch_root)
-        can_fix = bool(self._command) and not (report.fixes or report.against or report.shards)
+        can_fix = bool(self._command) and not (report.fixes or report.against or report.shards or report.transcripts)
         if can_fix and not all(cause.is_hygiene for cause in causes):
             return f"{self._command} --fix"
         if self._everything:

@@ -25,6 +25,7 @@ from sim.verify.checks.judge import LIVE_STEPS, Evidence, judge_step
 from sim.verify.checks.outcome import Coverage
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.checks.repeats import Repeat, repeats_in
+from sim.verify.checks.survives.journeys.judge import transcripts_in
 from sim.verify.earlier_releases import with_facts
 from sim.verify.report.causes import cause_keys
 from sim.verify.report.journey_drafts import drafts_in
@@ -109,6 +110,7 @@ class Saved:
             measured=measured,
             coverage=self._coverage(evidence),
             repeats=self.repeats(evidence, results),
+            transcripts=transcripts_in(evidence.observations) if evidence else {},
             journey_drafts=drafts_in(evidence.observations) if evidence else "",
         )
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import chain
 
 from sim.errors import SimError
 from sim.facts import Facts, Problem
@@ -14,6 +15,7 @@ from sim.manifests.pods import Pods
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.results import across
 from sim.result import Origin, Result, Step, has_live_step
+from sim.support.supply_settings import SupplySettings
 from sim.verify.checks.accepted.accounts import account_results
 from sim.verify.checks.accepted.chart_values import chart_value_results
 from sim.verify.checks.accepted.jobs import job_results
@@ -53,10 +55,11 @@ class _Asked:
 def accepted(context: Verification) -> Iterator[Result]:
     """Audits each unit, with the answers of an API server if there is one."""
     checked_units = [_Checked.of(context, unit) for unit in context.units]
+    of_settings = _settings_results(context)
     asked = _Asked()
     if context.server is not False:
         # A server takes up to minutes to start.
-        context.hooks.on_results(Step.ACCEPTED, _offline_results(checked_units))
+        context.hooks.on_results(Step.ACCEPTED, chain(_offline_results(checked_units), of_settings))
         on_cluster = _gets_a_new_cluster(context)
         try:
             _ask(context, asked.answers, on_cluster=on_cluster)
@@ -64,11 +67,21 @@ def accepted(context: Verification) -> Iterator[Result]:
             asked.is_needed = on_cluster or context.server is True
             asked.why_not = f"no API server was asked: {error.what}"
     yield from across([(checked.unit, _results(context, checked, asked)) for checked in checked_units])
+    yield from of_settings
     if not any(map(_has_workloads, context.units)):
         unread = [failure.message for unit in context.units for failure in unit.manifests.failures]
         yield no_evidence(Step.ACCEPTED).unknown(
             "", "No workload was found.", *unread[:_MAX_REASONS], mend="name the folder or repository that has them"
         )
+
+
+def _settings_results(context: Verification) -> list[Result]:
+    project = context.options.project
+    if not project.journeys and not project.urls and project.supply == SupplySettings():
+        return []
+    from sim.verify.steps.settings import settings_results  # noqa: PLC0415 - slow to load
+
+    return list(settings_results(project, context.units))
 
 
 def _gets_a_new_cluster(context: Verification) -> bool:

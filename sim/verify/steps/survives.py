@@ -47,7 +47,7 @@ from sim.verify.observers.availability import answering_port
 from sim.verify.observers.clients import explore
 from sim.verify.observers.journeys.observer import Journeys, tried_journeys
 from sim.verify.observers.journeys.path import paths_of
-from sim.verify.options import LiveOptions
+from sim.verify.options import NO_DRILLS, LiveOptions
 from sim.verify.report.time_spent import Phase
 from sim.verify.steps.account import working_routes
 from sim.verify.steps.copies import Copies, count_copies, further_copies
@@ -68,6 +68,10 @@ def survives(context: Verification) -> None:
         safeguards.require_health(platform)
     running = still_running(platform)
     recorder = platform.recorder.of(ops.SURVIVES)
+    if NO_DRILLS in options.drills:
+        recorder.record(DrillsPlanned(target="", outcome=Outcome.OK, drills=(), of_this_shard=(), only_journeys=True))
+        with tried_journeys(platform, recorder, options.journeys, context.state.secrets, options.consent):
+            return
     grouping = Grouping.as_one(platform) if options.complete else Grouping.predict(platform)
     progress = LaneProgress(Schedule(), context.say, partial(tell_so_far, Step.SURVIVES, context))
     with (

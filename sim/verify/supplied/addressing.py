@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from urllib.parse import quote
 
+from sim.manifests.discover.addresses import Address
 from sim.manifests.discover.hosts import by_name, resolve
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Server
@@ -15,12 +16,11 @@ from sim.manifests.read.encrypted import generated_password
 from sim.servers.container import Container, parse_image, text_of
 from sim.servers.managed import Account
 from sim.support.supply_settings import ServerSettings
-from sim.verify.supplied.addresses import Address
 from sim.verify.supplied.connections import Connection, ConnectionFinder, mentioned_store
 from sim.verify.supplied.drafts import Draft, Drafts
 from sim.verify.supplied.guessing import MANAGED
 from sim.verify.supplied.made_up import made_up_value
-from sim.verify.supplied.names import Role, words_of
+from sim.verify.supplied.names import DOTNET_CONNECTION, Role, words_of
 
 _JDBC = frozenset({"JDBC", "SPRING", "QUARKUS", "FLYWAY", "LIQUIBASE", "KC"})
 """The words of a variable whose URL a Java program reads."""
@@ -99,9 +99,10 @@ class Addressing:
 
     def _write(self, connection: Connection, address: Address) -> None:
         account = address.account
+        is_one_value = Role.PORT not in connection.parts and re.search("ADDR(ESS)?(E?S)?$", connection.variable.upper())
         texts = {
             Role.URL: _url(connection, address),
-            Role.HOST: address.host,
+            Role.HOST: f"{address.host}:{address.port}" if is_one_value else address.host,
             Role.PORT: str(address.port),
             Role.USER: account.user,
             Role.PASSWORD: account.password,
@@ -133,9 +134,23 @@ def _address_of(server: Server) -> Address:
 
 def _url(connection: Connection, address: Address) -> str:
     account, scheme = address.account, MANAGED[connection.store.name].scheme
+    if DOTNET_CONNECTION.search(connection.variable) and (text := _for_dotnet(connection, address)):
+        return text
     place = f"{address.host}:{address.port}/{quote(account.database, safe='')}"
     if connection.store.is_database and not _JDBC.isdisjoint(words_of(connection.variable)):
         login = "" if Role.USER in connection.parts else f"?user={account.user}&password={quote(account.password)}"
         return f"jdbc:{scheme}://{place}{login}"
     login = f"{quote(account.user, safe='')}:{quote(account.password, safe='')}@" if account.password else ""
     return f"{scheme}://{login}{place}"
+
+
+def _for_dotnet(connection: Connection, address: Address) -> str:
+    """Returns nothing for a server whose client there takes a URL."""
+    account = address.account
+    if connection.store.is_database:
+        quoted = '"' + account.password.replace('"', '""') + '"'
+        login = f"Username={account.user};Password={account.password if account.password.isalnum() else quoted}"
+        return f"Host={address.host};Port={address.port};Database={account.database};{login}"
+    if MANAGED[connection.store.name].scheme == "redis":
+        return f"{address.host}:{address.port}" + (f",password={account.password}" if account.password else "")
+    return ""

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
+from sim.manifests.discover.addresses import Address, addresses_in, plain_addresses, port_of
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.servers.container import Container, Value, text_of
@@ -13,12 +14,15 @@ from sim.servers.kinds import STORES
 from sim.servers.managed import Account
 from sim.servers.store import Store
 from sim.support.supply_settings import ServerSettings
-from sim.verify.supplied.addresses import Address, connection_string, plain_address, port_of, urls_in
-from sim.verify.supplied.guessing import Clues, KindGuess, guess_kind, store_named, stores_for_purpose
+from sim.verify.supplied.guessing import MANAGED, Clues, KindGuess, guess_kind, store_named, stores_for_purpose
 from sim.verify.supplied.names import Role, read_name, words_of
 
 _COMMENT = re.compile(r"^[ \t]*(?:#|//|;).*", re.MULTILINE)
-_BESIDE_AN_ADDRESS = (Role.PORT, Role.USER, Role.PASSWORD, Role.DATABASE, Role.DRIVER)
+_BESIDE_AN_ADDRESS = (Role.PORT, Role.USER, Role.PASSWORD, Role.DATABASE, Role.DRIVER, Role.TLS)
+_SCHEMES_OF_ANY_KIND = frozenset({"", "tcp", "tls", "ssl", "ecto"})
+_MEANS_TLS = frozenset({"true", "1", "yes", "on", "tls", "ssl", "rediss", "amqps"})
+_NO_PASSWORD = frozenset({"null", "(null)"})
+"""Laravel's words for it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,6 +45,15 @@ class Connection:
         """What has its address."""
         return self.parts.get(Role.URL) or self.parts[Role.HOST]
 
+    @property
+    def begins_with_tls(self) -> bool:
+        """Whether it needs the TLS port of a server that has one of its own."""
+        address, managed = self.address, MANAGED[self.store.name]
+        signs = (address.scheme, *(address.options.get(name, "") for name in ("ssl", "tls")))
+        if any(sign.lower() in _MEANS_TLS for sign in (*signs, text_of(self.parts.get(Role.TLS)))):
+            return managed.tls is not None
+        return managed.tls is not None and managed.tls.is_meant_by(address.host, address.port)
+
 
 @dataclass(frozen=True, slots=True)
 class ConnectionFinder:
@@ -62,8 +75,9 @@ class ConnectionFinder:
             for role, address in self._addresses_in(name, value):
                 yield self._connection(workload, container, name, {role: value}, address)
         for value in (*container.words, *container.files.values()):
-            for address in urls_in(_COMMENT.sub("", text_of(value))):
-                yield self._connection(workload, container, "", {Role.URL: value}, address)
+            for address in addresses_in(_COMMENT.sub("", text_of(value))):
+                if address.host:
+                    yield self._connection(workload, container, "", {Role.URL: value}, address)
 
     def _addresses_in(self, variable: str, value: Value) -> Iterator[tuple[Role, Address]]:
         name, text = read_name(variable), text_of(value)
@@ -72,26 +86,26 @@ class ConnectionFinder:
             role = Role.HOST
         if self.is_open(value):
             yield from [(role, Address(""))] if role in {Role.URL, Role.HOST} else ()
-        elif "://" in text:
-            yield from ((Role.URL, address) for address in urls_in(text))
-        elif address := connection_string(text):
-            yield Role.URL, address
-        elif role in {Role.URL, Role.HOST} and (address := plain_address(text)):
-            yield Role.HOST, address
+        elif addresses := addresses_in(text):
+            yield from ((Role.URL, address) for address in addresses if address.host)
+        elif role in {Role.URL, Role.HOST}:
+            yield from ((Role.HOST, address) for address in plain_addresses(text))
 
     def _connection(
         self, workload: Workload, container: Container, variable: str, parts: Mapping[Role, Value], address: Address
     ) -> Connection | None:
-        if address.scheme and not store_named([address.scheme.upper()]):
+        if address.scheme not in _SCHEMES_OF_ANY_KIND and not store_named([address.scheme.upper()]):
             return None
         (source,) = parts.values()
         prefix = read_name(variable).prefix
         beside = {role: value for role in _BESIDE_AN_ADDRESS if (value := _beside(container, prefix, role))}
         known = {role: text_of(value) for role, value in beside.items() if not self.is_open(value)}
-        port = address.port or (port_of(known.get(Role.PORT, "")) if Role.HOST in parts else 0)
+        is_only_a_host = Role.HOST in parts or read_name(variable).role is Role.HOST
+        port = address.port or (port_of(known.get(Role.PORT, "")) if is_only_a_host else 0)
+        is_of_a_database = Role.URL in parts and address.host and address.scheme in {"", "ecto"}
         clues = Clues(
             driver=known.get(Role.DRIVER, ""),
-            prefix=prefix if Role.HOST in parts or not address.host else (*prefix, "DB"),
+            prefix=(*prefix, "DB") if is_of_a_database else prefix,
             port=port,
             host=address.host,
             source=f"{source.source.name} {source.key}" if source.source else "",
@@ -100,9 +114,10 @@ class ConnectionFinder:
         guess = self._kind_of(variable, address, clues)
         if guess is None:
             return None
+        password = text_of(beside.get(Role.PASSWORD))
         account = Account(
             address.account.user or text_of(beside.get(Role.USER)),
-            address.account.password or text_of(beside.get(Role.PASSWORD)),
+            address.account.password or ("" if password in _NO_PASSWORD else password),
             address.account.database or text_of(beside.get(Role.DATABASE)),
         )
         return Connection(
@@ -121,7 +136,9 @@ class ConnectionFinder:
             return KindGuess(STORES[settings.kind])
         if store := store_named([address.scheme.upper()]):
             return KindGuess(store)
-        return guess_kind(clues)
+        is_sql_server = not {"initialcatalog", "datasource", "multipleactiveresultsets"}.isdisjoint(address.options)
+        guess = guess_kind(clues)
+        return None if is_sql_server and guess and not guess.is_named else guess
 
     def _surroundings(self, workload: Workload) -> list[str]:
         own = (text for each in workload.containers for text in (*each.variables, each.image, each.command_line))

@@ -88,7 +88,7 @@ class Drafts:
     def __init__(self, inventory: Inventory, absent: list[Absent], given: Given) -> None:
         self._given = given
         drafts = [
-            *(Draft(each.id) for each in absent if each.id.kind in HOLDERS),
+            *(Draft(each.id, _written_values(each.id, inventory)) for each in absent if each.id.kind in HOLDERS),
             *_of_external_secrets(inventory),
             *_of_encrypted_secrets(inventory),
         ]
@@ -168,6 +168,12 @@ class Drafts:
                 keys += ("tls.crt", "tls.key", "ca.crt")
             draft.is_incomplete |= not keys
             yield from ((draft, key) for key in keys)
+
+
+def _written_values(object_id: ObjectId, inventory: Inventory) -> dict[str, str]:
+    """Those of an object to which a controller adds the rest."""
+    content = content_of(object_id.kind, inventory.objects.get(object_id, {}))
+    return {key: text for key, text in content.items() if text}
 
 
 def _paths_in(value: Value) -> list[PurePosixPath]:

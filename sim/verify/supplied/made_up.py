@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import re
-from functools import cache
-
-import trustme
 
 from sim.manifests.discover.supplied import MADE_UP_DOMAIN
 from sim.manifests.read.encrypted import PARSED_BY_API_SERVER, generated_password
+from sim.verify.supplied.authority import authority_certificate, issue
 from sim.verify.supplied.names import Role, read_name, words_of
 
 _UNKNOWN_HOST = f"unknown.{MADE_UP_DOMAIN}"
@@ -32,6 +30,7 @@ _BY_LAST_WORDS = {
     "DOMAIN": MADE_UP_DOMAIN,
     "BUCKET": "app",
 }
+_AUTHORITY_WORDS = frozenset({"CA", "CACERT", "ROOT", "BUNDLE"})
 _PRIVATE_KEY = re.compile(r"\.key$|key\.pem$|private.?key$", re.IGNORECASE)
 _CERTIFICATE = re.compile(r"(?:\.crt|\.pem|cert|certificate)$", re.IGNORECASE)
 
@@ -48,10 +47,13 @@ def made_up_value(key: str, variable: str = "") -> str:
 
 def _by_meaning(name: str) -> str | None:
     if _PRIVATE_KEY.search(name):
-        return _certificate().private_key_pem.bytes().decode()
+        return issue(_UNKNOWN_HOST).key
+    words = words_of(name)
+    if words[-1:] == ["CA"] or (_CERTIFICATE.search(name) and not _AUTHORITY_WORDS.isdisjoint(words)):
+        return authority_certificate()
     if _CERTIFICATE.search(name):
-        return _certificate().cert_chain_pems[0].bytes().decode()
-    joined = "_".join(words_of(name))
+        return issue(_UNKNOWN_HOST).certificate
+    joined = "_".join(words)
     for ending, value in _BY_LAST_WORDS.items():
         if re.search(f"(?:^|_)(?:{ending})$", joined):
             return value
@@ -59,9 +61,3 @@ def _by_meaning(name: str) -> str | None:
     if role is Role.PASSWORD:
         return generated_password()
     return _BY_ROLE.get(role) if role else None
-
-
-@cache
-def _certificate() -> trustme.LeafCert:
-    """With an RSA key, which every library can sign with."""
-    return trustme.CA().issue_cert(_UNKNOWN_HOST, key_type=trustme.KeyType.RSA)

@@ -23,5 +23,6 @@ class Supplies:
     rows: tuple[SuppliedRow, ...] = ()
     guesses: Mapping[ObjectId, Sequence[Guess]] = field(default_factory=dict)
     withheld: Mapping[ObjectId, Sequence[str]] = field(default_factory=dict)
-    notes: tuple[str, ...] = ()
+    unused: Mapping[str, str] = field(default_factory=dict)
+    """The names of the entries in the settings that have no effect, each with a sentence."""
     secrets: frozenset[str] = field(default=frozenset(), repr=False)

@@ -8,6 +8,7 @@ from enum import StrEnum
 from functools import lru_cache
 
 _RUN_TOGETHER = re.compile(r"^(PG|DB|MYSQL|REDIS)(?=HOST|PORT|USER|PASS|NAME|DATABASE)")
+DOTNET_CONNECTION = re.compile("CONNECTION_?STRINGS_", re.IGNORECASE)
 _CAMEL_CASE = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
 
 
@@ -18,10 +19,11 @@ class Role(StrEnum):
     USER = "USER_?NAME|USER|LOGIN"
     PASSWORD = "PASSWORD|PASSWD|PASS|PWD|AUTH_TOKEN|AUTH"  # noqa: S105 - names
     VIRTUAL_HOST = "VHOST|VIRTUAL_HOST"
-    HOST = "HOST_?NAME|HOSTS?|ADDR|ADDRESS|ENDPOINT|SERVER"
+    HOST = "HOST_?NAME|HOSTS?|ADDRS?|ADDRESS(?:ES)?|ENDPOINT|SERVER"
     PORT = "PORT|PORT_NUMBER"
     DATABASE = "DBNAME|DATABASE|DB|NAME"
     DRIVER = "ENGINE|TYPE|DRIVER|ADAPTER|CONNECTION|CLIENT|DIALECT|VENDOR"
+    TLS = "(?:USE_|ENABLE_)?(?:SSL|TLS)(?:_ENABLED?)?|SECURE|SCHEME|PROTOCOL"
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +43,9 @@ def words_of(text: str) -> list[str]:
 def read_name(name: str) -> Name:
     """A name that ends in ``_FILE`` is read like that of the value in the file."""
     joined = "_".join(words_of(name)).removesuffix("_FILE")
+    if entry := DOTNET_CONNECTION.search(joined):
+        words = words_of(joined[entry.end() :])
+        return Name(Role.URL, (*words, "DB") if "DEFAULT" in words else tuple(words))
     for role in Role:
         if ending := re.search(f"(?:^|_)(?:{role})$", joined):
             prefix = tuple(words_of(joined[: ending.start()]))

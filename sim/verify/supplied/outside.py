@@ -7,6 +7,7 @@ import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import count
 
 from sim.backends.kubernetes.cluster import SERVICE_SUBNET
 from sim.errors import BadInput
@@ -53,15 +54,29 @@ class OutsideServer:
         ]
 
     @property
-    def ports(self) -> list[int]:
-        named = {connection.address.port for connection in self.connections}
-        return sorted({self.store.port, *named, self.settings.port if self.settings else 0} - {0})
+    def ports(self) -> dict[int, int]:
+        """Each port at which it is reached, and the server's own behind it. One has no TLS, for sim's own client."""
+        plain, tls = self.store.port, MANAGED[self.store.name].tls
+        settings = self.settings or ServerSettings()
+        named = (connection.address.port for connection in self.connections)
+        ports = dict.fromkeys(sorted({plain, settings.port, *named} - {0}), plain)
+        if tls is None:
+            return ports
+        ports.setdefault(tls.port, tls.port)
+        if settings.tls:
+            ports = dict.fromkeys(ports, tls.port)
+        elif settings.tls is None:
+            encrypted = (connection for connection in self.connections if connection.begins_with_tls)
+            ports |= {connection.address.port or tls.default_port: tls.port for connection in encrypted}
+        if plain not in ports.values():
+            ports[next(port for port in count(plain) if port not in ports)] = plain
+        return ports
 
 
 class Outside:
     """Sorts the connections of a deployment by where they lead.
 
-    ``unresolved`` name a Service that the manifests lack. ``misspelt`` nearly name a host that others do.
+    ``misspelt`` nearly name a host that others do.
     """
 
     def __init__(
@@ -70,7 +85,6 @@ class Outside:
         self._settings = settings
         self._services, self._namespaces = by_name(inventory.services), namespaces_of(inventory.objects)
         self.servers: list[OutsideServer] = []
-        self.unresolved: list[Connection] = []
         self.misspelt: list[Connection] = []
         leaving = [(host, connection) for connection in connections if (host := self._outside_host(connection))]
         uses = Counter(host for host, _ in leaving)
@@ -89,7 +103,6 @@ class Outside:
             return ""
         if self._settings_of(name, connection) or MADE_UP.search(name) or not self._may_be_a_service(name):
             return name
-        self.unresolved.append(connection)
         return ""
 
     def _may_be_a_service(self, host: str) -> bool:
@@ -143,11 +156,13 @@ class Outside:
 
 
 def _leads_to(server: OutsideServer, host: str, connection: Connection) -> bool:
-    """By the same host, or by a replica's or a pooler's: an empty second server would lack the application's data."""
+    """By the same host, or by a peer's, a replica's or a pooler's: a second server would lack the data."""
     if server.store.kind != connection.store.kind:
         return False
     database = connection.address.account.database if connection.store.is_database else ""
-    own = (other for other in server.connections if other.container is connection.container)
+    own = [other for other in server.connections if other.container is connection.container]
+    if connection.variable and any(other.variable == connection.variable for other in own):
+        return True
     is_same = any(_is_another_entrance(connection) or database == other.address.account.database != "" for other in own)
     return host in server.hosts or is_same
 

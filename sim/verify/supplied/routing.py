@@ -2,25 +2,18 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 
 from sim.backends.kubernetes.probing import own_pods
 from sim.backends.kubernetes.resources import Object
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Workload
 from sim.manifests.discover.supplied import SUPPLIED_NAMESPACE
 from sim.manifests.read.values import entries, texts
-from sim.servers.container import text_of
 from sim.topology.policy.workloads import WORKLOADS
-from sim.verify.supplied.connections import Connection
 from sim.verify.supplied.editing import Edits
-from sim.verify.supplied.guessing import MANAGED
 from sim.verify.supplied.outside import is_address
 from sim.verify.supplied.server_objects import SuppliedServer
-
-_VERIFYING = re.compile(r"^verify[-_](?:ca|full|identity)$|(?<=sslmode=)verify[-_](?:ca|full)", re.IGNORECASE)
 
 
 def route_to(servers: Sequence[SuppliedServer], inventory: Inventory, edits: Edits) -> None:
@@ -58,25 +51,3 @@ def _egress_policies(inventory: Inventory) -> Iterator[Object]:
                     "egress": [{"to": [to_supplied]}],
                 },
             }
-
-
-def relax_tls(connection: Connection, edits: Edits) -> list[str]:
-    """Overrides the variables that demand the provider's certificate, which sim cannot have. Returns their names."""
-    managed = MANAGED[connection.store.name]
-    changed = []
-    for name, value in connection.container.variables.items():
-        text = relaxed = text_of(value)
-        if name == connection.variable and managed.tls_scheme:
-            relaxed = text.replace(f"{managed.tls_scheme}://", f"{managed.scheme}://")
-        elif connection.store.is_database and (name == connection.variable or re.search("SSL_?MODE", name.upper())):
-            relaxed = _VERIFYING.sub("require", text)
-        if relaxed != text:
-            _set_variable(edits, connection.workload, connection.container.path, name, relaxed)
-            changed.append(name)
-    return changed
-
-
-def _set_variable(edits: Edits, workload: Workload, path: Sequence[str | int], name: str, text: str) -> None:
-    container = edits.at(workload.id, *path)
-    others = [variable for variable in entries(container.get("env")) if at(variable, "name") != name]
-    container["env"] = [{"name": name, "value": text.replace("$", "$$")}, *others]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import ipaddress
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 
 from sim.backends.kubernetes.cluster import SERVICE_SUBNET
@@ -13,8 +13,11 @@ from sim.backends.kubernetes.resources import Object
 from sim.errors import BadInput
 from sim.manifests.discover.supplied import OUTSIDE_NAMES, SUPPLIED_NAMESPACE
 from sim.manifests.read.encrypted import generated_password
-from sim.servers.managed import DUMP_DIRECTORY, Order, Setup
+from sim.servers.container import text_of
+from sim.servers.managed import AUTHORITY_FILE, CERTIFICATE_FILE, DUMP_DIRECTORY, KEY_FILE, Order, Setup
 from sim.topology.object_id import ObjectId
+from sim.verify.supplied.authority import authority_certificate, issue
+from sim.verify.supplied.connections import Connection
 from sim.verify.supplied.given import read_dump
 from sim.verify.supplied.guessing import MANAGED
 from sim.verify.supplied.outside import OutsideServer, is_address
@@ -47,8 +50,12 @@ class SuppliedServer:
     def objects(self) -> list[Object]:
         """Raises BadInput for a dump that cannot be loaded."""
         parts = self._dump_parts()
-        order = Order(self.outside.accounts, generated_password(), has_dump=bool(parts))
+        challenged = [each.address.account for each in self.outside.connections if _insists_on_scram(each)]
+        order = Order(self.outside.accounts, generated_password(), self.version, bool(parts), challenged=challenged)
         setup = MANAGED[self.outside.store.name].setup(order)
+        pair = issue(*self.outside.hosts)
+        tls = {AUTHORITY_FILE: authority_certificate(), CERTIFICATE_FILE: pair.certificate, KEY_FILE: pair.key}
+        setup = replace(setup, files={**setup.files, **tls})
         files = {PurePosixPath(path).name: text for path, text in setup.files.items()}
         return [
             self._object("v1", "Secret", self.name)
@@ -83,9 +90,7 @@ class SuppliedServer:
             "clusterIP": self.address,
             "externalIPs": list(filter(is_address, outside.hosts)),
             "selector": {_LABEL: self.name},
-            "ports": [
-                {"name": f"tcp-{port}", "port": port, "targetPort": outside.store.port} for port in outside.ports
-            ],
+            "ports": [{"name": f"tcp-{port}", "port": port, "targetPort": own} for port, own in outside.ports.items()],
         }
         return service
 
@@ -121,6 +126,13 @@ class SuppliedServer:
             "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
         }
         return self._object("apps/v1", "StatefulSet", self.name) | {"spec": spec}
+
+
+def _insists_on_scram(connection: Connection) -> bool:
+    address = connection.address
+    binding = address.options.get("channelbinding") or text_of(connection.container.variable("PGCHANNELBINDING"))
+    insists = binding.lower() == "require" or "scram" in address.options.get("requireauth", "")
+    return insists and bool(address.account.user and address.account.password)
 
 
 def named_servers(servers: Sequence[OutsideServer]) -> list[SuppliedServer]:

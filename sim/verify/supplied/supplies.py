@@ -10,10 +10,13 @@ from sim.backends.kubernetes.resources import Object
 from sim.manifests.audit.absent import Absent, absent_objects
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.pod_references import required_by
+from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.supplied import SUPPLIED_NAMESPACE
+from sim.manifests.read.values import entries
 from sim.manifests.units.finding import Unit
+from sim.support.journeys import texts_in
 from sim.support.supply_settings import SupplySettings
 from sim.support.wording import counted, listed
 from sim.topology.object_id import ObjectId
@@ -24,12 +27,14 @@ from sim.verify.supplied.connections import ConnectionFinder
 from sim.verify.supplied.drafts import Draft, Drafts
 from sim.verify.supplied.editing import Edits
 from sim.verify.supplied.given import Given, table_names
+from sim.verify.supplied.mirrors import mirrors_in
 from sim.verify.supplied.model import Supplies
 from sim.verify.supplied.node_pools import supply_node_pools
 from sim.verify.supplied.operator_accounts import absent_accounts, settle_accounts
 from sim.verify.supplied.outside import Outside
-from sim.verify.supplied.routing import relax_tls, route_to
+from sim.verify.supplied.routing import route_to
 from sim.verify.supplied.server_objects import SuppliedServer, named_servers
+from sim.verify.supplied.trust import changed_urls, give_authority
 
 _SPECS_OF_OTHER_KINDS: dict[str, Object] = {
     "ServiceAccount": {},
@@ -43,7 +48,10 @@ _SPECS_OF_OTHER_KINDS: dict[str, Object] = {
 def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
     """Raises BadInput for a file of the settings that cannot be used."""
     written, given = unit.inventory, Given.read(settings)
-    absent = [*_absent_by_design(unit, given), *absent_accounts(written)]
+    copies, unknown_copies = mirrors_in(written)
+    if copies:
+        written = replace(discover(written.objects | copies, written.locator), beyond=written.beyond)
+    absent = [*_absent_by_design(unit, given), *absent_accounts(written), *unknown_copies]
     drafts = Drafts(written, absent, given)
     settle_accounts(written, drafts)
     addressing = Addressing(written, drafts, settings.servers)
@@ -52,12 +60,13 @@ def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
     outside = Outside(complete, list(ConnectionFinder(complete, settings.servers).connections()), settings.servers)
     servers = named_servers(outside.servers)
 
-    edits = Edits(written.objects)
+    edits = Edits(written.objects, changed=dict(copies))
     supplied = _drafts_to_supply(drafts, has_servers=bool(servers))
     edits.changed |= {draft.id: draft.as_object() for draft in supplied}
     rows = [
         *_add_servers(servers, complete, edits),
         *(_row_of(draft) for draft in supplied if draft.is_changed),
+        *(SuppliedRow(copy.kind, f"{copy.created_in}/{copy.name}", "copied from its source") for copy in copies),
         *_add_other_objects(absent, edits),
         *_add_node_pools(written, edits),
     ]
@@ -67,17 +76,15 @@ def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
     withheld: dict[ObjectId, list[str]] = defaultdict(list)
     for connection in outside.misspelt:
         withheld[connection.workload.id].append(connection.variable or "its configuration")
-    has_wrong_host = {connection.workload.id for connection in (*outside.unresolved, *outside.misspelt)}
     return Supplies(
         inventory,
         tuple(rows),
         guesses={
             workload.id: list(_guesses_of(workload, [d for d in drafts.used_by(workload) if d in supplied], servers))
             for workload in complete.workloads
-            if workload.id not in has_wrong_host  # that may be why it fails, and is the user's to correct
         },
         withheld=withheld,
-        notes=tuple(_notes_on_unused(settings, drafts, servers)),
+        unused=dict(_unused_entries(settings, drafts, servers)),
         secrets=(inventory or written).secrets | _given_values(supplied),
     )
 
@@ -118,6 +125,7 @@ def _add_servers(servers: Sequence[SuppliedServer], inventory: Inventory, edits:
         return
     edits.add({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": SUPPLIED_NAMESPACE}})
     route_to(servers, inventory, edits)
+    give_authority([server.outside for server in servers], inventory, edits)
     for server in servers:
         outside = server.outside
         edits.add(*server.objects())
@@ -126,8 +134,8 @@ def _add_servers(servers: Sequence[SuppliedServer], inventory: Inventory, edits:
             detail += " (its kind is a guess)"
         if outside.settings and outside.settings.load:
             detail += f", with {outside.settings.load.name}"
-        if relaxed := [name for connection in outside.connections for name in relax_tls(connection, edits)]:
-            detail += f"; {listed(dict.fromkeys(relaxed))} changed to need no certificate"
+        if changed := [name for each in outside.connections for name in changed_urls(each.container, [outside])]:
+            detail += f"; sslrootcert added to {listed(dict.fromkeys(changed))}"
         yield SuppliedRow(SERVER, server.name, detail, subject=str(server.id))
 
 
@@ -151,25 +159,44 @@ def _add_node_pools(inventory: Inventory, edits: Edits) -> Iterator[SuppliedRow]
 def _guesses_of(workload: Workload, drafts: Sequence[Draft], servers: Sequence[SuppliedServer]) -> Iterator[Guess]:
     for server in servers:
         outside = server.outside
-        if not outside.settings and any(connection.workload.id == workload.id for connection in outside.connections):
-            yield Guess(server=outside.key, kind=outside.store.name)
+        if any(connection.workload.id == workload.id for connection in outside.connections):
+            yield Guess(server=outside.key, kind=outside.store.name, is_configured=bool(outside.settings))
     references = list(required_by(workload))
     for draft in drafts:
         own = [each for each in references if (each.kind, each.name) == (draft.id.kind, draft.id.name)]
         keys = sorted(draft.made_up.intersection({each.key for each in own} - {""} or draft.made_up))
         if keys or draft.is_incomplete:
-            yield Guess(holder=draft.id.name, keys=tuple(keys))
+            readers = tuple(_readers_of(draft, workload))
+            yield Guess(holder=draft.id.name, keys=tuple(keys), readers=readers, has_all_keys=not draft.is_incomplete)
 
 
-def _notes_on_unused(settings: SupplySettings, drafts: Drafts, servers: Sequence[SuppliedServer]) -> Iterator[str]:
+def _readers_of(draft: Draft, workload: Workload) -> Iterator[str]:
+    """Yields the variables that have its made-up values, and the paths at which it is mounted."""
+    volumes = [at(each, "name") for each in entries(workload.spec.get("volumes")) if draft.id.name in texts_in(each)]
+    for container in workload.containers:
+        yield from (mount.path for mount in container.mounts if mount.volume in volumes)
+        for name, value in container.variables.items():
+            if value.source and value.source.name == draft.id.name and value.key in draft.made_up:
+                yield name
+
+
+def _unused_entries(
+    settings: SupplySettings, drafts: Drafts, servers: Sequence[SuppliedServer]
+) -> Iterator[tuple[str, str]]:
     tables = {name for draft in drafts for name in table_names(draft.id)}
     for name in settings.values:
         if name not in tables:
-            yield f"supply.values.{name} is not used: no pod needs a Secret or ConfigMap of that name from outside"
+            yield (
+                name,
+                f"supply.values.{name} is not used: no pod needs a Secret or ConfigMap of that name from outside",
+            )
     used = {name for server in servers for name in server.outside.hosts}
     used |= {
         name for server in servers for each in server.outside.connections for name in (each.variable, each.address.host)
     }
     for name in settings.servers:
         if name not in used:
-            yield f"supply.servers.{name} is not used: no workload has that variable, with an address outside its pod"
+            yield (
+                name,
+                f"supply.servers.{name} is not used: no workload has that variable, with an address outside its pod",
+            )

@@ -18,6 +18,8 @@ from sim.servers.durations import parse_duration_s
 
 CERTIFICATE, KEY, AUTHORITY = "tls.crt", "tls.key", "ca.crt"
 """The keys of a certificate's Secret."""
+HONOURED_FIELDS = frozenset({"secretName", "dnsNames", "duration", "renewBefore", "issuerRef"})
+"""Of a Certificate's spec."""
 _TYPE = "kubernetes.io/tls"
 _NAMES = "cert-manager.io/alt-names"
 _AUTHORITY_SECRET = "certificate-authority"  # noqa: S105 - its name

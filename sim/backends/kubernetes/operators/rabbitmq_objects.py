@@ -17,6 +17,7 @@ from sim.manifests.render.kustomize.objects import PART_OF, container_security, 
 from sim.servers.rabbitmq.cluster_operator import (
     ABSOLUTE_DISK_LIMIT,
     TOTAL_MEMORY,
+    client_ports,
     fails_startup_probe,
     node_memory_bytes,
 )
@@ -28,18 +29,26 @@ COOKIE = ".erlang.cookie"
 GROWN = "queuesGrownToReplicas"
 """A field of the status, set when all nodes were ready for the first time."""
 STARTUP_PATH = "/api/health/checks/reached-target-cluster-size"
+HONOURED_FIELDS = frozenset(
+    {"replicas", "image", "resources", "affinity", "terminationGracePeriodSeconds", "persistence", "tls"}
+    | {"rabbitmq.additionalConfig", "rabbitmq.additionalPlugins", "secretBackend.externalSecret"}
+    | {"override.statefulSet", "override.service.spec.ports"}
+    # These make no difference within sim's cluster.
+    | {"service", "override.service.metadata", "tolerations", "imagePullSecrets", "delayStartSeconds"}
+)
+"""Of a RabbitmqCluster's spec."""
+_TLS_DIRECTORY = "/etc/rabbitmq-tls"
 _USER_FILE = "default_user.conf"
 _CONF_D = "/etc/rabbitmq/conf.d"
 _DISCOVERY = re.compile(r"cluster_formation\.(?:k8s\.|peer_discovery_backend\s*=\s*(?:rabbit_peer_discovery_)?k8s)")
 _USER = 999
 _HOME = "/var/lib/rabbitmq"
 _PLUGINS = ("rabbitmq_peer_discovery_k8s", "rabbitmq_prometheus", "rabbitmq_management")
-_CLIENT_PORTS = {
-    "amqp": ("listeners.tcp.default", 5672),
-    "management": ("management.tcp.port", 15672),
-    "prometheus": ("prometheus.tcp.port", 15692),
+_PORT_SETTINGS = {
+    "amqp": "listeners.tcp.default",
+    "management": "management.tcp.port",
+    "prometheus": "prometheus.tcp.port",
 }
-"""A port's name → its setting and default."""
 _NODE_PORTS = {"epmd": 4369, "cluster-rpc": 25672}
 
 
@@ -72,7 +81,11 @@ def rabbitmq_objects(cluster: Object, cookie: str, login: tuple[str, str]) -> li
         "rabbitmq.conf": "".join(f"{key} = {value}\n" for key, value in settings.items()),
         "enabled_plugins": f"[{','.join(plugins)}].\n",
     }
-    ports = {port: _port(settings.get(key, ""), usual) for port, (key, usual) in _CLIENT_PORTS.items()}
+    ports = {port: number for number, port in client_ports(cluster["spec"]).items()}
+    ports |= {port: _port(settings.get(key, ""), ports[port]) for port, key in _PORT_SETTINGS.items() if port in ports}
+
+    own_ports = cluster["spec"].get("override", {}).get("service", {}).get("spec", {}).get("ports", [])
+    own_ports = [port for port in own_ports if port.get("name") and port.get("port") not in ports.values()]
 
     def service(service_name: str, numbers: dict[str, int], **fields: Any) -> Object:
         listed = [{"name": port, "port": number} for port, number in numbers.items()]
@@ -81,9 +94,9 @@ def rabbitmq_objects(cluster: Object, cookie: str, login: tuple[str, str]) -> li
 
     return [
         secret(cookie_name(cluster), {COOKIE: cookie}),
-        *([] if _own_user_secret(cluster) else [_default_user(cluster, settings, login, ports["amqp"])]),
+        *([] if _own_user_secret(cluster) else [_default_user(cluster, settings, login, ports[_amqp_port(ports)])]),
         kubernetes_object("ConfigMap", "v1", f"{name}-server-conf", labels=labels, data=files),
-        service(name, ports),
+        _merged(service(name, ports), {"spec": {"ports": own_ports}}),
         service(f"{name}-nodes", _NODE_PORTS, clusterIP="None", publishNotReadyAddresses=True),
         _merged(
             _stateful_set(cluster, labels, files, ports), cluster["spec"].get("override", {}).get("statefulSet", {})
@@ -128,9 +141,41 @@ def _settings(cluster: Object) -> dict[str, str]:
         "log.console": "true",
         "log.file": "false",
         ABSOLUTE_DISK_LIMIT: "2GB",
+        **_tls_settings(spec.get("tls", {})),
         **({TOTAL_MEMORY: str(node_memory_bytes(int(limit_bytes)))} if limit_bytes else {}),
         **{key.strip(): value.strip() for key, equals, value in lines if equals and not key.lstrip().startswith("#")},
     }
+
+
+def _tls_settings(tls: Object) -> dict[str, str]:
+    if not tls.get("secretName"):
+        return {}
+    files = {
+        "certfile": "tls.crt",
+        "keyfile": "tls.key",
+        **({"cacertfile": "ca.crt"} if tls.get("caSecretName") else {}),
+    }
+    settings = {"listeners.ssl.default": "5671", "management.ssl.port": "15671", "prometheus.ssl.port": "15691"}
+    for section in ("ssl_options", "management.ssl", "prometheus.ssl"):
+        settings |= {f"{section}.{key}": f"{_TLS_DIRECTORY}/{file}" for key, file in files.items()}
+    if tls.get("caSecretName"):
+        settings["ssl_options.verify"] = "verify_peer"
+    if tls.get("disableNonTLSListeners"):
+        return settings | {"listeners.tcp": "none"}
+    return settings | {"management.tcp.port": "15672", "prometheus.tcp.port": "15692"}
+
+
+def _tls_volumes(tls: Object) -> list[Object]:
+    if not tls.get("secretName"):
+        return []
+    sources: list[Object] = [{"secret": {"name": tls["secretName"]}}]
+    if (tls.get("caSecretName") or tls["secretName"]) != tls["secretName"]:
+        sources.append({"secret": {"name": tls["caSecretName"], "items": [{"key": "ca.crt", "path": "ca.crt"}]}})
+    return [{"name": "rabbitmq-tls", "projected": {"sources": sources}}]
+
+
+def _amqp_port(ports: Mapping[str, int]) -> str:
+    return "amqp" if "amqp" in ports else "amqps"
 
 
 def _port(setting: str, usual: int) -> int:
@@ -147,6 +192,7 @@ def _stateful_set(cluster: Object, labels: dict[str, str], files: dict[str, str]
         {"name": "rabbitmq-confd", "configMap": {"name": f"{name}-server-conf"}},
         {"name": "default-user", "secret": {"secretName": _own_user_secret(cluster) or default_user_name(cluster)}},
         *([] if claims else [{"name": "persistence", "emptyDir": {}}]),
+        *_tls_volumes(spec.get("tls", {})),
     ]
     pod = {
         "automountServiceAccountToken": False,
@@ -193,13 +239,14 @@ def _container(cluster: Object, files: list[str], ports: dict[str, int]) -> Obje
         "ports": [{"name": port, "containerPort": number} for port, number in (ports | _NODE_PORTS).items()],
         "resources": spec.get("resources", {}),
         **_startup_probe(cluster),
-        "readinessProbe": {"tcpSocket": {"port": "amqp"}, "initialDelaySeconds": 10, "periodSeconds": 10},
+        "readinessProbe": {"tcpSocket": {"port": _amqp_port(ports)}, "initialDelaySeconds": 10, "periodSeconds": 10},
         "securityContext": container_security(read_only_root=False),
         "volumeMounts": [
             {"name": "rabbitmq-erlang-cookie", "mountPath": _HOME},
             {"name": "persistence", "mountPath": f"{_HOME}/mnesia"},
             *({"name": "rabbitmq-confd", "mountPath": f"/etc/rabbitmq/{file}", "subPath": file} for file in files),
             {"name": "default-user", "mountPath": f"{_CONF_D}/11-{_USER_FILE}", "subPath": _USER_FILE},
+            *({"name": volume["name"], "mountPath": _TLS_DIRECTORY} for volume in _tls_volumes(spec.get("tls", {}))),
         ],
     }
 

@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
-from urllib.parse import unquote
 
 from sim.facts import Facts, Problem
+from sim.manifests.discover.addresses import addresses_in
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Server
 from sim.manifests.read.values import entries, mapping
@@ -26,7 +26,7 @@ WRONG_PASSWORD = Rule(
     Severity.ERROR,
     "A client's password differs from its server's",
     promise="Clients have the password that their server is started with",
-    finds="`DB_PASSWORD` beside `DB_HOST`, or the password in a URL or in a command such as `mysql -h`, is not the "
+    finds="`DB_PASSWORD` beside `DB_HOST`, or that in a connection string or a command such as `mysql -h`, is not the "
     "one that this server is started with. In a Secret that no pod reads it is a warning.",
     reason="The server rejects every login, so the client crashes at startup or fails each request that needs the "
     "server.",
@@ -79,8 +79,7 @@ _FIRST_GUESSES = frozenset(
     {"", "root", "admin", "guest", "password", "secret", "minioadmin", "123456"}
     | {store.images[0] for store in STORES.values()}
 )
-_ADDRESS_SUFFIX = re.compile(r"_?(?:HOSTS?|HOSTNAME|ADDR|ADDRESS|ENDPOINT|SERVERS?|URL|URI)$", re.IGNORECASE)
-_ACCOUNT_IN_URL = re.compile(r"://([^/:@\s]*):([^/@\s]*)@")
+_ADDRESS_SUFFIX = re.compile(r"_?(?:HOSTS?|HOSTNAME|ADDRS?|ADDRESS(?:ES)?|ENDPOINT|SERVERS?|URL|URI)$", re.IGNORECASE)
 _CREATES_ACCOUNTS = re.compile(
     r"CREATE\s+(?:USER|ROLE|DATABASE|SCHEMA)|ALTER\s+(?:USER|ROLE)|createdb|createuser|add_user|change_password",
     re.IGNORECASE,
@@ -255,12 +254,13 @@ def _guessable_password(server: Server, password: Value, variable: str, inventor
 
 def login_of(variable: str, variables: Mapping[str, Value]) -> _Login:
     """The login that goes with an address: ``DB_USERNAME`` and ``DB_PASSWORD`` for ``DB_HOST``, or that in a URL."""
-    address = variables[variable]
-    if account := _ACCOUNT_IN_URL.search(address.text or ""):
-        user, password = (
-            _Setting(variable, Value(unquote(text), address.source, address.key)) for text in account.groups()
-        )
-        return _Login(user=user if account[1] else None, password=password, database=None)
+    value = variables[variable]
+    for address in addresses_in(text_of(value)):
+        if address.written_password is not None:
+            account = address.account
+            user = _Setting(variable, Value(account.user, value.source, value.key))
+            password = _Setting(variable, Value(account.password, value.source, value.key))
+            return _Login(user=user if account.user else None, password=password, database=None)
     prefix = _ADDRESS_SUFFIX.sub("", variable)
 
     def sibling_setting(*suffixes: str) -> _Setting | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from sim.facts import Facts
@@ -11,7 +11,8 @@ from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.container import FieldPath
 from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_behind
-from sim.verify.checks.starts.doubts import FailedStart, failed_on_guesses
+from sim.verify.checks.doubts.failure import Failure
+from sim.verify.checks.doubts.on_own_cluster import Doubts, failed_on_guesses
 from sim.verify.checks.subjects import (
     NOT_CHECKED,
     ONLY_A_STAND_IN,
@@ -120,7 +121,7 @@ _FOR_ANY_OTHER_REASON = _Explanation("does not become Ready", NOT_STARTED.mend)
 
 
 def judge_workloads(starts: Sequence[Start], subjects: Subjects, *, shared: bool) -> Iterator[Result]:
-    stand_ins = {start.target for start in starts if start.stand_ins}
+    doubts = Doubts({start.target: start for start in starts}, subjects, is_shared=shared)
     on_guesses = failed_on_guesses(starts, subjects.inventory)
     for start in starts:
         if start.withheld_hosts:
@@ -128,9 +129,9 @@ def judge_workloads(starts: Sequence[Start], subjects: Subjects, *, shared: bool
         if start.cause is None:
             yield _started(start, subjects)
         elif start.target in on_guesses:
-            yield _failed_on_guesses(start, start.cause, subjects)
+            yield _failed_on_guesses(start, start.cause, subjects, doubts)
         else:
-            yield _judge_not_started(start, start.cause, subjects, stand_ins, shared=shared)
+            yield _judge_not_started(start, start.cause, subjects, doubts)
         if start.crash is not None:
             yield _crashed(start, start.crash, subjects, shared=shared)
 
@@ -163,9 +164,9 @@ def _host_withheld(start: Start, subjects: Subjects) -> Result:
     )
 
 
-def _failed_on_guesses(start: Start, cause: NotReady, subjects: Subjects) -> Result:
+def _failed_on_guesses(start: Start, cause: NotReady, subjects: Subjects, doubts: Doubts) -> Result:
     meaning = _EXPLANATIONS.get(cause.reason, _FOR_ANY_OTHER_REASON).meaning
-    why = "it ran with values or servers that sim has guessed" if start.guesses else "a workload that it needs did too"
+    why = doubts.about_guesses(Failure.of_start(start.target, cause)) or "a workload that it needs did too"
     details: Details = {
         "place": subjects.place(start.target),
         "fidelity": start.fidelity,
@@ -189,9 +190,7 @@ def _crashed(start: Start, crash: Crash, subjects: Subjects, *, shared: bool) ->
     )
 
 
-def _judge_not_started(
-    start: Start, cause: NotReady, subjects: Subjects, stand_ins: Collection[str], *, shared: bool
-) -> Result:
+def _judge_not_started(start: Start, cause: NotReady, subjects: Subjects, doubts: Doubts) -> Result:
     subject = start.target
     workload = subjects.workloads[subject]
     explanation = _EXPLANATIONS.get(cause.reason, _FOR_ANY_OTHER_REASON)
@@ -210,12 +209,12 @@ def _judge_not_started(
         details["mend"] = f"Give its probes httpHeaders: [{{name: Host, value: {host}}}]."
         message = f"It rejects its probe, and accepts the same request with Host: {host}."
         return NOT_STARTED.failed(subject, message, *evidence, **details)
-    doubt = cause.doubt
-    if not doubt and not shared:
-        doubt = FailedStart(start, cause, workload, subjects.inventory, stand_ins).doubt()
-    if doubt:
+    why = cause.doubt or ("" if doubts.is_shared else shortage_behind(cause))
+    if not why and (doubt := doubts.about(Failure.of_start(subject, cause))):
+        why, details["mend"] = doubt.why, doubt.fix
+    if why:
         details["shortage"] = shortage_behind(cause)
-        message = f"It {explanation.meaning} here ({cause.reason}), but {doubt}."
+        message = f"It {explanation.meaning} here ({cause.reason}), but {why}."
         return NOT_STARTED.unknown(subject, message, *evidence, **details)
     return NOT_STARTED.failed(subject, f"It {explanation.meaning} ({cause.reason}).", *evidence, **details)
 

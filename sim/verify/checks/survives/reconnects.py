@@ -16,7 +16,7 @@ from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.usage_access import Waits
 from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_in, undecided_by
-from sim.verify.checks.starts.doubts import NETWORK_ERROR
+from sim.verify.checks.doubts.failure import NETWORK_ERROR
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, log_lines
 from sim.verify.checks.survives.requests import failed, how_it_failed
 from sim.verify.checks.survives.turns import Turn, all_needs, turns_in

@@ -12,8 +12,7 @@ from sim.result import Details, Result, Rule, Severity
 from sim.servers.container import FieldPath
 from sim.support.wording import counted, some
 from sim.verdict import Status
-from sim.verify.checks.starts.doubts import NOT_PULLED
-from sim.verify.checks.starts.running import TO_SETTLE, Running
+from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import NOT_CHECKED, container_named, end_of_log, last_error_line, log_lines
 from sim.verify.checks.survives.copies import by_copy
 from sim.verify.checks.symptoms.attribution import Attribution, Explanation, Findings
@@ -148,9 +147,9 @@ class _Judge:
         if start := self.running.starts.get(shown.target):
             details["fidelity"] = start.fidelity
         evidence = list(self._evidence(shown))
-        if finding.severity.is_error and (doubt := self._doubt(shown)):
+        if finding.severity.is_error and (doubt := self.running.doubts.about_symptom(shown)):
             return rule.unknown(
-                shown.target, f"{finding.what}, but {doubt}.", *evidence, **details | {"mend": TO_SETTLE}
+                shown.target, f"{finding.what}, but {doubt}.", *evidence, **details | {"mend": doubt.fix}
             )
         return rule.failed(shown.target, f"{finding.what}.", *evidence, **details)
 
@@ -166,26 +165,6 @@ class _Judge:
         yield from log_lines(shown.log) if shown.kind in {Kind.EXIT, Kind.FAILED} else last_error_line(shown.log)
         if shown.timeout_s:
             yield f"other work on this machine delayed the run by {self.attribution.lost_s(shown):.0f} s at that time"
-
-    def _doubt(self, shown: Symptom) -> str:
-        subject = shown.target
-        is_pending = shown.kind is Kind.NOT_STARTED
-        doubts = {
-            shown.doubt: bool(shown.doubt),
-            "that image may be available in your cluster": shown.reason in NOT_PULLED,
-            "it may fit on other nodes": shown.reason == "Unschedulable" and "not found" not in shown.message,
-            "its node ran short": shown.reason == "Evicted" and "node" in shown.message,
-            "it was there before this run": is_pending and shown.is_old,
-            "it may only need more time": is_pending and not shown.is_definite,
-        }
-        if doubt := next(filter(doubts.get, doubts), ""):
-            return doubt
-        if shown.kind is Kind.REQUEST:
-            return self.running.doubt_about_answer(subject, shown.log, is_client_error=False)
-        if shown.reason in {OOM_KILLED, "Evicted"} or (is_pending and shown.reason != _CRASH_LOOP):
-            return self.running.doubt_about_pod(subject, shown.reason, shown.message)
-        is_specific = not shown.probe or bool(error_lines(shown.log))
-        return self.running.doubt_about_program(subject, shown.log, is_specific=is_specific, container=shown.container)
 
     def _exits(self, symptoms: Sequence[Symptom]) -> _Finding:
         exits = [symptom for symptom in symptoms if symptom.kind is Kind.EXIT]

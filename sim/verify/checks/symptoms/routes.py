@@ -10,7 +10,7 @@ from sim.history import Observation, Outcome
 from sim.result import Details, Result, Severity
 from sim.support.contention import Contention
 from sim.verify.checks.contention import shortage_in
-from sim.verify.checks.starts.running import TO_SETTLE, Running
+from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import NOT_CHECKED, end_of_log, last_error_line
 from sim.verify.checks.survives.requests import how_it_failed
 from sim.verify.checks.symptoms.rules import NOT_SERVED, PODS_DIFFER, REQUESTS_FAIL, ROUTE_FAILS, URL_FAILS
@@ -102,8 +102,8 @@ def _judge_failure(route: RouteChecked, wrong: Sequence[Reply], running: Running
     if not _is_client_error(first) and (absent := running.not_started_for(subject)):
         message = f"{what}, but {running.subjects.names(absent)} did not start."
         return rule.unknown(subject, message, *evidence, **details | NOT_CHECKED)
-    if doubt := running.doubt_about_answer(subject, route.log, is_client_error=_is_client_error(first)):
-        return rule.unknown(subject, f"{what} here, but {doubt}.", *evidence, **details | {"mend": TO_SETTLE})
+    if doubt := running.doubts.about_answer(subject, route.log, is_client_error=_is_client_error(first)):
+        return rule.unknown(subject, f"{what} here, but {doubt}.", *evidence, **details | {"mend": doubt.fix})
     if all(reply.failure == "timeout" for reply in wrong):
         if route.source is Source.GUESS:  # it may be a long poll
             details["severity"] = Severity.WARNING

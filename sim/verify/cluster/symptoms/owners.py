@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from sim.backends.kubernetes.resources import PODS
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
-from sim.verify.checks.starts.doubts import has_role
+from sim.manifests.discover.permissions import has_role
 from sim.verify.cluster.symptoms.sightings import Lineage
 from sim.verify.cluster.view import CONTROLLERS, View, controller_of, owner_of
 from sim.verify.events.drills import JobRun

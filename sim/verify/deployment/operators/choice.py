@@ -11,8 +11,9 @@ from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.permissions import rules_for
 from sim.manifests.pods import may_lead_to_pods
-from sim.manifests.read.values import entries, texts
+from sim.manifests.read.values import texts
 from sim.topology.marked_yaml import Plain
 
 _NOT_FOR_VERIFY = frozenset({"external-secrets", "gatekeeper"})
@@ -94,19 +95,5 @@ def may_create_workloads(inventory: Inventory) -> bool:
 
 def _permissions(inventory: Inventory, workload: Workload) -> Iterator[tuple[str, str]]:
     """The API groups and verbs that its ServiceAccount is granted."""
-    account = ("ServiceAccount", workload.namespace, workload.spec.get("serviceAccountName") or "default")
-    for binding, body in inventory.of("RoleBinding", "ClusterRoleBinding"):
-        subjects = [
-            (at(subject, "kind"), at(subject, "namespace") or binding.created_in, at(subject, "name"))
-            for subject in entries(body.get("subjects"))
-        ]
-        if account in subjects:
-            yield from _permissions_of_role(inventory, body.get("roleRef"))
-
-
-def _permissions_of_role(inventory: Inventory, reference: Plain) -> Iterator[tuple[str, str]]:
-    if at(reference, "name") == "cluster-admin":
-        yield "*", "*"
-    for role, body in inventory.of(str(at(reference, "kind"))):
-        for rule in entries(body.get("rules")) if role.name == at(reference, "name") else ():
-            yield from product(texts(at(rule, "apiGroups")), texts(at(rule, "verbs")))
+    for rule in rules_for(inventory, workload):
+        yield from product(texts(at(rule, "apiGroups")), texts(at(rule, "verbs")))

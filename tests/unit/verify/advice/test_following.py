@@ -58,6 +58,7 @@ _NOT_FOLLOWED = {
     "container-crashes probe-fails pod-fails warning-persists requests-fail url-fails route-fails route-not-served "
     "journey-fails upgrade-leaves-pods-failing",
     "it is an option of the command": "source-unavailable",
+    "it changes sim.toml": "setting-unusable",
     "it changes a chart, and only Helm renders one": "value-ignored helm-value-without-effect rendering-restarts-pods",
 }
 """By the reason for which their advice is not followed here."""

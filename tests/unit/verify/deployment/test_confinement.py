@@ -10,7 +10,7 @@ import pytest
 from sim.backends.kubernetes.drilled import STAND_IN
 from sim.backends.kubernetes.ephemeral import egress
 from sim.errors import RigError
-from sim.verify.checks.starts.doubts import doubt_about_api_server
+from sim.verify.checks.doubts.on_foreign_nodes import doubt_about_api_server
 from sim.verify.cluster.deployed import _may_be_the_cluster
 from sim.verify.cluster.not_ready import UNSCHEDULABLE, Cause
 from sim.verify.deployment.adaptations import Supply, adapt

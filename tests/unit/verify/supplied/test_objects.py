@@ -85,7 +85,7 @@ def test_a_value_comes_from_the_settings_then_the_env_file_then_its_meaning(tmp_
     assert len(values["SALT"]) == 32
     assert supplies.secrets >= {"settings", values["SALT"]}
     assert [guess.keys for guesses in supplies.guesses.values() for guess in guesses] == [("k", "p", "s")]
-    assert [note.split()[0] for note in supplies.notes] == ["supply.values.absent"]
+    assert [note.split()[0] for note in supplies.unused.values()] == ["supply.values.absent"]
 
 
 def test_a_volume_gets_the_files_that_its_container_names(tmp_path):

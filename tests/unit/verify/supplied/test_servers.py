@@ -5,14 +5,17 @@ from __future__ import annotations
 import base64
 import gzip
 import random
+from dataclasses import asdict
 
 import pytest
 
 from sim.errors import BadInput
 from sim.manifests.discover.dependencies import dependencies
 from sim.support.supply_settings import SERVER_KINDS
+from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.supplied.guessing import MANAGED
 from tests.unit.samples.verify_live_sample import deployment, env, made, service
+from tests.unit.verify.checks.test_starts import start
 from tests.unit.verify.supplied.samples import object_of, supplied, titles, variables_of, web
 
 HOST = "orders.example.com"
@@ -95,7 +98,10 @@ def test_no_server_is_supplied_for_anything_else(tmp_path, variables):
 def test_a_name_in_the_cluster_gets_no_server_and_no_excuse(tmp_path, host):
     supplies = supplied(tmp_path, *POSTGRES, web(DB_HOST=host, DB_PASSWORD="<outside/password"))
     assert servers(supplies) == []
-    assert not [guesses for known, guesses in supplies.guesses.items() if known.name == "web"]
+    (guesses,) = (guesses for known, guesses in supplies.guesses.items() if known.name == "web")
+    log = f'OperationalError: could not translate host name "{host}"'
+    failed = start(web(), ok=False, log=log, guesses=list(map(asdict, guesses)))
+    assert [result.status for result in judge_starts([failed], supplies.inventory)] == ["FAIL"]
 
 
 @pytest.mark.parametrize(("other", "is_misspelt"), [("order.example.com", True), ("stock.example.com", False)])
@@ -174,7 +180,7 @@ def test_the_settings_correct_the_kind_and_the_version_and_add_a_server(tmp_path
         "MariaDB 10.11 for brought-by-the-user",
         "Redis 7 for cache.internal",
     ]
-    assert [note.split()[0] for note in supplies.notes] == ["supply.servers.NO_SUCH"]
+    assert [note.split()[0] for note in supplies.unused.values()] == ["supply.servers.NO_SUCH"]
 
 
 def test_a_dump_arrives_whole_in_parts_that_the_api_server_takes(tmp_path):

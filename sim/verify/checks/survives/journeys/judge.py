@@ -13,14 +13,14 @@ from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity
-from sim.verify.checks.starts.running import TO_SETTLE, Running
+from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, last_error_line
 from sim.verify.checks.survives.drill_runs import by_workload, drills_in
 from sim.verify.checks.survives.journeys.accounting import TurnBalance, balances_of, hit_before
 from sim.verify.checks.survives.journeys.blame import Blame, Suspects
 from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_UPGRADE, JOURNEY_FAILS, NOT_TESTED, RuleSet
 from sim.verify.events import operations as ops
-from sim.verify.events.drills import JobState, TurnEnd
+from sim.verify.events.drills import DrillsPlanned, JobState, TurnEnd
 from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried, JourneyWrite, journey_name
 
 _NAMED_IDS = 3
@@ -81,6 +81,27 @@ def judge_journeys(observations: Sequence[Observation], inventory: Inventory) ->
         yield from _Judge(journey, rules, subjects, drills_with_jobs).results(turns)
 
 
+def has_only_tried_journeys(observations: Sequence[Observation]) -> bool:
+    return any(plan.only_journeys for plan in DrillsPlanned.all_in(observations))
+
+
+def judge_trials(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    """The results of a run without drills. The journeys are all that it was asked for, so each counts."""
+    subjects = Subjects(inventory)
+    for journey in JourneyTried.all_in(observations):
+        judge = _Judge(journey, IN_DRILLS, subjects, set())
+        if journey.culprit:
+            yield _not_working(journey, Running(observations, inventory))
+        else:
+            yield judge.works() if journey.is_ok else replace(judge.not_tried(), beyond_fidelity=False)
+
+
+def transcripts_in(observations: Sequence[Observation]) -> dict[str, list[str]]:
+    """Returns each journey's steps with their answers, if the run has only tried those."""
+    tried = JourneyTried.all_in(observations) if has_only_tried_journeys(observations) else ()
+    return {journey.target: journey.transcript.splitlines() for journey in tried}
+
+
 def _not_working(journey: JourneyTried, running: Running) -> Result:
     subject = journey.culprit
     name = f"journey {journey_name(journey.target)}"
@@ -92,8 +113,8 @@ def _not_working(journey: JourneyTried, running: Running) -> Result:
             subject, f"{what}, and {running.subjects.names(absent)} did not start.", *evidence, **details
         )
     is_client_error = HTTPStatus.BAD_REQUEST <= journey.status < HTTPStatus.INTERNAL_SERVER_ERROR
-    if doubt := running.doubt_about_answer(subject, journey.log, is_client_error=is_client_error):
-        return NOT_TESTED.unknown(subject, f"{what}, but {doubt}.", *evidence, **details | {"mend": TO_SETTLE})
+    if doubt := running.doubts.about_answer(subject, journey.log, is_client_error=is_client_error):
+        return NOT_TESTED.unknown(subject, f"{what}, but {doubt}.", *evidence, **details | {"mend": doubt.fix})
     details["facts"] = Facts(quotes=end_of_log(journey.log))
     return JOURNEY_FAILS.failed(subject, f"{what}.", *evidence, **details | {"mend": journey.fix or JOURNEY_FAILS.mend})
 
@@ -138,7 +159,7 @@ class _Judge:
 
     def results(self, turns: Sequence[_Turn]) -> Iterator[Result]:
         if not self.journey.is_ok:
-            yield self._not_tried()
+            yield self.not_tried()
             return
         counted = [turn for turn in turns if not self._why_not_counted(turn)]
         yield from self._not_counted(turns)
@@ -293,7 +314,13 @@ class _Judge:
         elif not turns:
             yield self._unknown("met no drill.", NOT_CHECKED)
 
-    def _not_tried(self) -> Result:
+    def works(self) -> Result:
+        subject = self.journey.entries[0]
+        evidence = *self.journey.transcript.splitlines(), self._route()
+        message = f"The {self._name} works without a fault, and sim can count its writes."
+        return JOURNEY_FAILS.passed(subject, message, *evidence, **self._details(subject, ()))
+
+    def not_tried(self) -> Result:
         journey = self.journey
         details: Details = {"mend": journey.fix}
         evidence = journey.evidence.splitlines()

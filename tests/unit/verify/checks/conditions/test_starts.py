@@ -2,11 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
-from sim.verify.checks.starts.doubts import doubt_about_api_server
+from sim.result import Step
+from sim.verify.checks.doubts.failure import Failure
+from sim.verify.checks.doubts.on_foreign_nodes import doubt_about_api_server
+from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.outcome import step_status
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.starts.running import Running
+from sim.verify.deployment.operators.ignored import ignored_fields
 from sim.verify.events import operations as ops
 from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, made, seen, service, subject
 from tests.unit.verify.checks.conditions.histories import verdicts
@@ -16,7 +23,32 @@ _WEB = deployment("web", "shop/app:1.2")
 _OUTSIDE = deployment("web", env=env(PAY_URL="https://pay.example.com"))
 _INSIDE = deployment("web", env=env(API_URL="http://api"))
 _MISSES_A_SECRET = {"reason": "FailedMount", "message": 'secret "tls" not found'}
+_A_VALUE = {"guesses": [{"holder": "app", "keys": ["key"], "readers": ["API_KEY", "/keys"], "has_all_keys": True}]}
+_ANY_VALUES = {"guesses": [{"holder": "app"}]}
+_A_SERVER = {"guesses": [{"server": "db.example.com", "kind": "postgresql"}]}
+_ITS_SERVER = {"guesses": [{"server": "db.example.com", "kind": "postgresql", "is_configured": True}]}
+_NO_NAME = {"log": "socket.gaierror: Name or service not known"}
+_ON_8080 = deployment("web", ports=[{"containerPort": 8080}])
+_REFUSED_PROBE = {"reason": "Unhealthy", "message": "probe failed: dial tcp 10.0.0.1:8008: connect: connection refused"}
 _CASES = {
+    "a guessed value": ([_WEB], {**_A_VALUE, "log": "ValueError: bad length"}, "not checked"),
+    "which is no misspelt script": ([_WEB], {**_A_VALUE, "log": "python: can't open file '/mian.py'"}, "error"),
+    "unless it should have that": ([_WEB], {**_A_VALUE, "log": "python: can't open file '/keys/a.py'"}, "not checked"),
+    "nor a missing variable": ([_WEB], {**_A_VALUE, "log": "KeyError: 'DB_HOST'"}, "error"),
+    "which unknown keys may be": ([_WEB], {**_ANY_VALUES, "log": "KeyError: 'DB_HOST'"}, "not checked"),
+    "nor a probe's path": ([_WEB], {**_A_VALUE, "reason": "Unhealthy", "message": "statuscode: 404"}, "error"),
+    "but its answer": ([_WEB], {**_A_VALUE, "reason": "Unhealthy", "message": "statuscode: 503"}, "not checked"),
+    "nor a probe's port": ([_ON_8080], {**_A_VALUE, **_REFUSED_PROBE, "log": "Listening at :8080"}, "error"),
+    "if it is known to listen": ([_ON_8080], {**_A_VALUE, **_REFUSED_PROBE}, "not checked"),
+    "nor a Service that is missing": ([_INSIDE], {**_ANY_VALUES, **_NO_NAME}, "error"),
+    "if it has missed that": ([_INSIDE], {**_ANY_VALUES, "log": "ValueError: bad key"}, "not checked"),
+    "a guessed server": ([_WEB], {**_A_SERVER, "log": 'ERROR: relation "a" does not exist'}, "not checked"),
+    "or its driver": ([_WEB], {**_A_SERVER, "log": "ImportError: No module named 'psycopg2'"}, "not checked"),
+    "which divides nothing": ([_WEB], {**_A_SERVER, "log": "ZeroDivisionError: division by zero"}, "error"),
+    "a server of the settings": ([_WEB], {**_ITS_SERVER, "log": "ERROR: bad SQL"}, "error"),
+    "has sim's certificate": ([_WEB], {**_ITS_SERVER, "log": "error: certificate verify failed"}, "not checked"),
+    "a field that is ignored": ([_WEB], {"ignored_fields": ["spec.keystores"]}, "UNKNOWN"),
+    "which takes no memory": ([_WEB], {"ignored_fields": ["spec.keystores"], "reason": "OOMKilled"}, "error"),
     "a crash": ([_WEB], {}, "error"),
     "made-up values": ([_WEB], {"has_made_up_values": True}, "UNKNOWN"),
     "which cannot explain a mount": ([_WEB], {"has_made_up_values": True, **_MISSES_A_SECRET}, "error"),
@@ -70,8 +102,9 @@ def test_the_users_own_cluster_leaves_no_such_doubt(shared, expected):
     inventory = inventory_of(_OUTSIDE)
     assert verdicts(judge_starts(history, inventory), "does-not-start") == expected
     running = Running(history, inventory)
-    assert bool(running.doubt_about_program(subject(_WEB), "", is_specific=False)) != shared
-    assert bool(running.doubt_about_pod(subject(_WEB), "Unschedulable", "Insufficient cpu")) != shared
+    unschedulable = Failure(subject=subject(_WEB), reason="Unschedulable", message="Insufficient cpu")
+    assert bool(running.doubts.about(Failure(subject=subject(_WEB)))) != shared
+    assert bool(running.doubts.about(unschedulable)) != shared
 
 
 @pytest.mark.parametrize(
@@ -103,3 +136,25 @@ def test_a_stand_in_excuses_a_closed_port_only_if_that_has_a_number(is_open, sta
     assert (
         verdicts(judge_starts([tried], inventory_of(service("api", 81), _WEB, front)), "service-port-dead") == expected
     )
+
+
+@pytest.mark.parametrize(("has_started", "status"), [(True, "PASS"), (False, "UNKNOWN")])
+def test_a_doubt_does_not_let_the_step_pass_beside_a_healthy_application(has_started, status):
+    other = deployment("other")
+    starts = [
+        seen(ops.CLUSTER, "", shared=False),
+        start(other, is_application=True),
+        start(_WEB, ok=has_started, ignored_fields=[], **_A_VALUE),
+    ]
+    evidence = Evidence([replace(each, scenario=ops.STARTS) for each in starts], inventory_of(_WEB, other), None)
+    assert step_status(judge_step(Step.STARTS, [Step.STARTS], evidence, finished=True), strict=False) == status
+
+
+@pytest.mark.parametrize(
+    ("field", "real_groups", "is_ignored"),
+    [("additionalConfig", (), False), ("advancedConfig", (), True), ("advancedConfig", ["rabbitmq.com"], False)],
+)
+def test_a_stand_in_says_which_fields_it_ignores(field, real_groups, is_ignored):
+    broker = made("RabbitmqCluster", "mq", "rabbitmq.com/v1beta1", spec={"replicas": 1, "rabbitmq": {field: "a"}})
+    ignored = ignored_fields(inventory_of(broker, _WEB), real_groups=real_groups)
+    assert list(ignored.values()) == [[f"spec.rabbitmq.{field} of RabbitmqCluster mq"]] * is_ignored

@@ -1,0 +1,24 @@
+"""Recognises a server's official image behind a company's registry."""
+
+from __future__ import annotations
+
+import re
+
+_OFFICIAL_SERVER = re.compile(
+    r"(?:postgres|mysql|mariadb|redis|rabbitmq):(?![012]\b)\d{1,2}(?:\.\d+)*"
+    r"(?:-(?:management|alpine[\d.]*|bullseye|bookworm|trixie|jammy|noble|oracle\w*|debian))*"
+)
+_OTHER_MAKERS = re.compile(r"bitnami|supabase|chainguard|ubuntu|opstree|linuxserver|immich|sameersbn|kubedb|cimg")
+"""Their images of the same names have other variables, paths or extensions."""
+
+
+def official_image_behind_mirror(reference: str) -> str:
+    """Returns ``postgres:16`` for ``HOST/PATH/postgres:16``; nothing unless it is named and tagged as a server's is."""
+    host, _, path = reference.partition("@")[0].partition("/")
+    *folders, image = path.split("/")
+    is_mirror = (
+        ("." in host or ":" in host)
+        and "docker" not in host.split(".")[-2:]
+        and not any(map(_OTHER_MAKERS.search, folders))
+    )
+    return image if is_mirror and _OFFICIAL_SERVER.fullmatch(image) else ""
