@@ -29,7 +29,8 @@ from sim.manifests.read.recognising import (
 from sim.manifests.read.repository import Repository
 from sim.manifests.units.following import deployers_in, follow
 from sim.manifests.units.grouping import Group, defined_words, group_of, is_workload
-from sim.manifests.units.parts import Part, Root, read_parts, variant_of
+from sim.manifests.units.part import Part, Root, variant_of
+from sim.manifests.units.parts import read_parts
 from sim.manifests.units.roots import grouped_as_deployed
 from sim.manifests.units.target import Scope
 from sim.result import NOWHERE, Place

@@ -157,11 +157,11 @@ class _Following:
         for pending, branch, deployed in self._deployed:
             if pending.deployer is APPLICATION_SET:
                 continue
+            # Two root Applications may belong to two clusters, each of which calls itself "in-cluster".
+            root = branch.root if branch.root and branch.root.id.kind == argo_cd.APPLICATION.kind else None
             shared: dict[Manifest, list[ObjectId]] = defaultdict(list)
             for known in (each for each in deployed.manifests if each.kind != "Namespace"):
-                if (
-                    other := first.setdefault((branch.root, branch.cluster, in_cluster(known)), pending.by)
-                ) is not pending.by:
+                if (other := first.setdefault((root, branch.cluster, in_cluster(known)), pending.by)) is not pending.by:
                     shared[other].append(known)
             for other, both in shared.items():
                 listed = ", ".join(map(str, both[:_NAMED]))

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from sim.manifests.read.manifest_set import Manifest, in_cluster
 from sim.manifests.read.recognising import OF_ENVIRONMENTS, environment_named
-from sim.manifests.units.parts import Part, Root, variant_of
+from sim.manifests.units.part import Part, Root, variant_of
 from sim.servers.container import parse_image
 from sim.servers.kinds import STORES
 from sim.topology.marked_yaml import Plain

@@ -15,7 +15,7 @@ from sim.manifests.read.values import entries, mapping, texts
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.following import deployers_in
 from sim.manifests.units.grouping import group_of, is_workload, merged_groups
-from sim.manifests.units.parts import Part
+from sim.manifests.units.part import Part
 from sim.topology.policy.kustomizations import kustomization_in
 
 _GITOPS_API = re.compile(r"argoproj\.io/|fluxcd\.io/")

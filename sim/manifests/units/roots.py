@@ -10,7 +10,7 @@ from pathlib import Path
 from sim.manifests.discover.operated import operator_of
 from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.units.grouping import ENVIRONMENT, Group, group_of, grouped, is_workload, merged_groups
-from sim.manifests.units.parts import Part
+from sim.manifests.units.part import Part
 from sim.topology.object_id import ObjectId
 
 _NEEDED_KINDS = frozenset({"Service", "Secret", "SealedSecret", "ConfigMap", "PersistentVolumeClaim"})

@@ -19,7 +19,7 @@ from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.grouping import environment_of
 from sim.manifests.units.left_over import parts_come_across, parts_left_over
-from sim.manifests.units.parts import Part, variant_of
+from sim.manifests.units.part import Part, variant_of
 from sim.result import Result, Severity, Step
 from sim.topology.plain import at, texts
 from sim.verdict import Status

@@ -115,8 +115,12 @@ def take_last_look(
     *,
     given_up: Collection[str],
     min_duration_s: float = 0.0,
+    is_brief: bool = False,
 ) -> None:
-    """Waits under requests until each symptom has passed or has lasted, and records all. Raises SimError."""
+    """Waits under requests until each symptom has passed or has lasted, and records all. Raises SimError.
+
+    ``is_brief``: it does not wait for symptoms that have not begun.
+    """
     watch = platform.symptoms
     clock = recorder.clock
     look = _LastLook(platform, watch, platform.owners(), given_up, clock.now_s())
@@ -124,7 +128,8 @@ def take_last_look(
     not_before_s = look.began_s + min_duration_s
     if programs and platform.cluster.capabilities.may_change_workloads:
         routes = routes.leading_to(programs)
-        not_before_s = max(not_before_s, look.began_s + _REQUESTS_DURATION_S, platform.started_s + _MIN_UPTIME_S)
+        if not is_brief:
+            not_before_s = max(not_before_s, look.began_s + _REQUESTS_DURATION_S, platform.started_s + _MIN_UPTIME_S)
     else:
         routes = Routes()
     try:

@@ -20,6 +20,7 @@ from sim.verify.observers.http_requests import Routes, first_answers, reachable_
 from sim.verify.observers.last_look import record_symptoms_until, take_last_look
 from sim.verify.observers.refused_clients import record_refused_clients
 from sim.verify.observers.route_checks import check_routes, secrets_in_urls
+from sim.verify.options import NO_DRILLS
 from sim.verify.steps.results import accounting_step
 
 _WATCH_ALONE_S = 35.0
@@ -51,7 +52,13 @@ def close_account(context: Verification, results: Sequence[Result]) -> None:
     recorder = platform.recorder.of(ops.SYMPTOMS)
     min_duration_s = _WATCH_ALONE_S if _have_copies_excused_symptoms(context, results) else 0.0
     take_last_look(
-        platform, recorder, routes, step, given_up=given_up_in(platform, results), min_duration_s=min_duration_s
+        platform,
+        recorder,
+        routes,
+        step,
+        given_up=given_up_in(platform, results),
+        min_duration_s=min_duration_s,
+        is_brief=NO_DRILLS in context.options.drills,
     )
 
 
