@@ -46,9 +46,7 @@ def given_by_pipeline(chart: Path, values_files: Sequence[Path], helm_error: str
 
 def left_empty(chart: Path, values_files: Sequence[Path], failure: Location) -> list[str]:
     """Lists the values that the chart declares as empty, and that the failing line reads or a script sets."""
-    values: dict[str, Plain] = {}
-    for file in (chart / "values.yaml", *values_files):
-        values.update(_leaves(document_of(file).data))
+    values = _values_by_name(chart, values_files)
     empty = {name for name, value in values.items() if value in (None, "")}
     empty -= {name.rpartition(".")[0] for name in values}
     tags = {name.removesuffix("repository") + "tag" for name in values if name.endswith(".repository")}
@@ -61,11 +59,7 @@ def left_empty(chart: Path, values_files: Sequence[Path], failure: Location) -> 
 
 def unset_value_at(place: Location, chart: Path, values_files: Sequence[Path]) -> str:
     """Names a value that this line of a template reads, that nothing sets, and that is no misspelling of another."""
-    values = {
-        name: value
-        for file in (chart / "values.yaml", *values_files)
-        for name, value in _leaves(document_of(file).data)
-    }
+    values = _values_by_name(chart, values_files)
     line = line_at(place)
     for name in _READ_VALUE.findall(line) if "default" not in line else ():
         is_section = any(other.startswith(f"{name}.") for other in values)
@@ -81,6 +75,13 @@ def line_at(place: Location) -> str:
 
 def has_empty_values(chart: Path) -> bool:
     return any(value in (None, "") for _, value in _leaves(document_of(chart / "values.yaml").data))
+
+
+def _values_by_name(chart: Path, values_files: Sequence[Path]) -> dict[str, Plain]:
+    values: dict[str, Plain] = {}
+    for file in (chart / "values.yaml", *values_files):
+        values.update(_leaves(document_of(file).data))
+    return values
 
 
 def _leaves(values: Plain, parent: str = "") -> Iterator[tuple[str, Plain]]:

@@ -86,9 +86,12 @@ def _replace_in_volume(file: PurePosixPath, container: Container, pod: Object) -
         source["name"] = source.pop("secretName", source.get("name"))
         volume["projected"] = {"defaultMode": source.pop("defaultMode", None), "sources": [{mount.kind: source}]}
     path, sources = str(file.relative_to(mount.path)), volume["projected"]["sources"]
-    for holder in (holder for source in sources for holder in source.values()):
-        if holder.get("items"):  # the API server rejects a path that is listed twice
+    for source in list(sources):
+        holder = next(iter(source.values()), None)
+        if holder and holder.get("items"):  # the API server rejects a path that is listed twice
             holder["items"] = [item for item in holder["items"] if item.get("path") != path]
+            if not holder["items"]:  # that would mean all of its keys
+                sources.remove(source)
     sources.append({"secret": {"name": _NAME, "items": [{"key": _CERTIFICATE.name, "path": path}]}})
     return True
 
