@@ -7,7 +7,6 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-from io import BytesIO
 from pathlib import Path
 
 from sim.errors import BadInput
@@ -19,6 +18,7 @@ from sim.manifests.read.documents import Parsed, ParseError, Prepare, parse_obje
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread, joined
 from sim.manifests.read.recognising import is_patch, may_be_manifest
+from sim.support.wording import some
 from sim.topology.policy.files import ManifestErrors, found_files, read_text
 from sim.topology.policy.kustomizations import BuildInputs, kustomization_in, sources_of
 
@@ -130,13 +130,11 @@ def read_found(found: Found, options: ChartOptions, namespace: str, prepare: Pre
         if read.notes:
             (encrypted if _ENCRYPTED in read.notes else others).append(ManifestErrors(found.root).shown(file))
         parts.append(replace(read, notes=()))
-    more = f" and {len(others) - _LISTED_FILES} more" if len(others) > _LISTED_FILES else ""
-    note = f"skipped, because they are not Kubernetes objects: documents of {', '.join(others[:_LISTED_FILES])}{more}"
     notes = list(found.notes)
     if others:
-        notes.append(note)
+        notes.append(f"skipped, because they are not Kubernetes objects: documents of {some(others, _LISTED_FILES)}")
     if encrypted:
-        notes.append(f"skipped, because they are encrypted: {', '.join(encrypted[:_LISTED_FILES])}")
+        notes.append(f"skipped, because they are encrypted: {some(encrypted, _LISTED_FILES)}")
     parts.append(ManifestSet([found.root], (), notes=notes, used=frozenset(found.used)))
     return [in_namespace(each, namespace) for each in parts]
 
@@ -145,7 +143,7 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
     """It has a note if it has documents that are no objects. Unless it was ``named``, it may be any other file."""
     errors, entries = ManifestErrors(file), frozenset({file})
     text = read_text(file, errors)
-    if text is None and file != named and (what := _why_no_manifest(file, is_deployed=named is None)):
+    if text is None and file != named and (what := _why_no_manifest(file, named)):
         return ManifestSet([file], (), notes=[what])
     if text is None:
         failures = [Unread(Cause.INVALID, Location(file, at.line), why) for _, at, why in errors.found]
@@ -162,20 +160,21 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
     return ManifestSet([file], manifests, failures, [_OTHER_DOCUMENTS] if parsed.others else [], entries=entries)
 
 
-def _why_no_manifest(file: Path, *, is_deployed: bool) -> str:
-    """For a file that is no text, or too large. Empty if somebody would apply it as it is."""
+def _why_no_manifest(file: Path, named: Path | None) -> str:
+    """Says what a file is that is no text, or too large. Empty if somebody may apply it as it is."""
+    is_deployed = named is None
+    if not file.is_file():  # ``kubectl apply -f FOLDER`` fails on a broken link in that folder
+        return "" if is_deployed or file.parent == named else _OTHER_DOCUMENTS
     try:
-        with file.open("rb") if file.is_file() else BytesIO() as opened:
+        with file.open("rb") as opened:
             beginning = opened.read(_SAMPLED_BYTES)
     except OSError:
         return ""
     if beginning.startswith(_SIGNS_OF_ENCRYPTION):
         return _ENCRYPTED
-    return (
-        ""
-        if is_deployed or may_be_manifest(beginning.replace(b"\0", b"").decode("ascii", "ignore"))
-        else _OTHER_DOCUMENTS
-    )
+    text = beginning.replace(b"\0", b"").decode("ascii", "replace")
+    is_something_else = _CONTENT.search(text) and not may_be_manifest(text)
+    return _OTHER_DOCUMENTS if is_something_else and not is_deployed else ""
 
 
 def _locate(file: Path, written: Parsed, path: FieldPath) -> Location:

@@ -16,12 +16,12 @@ from sim.manifests.units.finding import Unit
 from sim.manifests.units.following import deployers_in
 from sim.manifests.units.grouping import group_of, is_workload, merged_groups
 from sim.manifests.units.part import Part
+from sim.manifests.units.roots import NEEDED_KINDS
 from sim.topology.policy.kustomizations import kustomization_in
 
 _GITOPS_API = re.compile(r"argoproj\.io/|fluxcd\.io/")
 _MIN_DEPLOYED_SHARE = 1 / 3
 """Of the workloads. With fewer, GitOps is a side matter, and the rest is deployed in another way."""
-_NEEDED_KINDS = frozenset({"Service", "Secret", "ConfigMap", "PersistentVolumeClaim"})
 
 
 def parts_left_over(units: Sequence[Unit]) -> set[Part]:
@@ -38,7 +38,7 @@ def parts_left_over(units: Sequence[Unit]) -> set[Part]:
     beside = {part for unit in units if unit.is_deployed for part in unit.parts}
 
     def is_needed(part: Part) -> bool:
-        names = (manifest.id.name for manifest in part.manifests.read if manifest.id.kind in _NEEDED_KINDS)
+        names = (manifest.id.name for manifest in part.manifests.read if manifest.id.kind in NEEDED_KINDS)
         is_referred_to = part in beside and not wanted.isdisjoint(names)
         return is_referred_to or _has_gitops_objects(part) or is_applied_by_hand(part.path, repository)
 

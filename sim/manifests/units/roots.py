@@ -13,7 +13,7 @@ from sim.manifests.units.grouping import ENVIRONMENT, Group, group_of, grouped, 
 from sim.manifests.units.part import Part
 from sim.topology.object_id import ObjectId
 
-_NEEDED_KINDS = frozenset({"Service", "Secret", "SealedSecret", "ConfigMap", "PersistentVolumeClaim"})
+NEEDED_KINDS = frozenset({"Service", "Secret", "SealedSecret", "ConfigMap", "PersistentVolumeClaim"})
 
 
 def grouped_as_deployed(parts: Sequence[Part], folder: Path) -> list[Group]:
@@ -89,7 +89,7 @@ def _is_needed_by(group: Group, other: Group) -> bool:
     named = {word for _, word in (*group.wants, *group.defines)}
     for manifest in other.parts[0].manifests.read:
         object_id = manifest.id
-        if object_id.kind in _NEEDED_KINDS or operator_of(object_id):
+        if object_id.kind in NEEDED_KINDS or operator_of(object_id):
             names = {object_id.name, f"{object_id.name}-rw", f"{object_id.name}-app"}
             asking = {namespace for namespace, word in group.wants if word in names}
             is_reachable = object_id.kind == "Service" and object_id.namespace in named

@@ -134,6 +134,7 @@ def _add_servers(servers: Sequence[SuppliedServer], inventory: Inventory, edits:
             detail += " (its kind is a guess)"
         if outside.settings and outside.settings.load:
             detail += f", with {outside.settings.load.name}"
+        detail += "; its CA added to the clients' pods"
         if changed := [name for each in outside.connections for name in changed_urls(each.container, [outside])]:
             detail += f"; sslrootcert added to {listed(dict.fromkeys(changed))}"
         yield SuppliedRow(SERVER, server.name, detail, subject=str(server.id))

@@ -26,7 +26,10 @@ _VARIABLES = ("SSL_CERT_FILE", "NODE_EXTRA_CA_CERTS")
 """OpenSSL, Go and .NET read the first."""
 _JAVA_OPTIONS = "_JAVA_OPTIONS"
 """JAVA_TOOL_OPTIONS would replace that of the image, which often sets the heap's size."""
-_MENTIONS_TLS = re.compile(r"(?:ssl|tls)(?!(?:mode)?=(?:false|disable))|rediss:|amqps:|\b5671\b", re.IGNORECASE)
+_MENTIONS_TLS = re.compile(
+    r"(?:(?<!cla)(?<!acce)ssl|tls)(?!(?:mode)?=(?:false|disable))|rediss:|amqps:|\b5671\b", re.IGNORECASE
+)
+"""Not the letters in ``classloader`` and ``accesslog``."""
 _VERIFYING_PGJDBC = re.compile(r"jdbc:postgresql:(?!.*ssl(?:rootcert|factory)).*[?&](?:sslmode=verify-|ssl=true)\S*")
 
 

@@ -53,7 +53,7 @@ def test_methods_follow_from_the_role_and_the_body(tmp_path, monkeypatch):
         ("write = []", "write has no request"),
         ('write = {url = "http://web/orders", json = {note = "{ID}"}}', "write carries no {id}"),
         ('write = {url = "http://web/{answer}/{id}"}', "uses {answer} in its first request"),
-        ('write = {url = "https://web/{id}"}', "url must begin with http://"),
+        ('write = {url = "ftp://web/{id}"}', "url must begin with http://"),
         ('write = {url = "http://{id}.web/"}', "url must begin with http://"),
         ('write = {url = "http://web:port/{id}"}', "url is not a valid URL"),
         ('write = {url = "http://admin:hunter-two@web/{id}"}', "url has a user in it"),

@@ -159,3 +159,9 @@ def test_database_replicas_on_one_pvc_are_one_error(replicas):
     found = verified({"db.yaml": database})
     assert found.errors == [("data-directory-shared", "db.yaml")] * (replicas > 1)
     assert "database-replicas-diverge" not in found.warnings
+
+
+def test_a_broken_link_that_nothing_deploys_does_not_fail_the_run():
+    Path("docs").mkdir()
+    Path("docs/site.yaml").symlink_to("gone.yaml")
+    assert verified({"web.yaml": app("web")}).exit_code == 0

@@ -81,3 +81,25 @@ def test_a_mirror_gets_the_keys_of_its_source_or_made_up_ones(tmp_path, source, 
     assert not supplied(tmp_path, web(LEVEL="<fares/level"), mirror, original).rows
     mirror["metadata"]["annotations"] = {"reflector.v1.k8s.emberstack.com/reflects": source}
     assert variables_of(supplied(tmp_path, web(LEVEL="<fares/level"), mirror, original)) == {"LEVEL": value}
+
+
+@pytest.mark.parametrize("files", [["ca.pem"], ["client.pem", "ca.pem"]])
+def test_the_authority_replaces_one_file_of_a_volume_and_adds_no_other(tmp_path, files):
+    client = web(REDIS_HOST="a.example.com")
+    pod = client["spec"]["template"]["spec"]
+    items = [{"key": file, "path": file} for file in files]
+    pod["volumes"] = [{"name": "tls", "secret": {"secretName": "own", "items": items}}]
+    pod["containers"][0]["volumeMounts"] = [{"name": "tls", "mountPath": "/tls"}]
+    pod["containers"].append(pod["containers"][0] | {"name": "second"})
+    own = made("Secret", "own", stringData=dict.fromkeys(files, "text"))
+    supplies = supplied(tmp_path, client, own, settings='supply.servers.REDIS_HOST.ca_file = "/tls/ca.pem"')
+    volume = object_of(supplies, "Deployment", "web")["spec"]["template"]["spec"]["volumes"][0]
+    secrets = [source["secret"] for source in volume["projected"]["sources"]]
+    assert [[item["path"] for item in secret["items"]] for secret in secrets] == [[file] for file in files]
+    assert secrets[-1]["name"] == "sim-authority"
+
+
+@pytest.mark.parametrize(("options", "is_given"), [("useSSL=true", True), ("classloader=a accesslog=b", False)])
+def test_a_jvm_gets_a_trust_store_only_on_a_sign_of_tls(tmp_path, options, is_given):
+    supplies = supplied(tmp_path, web(MYSQL_HOST="a.example.com", OPTIONS=options))
+    assert ("_JAVA_OPTIONS" in variables_of(supplies)) == is_given

@@ -164,7 +164,9 @@ def test_the_keys_of_an_external_secret_lead_to_it_too(tmp_path):
 def test_a_host_from_a_secret_is_named_by_its_variable(tmp_path):
     secret = made("Secret", "app", stringData={"url": f"postgres://shop:hunter2-x@{HOST}/shop"})
     supplies = supplied(tmp_path, secret, web(DATABASE_URL="<app/url"))
-    assert [row.detail for row in supplies.rows] == ["PostgreSQL 17 for DATABASE_URL"]
+    assert [row.detail for row in supplies.rows] == [
+        "PostgreSQL 17 for DATABASE_URL; its CA added to the clients' pods"
+    ]
     assert "hunter2-x" in supplies.secrets
 
 
@@ -176,7 +178,7 @@ def test_the_settings_correct_the_kind_and_the_version_and_add_a_server(tmp_path
         NO_SUCH = {version = "1"}
     """
     supplies = supplied(tmp_path, web(DB_HOST="brought-by-the-user"), settings=settings)
-    assert [row.detail for row in supplies.rows] == [
+    assert [row.detail.partition(";")[0] for row in supplies.rows] == [
         "MariaDB 10.11 for brought-by-the-user",
         "Redis 7 for cache.internal",
     ]

@@ -143,7 +143,7 @@ def test_a_doubt_does_not_let_the_step_pass_beside_a_healthy_application(has_sta
     other = deployment("other")
     starts = [
         seen(ops.CLUSTER, "", shared=False),
-        start(other, is_application=True),
+        start(other, is_application=True, own_program=True),
         start(_WEB, ok=has_started, ignored_fields=[], **_A_VALUE),
     ]
     evidence = Evidence([replace(each, scenario=ops.STARTS) for each in starts], inventory_of(_WEB, other), None)
