@@ -83,6 +83,10 @@ def _is_seen_in_drill(drill: str) -> Condition:
     return lambda facts: drill in facts.drills
 
 
+def _follows_a_liveness_kill(facts: Facts) -> bool:
+    return facts.probe == "livenessProbe"
+
+
 def _lacks_selector(facts: Facts) -> bool:
     return facts.field == "spec.selector" and facts.problem is Problem.FIELD_MISSING
 
@@ -238,6 +242,7 @@ LINKS = (
     Link("single-point-of-failure", "documented-replicas"),
     Link("service-interrupted requests-dropped", "rollout-stops-all", _is_seen_in_drill(ROLLOUT)),
     Link("service-interrupted", "documented-budget", _lost_all_pods_in_a_drain),
+    Link("service-interrupted", "liveness-cascades", _follows_a_liveness_kill, keeps_key=True),
     Link("service-interrupted", "no-failover traffic-before-ready", _has(Problem.DOWN_WITH_A_POD_LEFT)),
     Link("requests-dropped", "sigterm-ignored"),
     Link("traffic-before-ready", "documented-probes", cause_when=_is_about_readiness),

@@ -17,9 +17,11 @@ from sim.verdict import Fidelity
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects
 from sim.verify.checks.survives.drill_runs import DrillRun
+from sim.verify.events.clients import Sample
 from sim.verify.events.drill_names import ROLLOUT
 from sim.verify.events.drills import DrillSubject
 from sim.verify.events.files import DATABASE, DataFiles, FilesCompared
+from sim.verify.events.pods import LivenessKill
 from sim.verify.events.servers import LedgerOpened, Primary
 
 SINGLE_POINT = Rule(
@@ -137,11 +139,19 @@ def _judge_several_pods(workload: DrillSubject, drill: DrillRun, subjects: Subje
     if math.isfinite(outage_s) and (shortage := shortage_in(drill.healing, outage_s - threshold_s)):
         details |= {"shortage": shortage, "beyond_fidelity": True}  # a warning would not fail, either
         return INTERRUPTED.unknown(subject, f"{what}, but {shortage}.", *evidence, **details)
-    details["facts"] = Facts(problem=Problem.DOWN_WITH_A_POD_LEFT, drills=(drill.name,))
+    probe = "livenessProbe" if _follows_a_liveness_kill(drill) else ""
+    details["facts"] = Facts(problem=Problem.DOWN_WITH_A_POD_LEFT, drills=(drill.name,), probe=probe)
     details["mend"] = _WITH_REPLICAS_LEFT if subject in subjects.servers else _WITH_PODS_LEFT
     if server and math.isinf(outage_s) and server.has_no_persistent_volume and not server.store.often_a_cache:
         details["mend"] = persistence_fix(server)
     return INTERRUPTED.failed(subject, f"{what}, although a pod was left.", *evidence, **details)
+
+
+def _follows_a_liveness_kill(drill: DrillRun) -> bool:
+    """Whether it answered until a probe killed one of its containers, as when a drain also evicts its database."""
+    kill = LivenessKill.first_in(drill.history)
+    failed_s = [sample.t_s for sample in Sample.all_in(drill.history) if not sample.is_ok]
+    return kill is not None and bool(failed_s) and kill.t_s <= failed_s[0] + _DOWNTIME_THRESHOLD_S
 
 
 def _takeover_in(drill: DrillRun) -> Primary | None:

@@ -11,11 +11,13 @@ from sim.checks import operations as ledger
 from sim.errors import BadInput
 from sim.history import Observation, Outcome
 from sim.verdict import Status
+from sim.verify.checks.predicted.liveness import CASCADE
 from sim.verify.checks.survives.durability import lost_with_its_pod
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_names import DRAINED
 from sim.verify.observers.http_load import target_of
+from sim.verify.report.causes import causes_of
 from tests.unit.samples.verify_live_sample import (
     NOT_READY,
     Object,
@@ -26,6 +28,7 @@ from tests.unit.samples.verify_live_sample import (
     service,
     subject,
 )
+from tests.unit.verify.report.test_last_screen import report_of
 
 _ON_EMPTY_DIR = {"volumeMounts": [{"name": "data", "mountPath": "/var/lib/mysql"}]}
 DATABASE = deployment("db", "mysql:8.0", 1, {"volumes": [{"name": "data", "emptyDir": {}}]}, **_ON_EMPTY_DIR)
@@ -252,3 +255,12 @@ def test_a_service_that_never_answers_again_fails() -> None:
         if result.rule.name == "service-interrupted"
     )
     assert (result.status, "down from then on" in result.message) == (Status.FAIL, True)
+
+
+@pytest.mark.parametrize(("killed_at_s", "causes"), [([5.1], 1), ([14], 2), ([], 2)])
+def test_downtime_belongs_to_the_liveness_probe_only_after_its_kill(killed_at_s: list[float], causes: int) -> None:
+    kill = {"part": DRAINED, "pod": "web-1", "change": "liveness-kill", "container": "main"}
+    history = [*drill(WEB, gap_s=5, left=1), *(seen(ops.POD, WEB, at_s=at_s, **kill) for at_s in killed_at_s)]
+    results = list(judge_survives(history, SHOP))
+    cascade = CASCADE.failed(results[-1].subject, "It restarts without its database.")
+    assert len(causes_of(report_of(*results, cascade))) == causes
