@@ -26,10 +26,9 @@ _VARIABLES = ("SSL_CERT_FILE", "NODE_EXTRA_CA_CERTS")
 """OpenSSL, Go and .NET read the first."""
 _JAVA_OPTIONS = "_JAVA_OPTIONS"
 """JAVA_TOOL_OPTIONS would replace that of the image, which often sets the heap's size."""
-_MENTIONS_TLS = re.compile(
-    r"(?:(?<!cla)(?<!acce)ssl|tls)(?!(?:mode)?=(?:false|disable))|rediss:|amqps:|\b5671\b", re.IGNORECASE
-)
-"""Not the letters in ``classloader`` and ``accesslog``."""
+_MENTIONS_TLS = re.compile(r"(?:ssl|tls)(?!(?:mode)?=(?:false|disable))|rediss:|amqps:|\b5671\b", re.IGNORECASE)
+_SSL_ACROSS_WORDS = re.compile(r"[aeo]ss[lL][aeiou]|[AEO]SSL[AEIOU]")
+"""One word ends in ss and the next begins with l, as in ``classloader`` and ``addressList``."""
 _VERIFYING_PGJDBC = re.compile(r"jdbc:postgresql:(?!.*ssl(?:rootcert|factory)).*[?&](?:sslmode=verify-|ssl=true)\S*")
 
 
@@ -120,6 +119,7 @@ def _may_need_java_trust_store(container: Container, used: Sequence[OutsideServe
     """Only on a sign of TLS: a JVM announces the option, which upsets scripts that read its version."""
     values = (*container.words, *container.variables.values(), *container.files.values())
     text = " ".join((*container.variables, *map(text_of, values)))
+    text = _SSL_ACROSS_WORDS.sub(" ", text)
     is_wanted = _MENTIONS_TLS.search(text) or any(server.settings and server.settings.tls for server in used)
     return bool(is_wanted) and "trustStore" not in text
 

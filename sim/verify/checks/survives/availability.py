@@ -50,6 +50,8 @@ INTERRUPTED = Rule(
 )
 _DOWNTIME_THRESHOLD_S = 2.0
 """While a pod is left, a shorter gap is the time that a client or an endpoint takes to move to it."""
+_EVENT_LAG_S = 2.0
+"""The kubelet's event of a kill may arrive after the first connection has failed."""
 _FAILOVER_THRESHOLD_S = 60.0
 """An operator has to notice the loss of a primary, wait out its lease, and promote a replica."""
 _WITH_PODS_LEFT = "Add a readiness probe that depends on nothing but the pod itself, and a preStop pause."
@@ -151,7 +153,7 @@ def _follows_a_liveness_kill(drill: DrillRun) -> bool:
     """Whether it answered until a probe killed one of its containers, as when a drain also evicts its database."""
     kill = LivenessKill.first_in(drill.history)
     failed_s = [sample.t_s for sample in Sample.all_in(drill.history) if not sample.is_ok]
-    return kill is not None and bool(failed_s) and kill.t_s <= failed_s[0] + _DOWNTIME_THRESHOLD_S
+    return kill is not None and bool(failed_s) and kill.t_s <= failed_s[0] + _EVENT_LAG_S
 
 
 def _takeover_in(drill: DrillRun) -> Primary | None:

@@ -99,7 +99,15 @@ def test_the_authority_replaces_one_file_of_a_volume_and_adds_no_other(tmp_path,
     assert secrets[-1]["name"] == "sim-authority"
 
 
-@pytest.mark.parametrize(("options", "is_given"), [("useSSL=true", True), ("classloader=a accesslog=b", False)])
+@pytest.mark.parametrize(
+    ("options", "is_given"),
+    [
+        ("useSSL=true", True),
+        ("usessl=true", True),
+        ("cacheSslEnabled=true", True),
+        ("classloader=a accesslog=b addressList=c PROCESSLIST=d", False),
+    ],
+)
 def test_a_jvm_gets_a_trust_store_only_on_a_sign_of_tls(tmp_path, options, is_given):
     supplies = supplied(tmp_path, web(MYSQL_HOST="a.example.com", OPTIONS=options))
     assert ("_JAVA_OPTIONS" in variables_of(supplies)) == is_given

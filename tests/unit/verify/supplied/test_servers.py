@@ -178,9 +178,9 @@ def test_the_settings_correct_the_kind_and_the_version_and_add_a_server(tmp_path
         NO_SUCH = {version = "1"}
     """
     supplies = supplied(tmp_path, web(DB_HOST="brought-by-the-user"), settings=settings)
-    assert [row.detail.partition(";")[0] for row in supplies.rows] == [
-        "MariaDB 10.11 for brought-by-the-user",
-        "Redis 7 for cache.internal",
+    assert [row.detail for row in supplies.rows] == [
+        "MariaDB 10.11 for brought-by-the-user; its CA added to the clients' pods",
+        "Redis 7 for cache.internal; its CA added to the clients' pods",
     ]
     assert [note.split()[0] for note in supplies.unused.values()] == ["supply.servers.NO_SUCH"]
 
