@@ -46,6 +46,13 @@ _FEWER_PLUGINS = ("-pno:schemathesis", "-pno:anyio", "-pno:locust")
 # Outside the clone, so that a fresh clone on a warm machine analyses only the source that has changed.
 _CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sim")
 _LOCK_FILE = "constraints.txt"
+_IN_CONTAINERS = (
+    "sim/actions/faults/packet_delay.py",
+    "sim/backends/containers/on_host/",
+    "sim/backends/containers/power_loss/program.py",
+    "sim/backends/kubernetes/probing/in_pod/",
+    "sim/services/prober/",
+)
 
 
 def _optimised_python() -> str | None:
@@ -150,6 +157,19 @@ def tests(session: nox.Session) -> None:
         session.log("\n".join(("Results:", *(f"  {title:<34}{outcomes[name]}" for name, title in _STAGES.items()))))
     if why_no_stack:
         session.error("incomplete: no test failed, but none ran on real servers")
+
+
+@nox.session(python=["3.11", "3.14"], venv_backend="micromamba|uv|virtualenv")
+def pythons(session: nox.Session) -> None:
+    """The pure and the smoke tests on the oldest and the newest Python. An exception in a finaliser fails them."""
+    _install(session)
+    strict = (*_FEWER_PLUGINS, "-Werror::pytest.PytestUnraisableExceptionWarning")
+    if session.posargs:
+        session.run("pytest", *strict, *session.posargs)
+        return
+    _provision(session)
+    session.run("pytest", *strict, *_PURE_SIDE_BY_SIDE, "tests/unit")
+    session.run("pytest", *strict, str(_SMOKE))
 
 
 def _run_stages(session: nox.Session, outcomes: dict[str, str], *, on_servers: bool) -> None:
@@ -357,7 +377,12 @@ def types(session: nox.Session) -> None:
 
 
 def _check_types(session: nox.Session) -> None:
-    session.run("mypy", f"--cache-dir={_CACHE / 'mypy'}")
+    session.run("mypy", "--platform=linux", f"--cache-dir={_CACHE / 'mypy'}")
+    for_macos = ("mypy", "--platform=darwin", "--no-error-summary", f"--cache-dir={_CACHE / 'mypy-darwin'}")
+    findings = str(session.run(*for_macos, silent=True, success_codes=(0, 1)) or "").splitlines()
+    if needing_linux := "\n".join(line for line in findings if not line.startswith(_IN_CONTAINERS)):
+        session.warn(needing_linux)
+        raise CommandFailed("sim's own process must also run on macOS")
 
 
 @nox.session

@@ -12,7 +12,6 @@ from sim.checks import operations as ops
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.endpoint import Endpoint
 from sim.servers.web import http_get
 from sim.support.waiting import poll
 from sim.topology.model import Topology
@@ -57,9 +56,9 @@ def scrape_and_alert(context: ScenarioContext) -> None:
                 _see_alert(context, monitored)
 
 
-def _ask(pod: Object, path: str) -> Any:
+def _ask(context: ScenarioContext, pod: Object, path: str) -> Any:
     port = next(each for each in pod["spec"]["containers"][0]["ports"] if each["name"] == "web")
-    answer = http_get(Endpoint(pod["status"]["podIP"], port["containerPort"]), path)
+    answer = http_get(context.cluster.endpoint(pod["status"]["podIP"], port["containerPort"]), path)
     if answer.status != 200:
         raise Refused(f"{name_of(pod)} refused {path}.", str(answer.status), evidence=answer.text[:300])
     return answer.json()
@@ -68,7 +67,7 @@ def _ask(pod: Object, path: str) -> Any:
 def _see_targets(context: ScenarioContext, monitored: Monitored) -> None:
     began_s = context.clock.now_s()
     targets = poll(
-        lambda: [each for pod in monitored.prometheuses for each in _targets(pod, monitored.expected)],
+        lambda: [each for pod in monitored.prometheuses for each in _targets(context, pod, monitored.expected)],
         context.clock,
         deadline_s=DEADLINE_S,
         satisfied=lambda found: all(each["health"] == ("down" if each["control"] else "up") for each in found),
@@ -80,8 +79,8 @@ def _see_targets(context: ScenarioContext, monitored: Monitored) -> None:
         context.record(ops.SCRAPED_TARGET, each.pop("name"), Outcome.OK, waited_s=waited_s, **each)
 
 
-def _targets(prometheus: Object, expected: Mapping[str, Sequence[str]]) -> Iterator[Object]:
-    active = _ask(prometheus, "/api/v1/targets")["data"]["activeTargets"]
+def _targets(context: ScenarioContext, prometheus: Object, expected: Mapping[str, Sequence[str]]) -> Iterator[Object]:
+    active = _ask(context, prometheus, "/api/v1/targets")["data"]["activeTargets"]
     for monitor, names in expected.items():
         # The operator names a pool KIND/NAMESPACE/NAME/ENDPOINT.
         own = [each for each in active if each["scrapePool"].split("/")[2] == monitor]
@@ -103,10 +102,12 @@ def _see_alert(context: ScenarioContext, monitored: Monitored) -> None:
             return (found["labels"]["alertname"], found["labels"].get("instance")) == (checks.ALERT, instance)
 
         def state(pod: Object) -> str:
-            return ",".join({each["state"] for each in _ask(pod, "/api/v1/alerts")["data"]["alerts"] if is_it(each)})
+            return ",".join(
+                {each["state"] for each in _ask(context, pod, "/api/v1/alerts")["data"]["alerts"] if is_it(each)}
+            )
 
         def receivers(pod: Object) -> str:
-            alerts = filter(is_it, _ask(pod, "/api/v2/alerts"))
+            alerts = filter(is_it, _ask(context, pod, "/api/v2/alerts"))
             return ",".join(sorted({receiver["name"] for each in alerts for receiver in each["receivers"]}))
 
         return {

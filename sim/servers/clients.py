@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from pathlib import Path
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, cast
 
 from sim.clock import Clock, SystemClock
 from sim.released_names import SERVERS, also_called
 from sim.servers.connector import Connector
-from sim.servers.endpoint import EndpointLookup, Exec, ExecStream
+from sim.servers.endpoint import EndpointLookup, Exec, ExecStream, LocalSocket
 from sim.servers.exporters import connect as metrics
 from sim.servers.kinds import KINDS
 from sim.servers.live import live_of
@@ -53,10 +52,10 @@ class LiveServers:
         stream: ExecStream,
         *,
         clock: Clock | None = None,
-        files: Callable[[str], Path | None] = lambda _: None,
+        local_socket: LocalSocket = lambda *_: None,
     ) -> None:
         self._plan = plan
-        self.connector = Connector(plan, endpoint, secrets, execute, stream, clock or SystemClock(), files)
+        self.connector = Connector(plan, endpoint, secrets, execute, stream, clock or SystemClock(), local_socket)
         self._kept: dict[str, Any] = {}
 
     def client(self, name: str) -> Any:

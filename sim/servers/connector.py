@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
-from pathlib import Path
 
 from sim.clock import Clock
-from sim.servers.endpoint import Endpoint, EndpointLookup, Exec, ExecStream
+from sim.servers.endpoint import Endpoint, EndpointLookup, Exec, ExecStream, LocalSocket
 from sim.topology.plan.model import Plan, ServerSpec
 
 
@@ -22,7 +21,7 @@ class Connector:
     execute: Exec
     stream: ExecStream
     clock: Clock
-    files: Callable[[str], Path | None]
+    local_socket: LocalSocket
     """The root file system of a server's container as a local path; None where it is not accessible."""
 
     def port(self, server: ServerSpec, port: str) -> Callable[[], Endpoint]:

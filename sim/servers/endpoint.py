@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Protocol
+from typing import Any, Protocol
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,3 +46,7 @@ Probe = Callable[[], str | None]
 
 PortLookup = Callable[[str], Endpoint]
 """Port name → published address."""
+
+
+LocalSocket = Callable[[str, str], Any]
+"""A server and the path of a Unix socket in its container → a connection like a socket, or None."""

@@ -110,7 +110,7 @@ def _fetch(package: _Package, path: Path) -> None:
     with tempfile.TemporaryDirectory(dir=path.parent, prefix=".fetching-") as folder:
         prefix = Path(folder, "prefix")
         if file is None:
-            _install(package, prefix)
+            install_package(package.name, package.version, prefix)
         else:
             conda_forge.unpack(conda_forge.download(file, package.locked[file], Path(folder)), prefix)
         program = prefix / "bin" / path.name
@@ -118,12 +118,13 @@ def _fetch(package: _Package, path: Path) -> None:
         program.replace(path)
 
 
-def _install(package: _Package, prefix: Path) -> None:
+def install_package(name: str, version: str, prefix: Path) -> None:
+    """Installs one that is not locked for this platform, without its dependencies. Raises RigError."""
     source = ["--override-channels", "--channel", conda_forge.CHANNEL, "--no-deps", "--always-copy"]
     places = ["--root-prefix", str(prefix.with_name("root")), "--prefix", str(prefix)]
     command = [str(program_path("micromamba")), "create", "--yes", "--quiet", *places, *source]
     done = subprocess.run(
-        [*command, f"{package.name}={package.version}"],
+        [*command, f"{name}={version}"],
         capture_output=True,
         text=True,
         errors="replace",
@@ -131,4 +132,4 @@ def _install(package: _Package, prefix: Path) -> None:
         check=False,
     )
     if done.returncode:
-        raise RigError(f"micromamba could not install {package.name}.", evidence=done.stderr[-_SHOWN_ERROR:])
+        raise RigError(f"micromamba could not install {name}.", evidence=done.stderr[-_SHOWN_ERROR:])

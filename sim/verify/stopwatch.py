@@ -7,8 +7,9 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import NamedTuple
+
+import psutil
 
 from sim.verify.report.time_spent import Phase, Span
 
@@ -27,11 +28,8 @@ class Reading(NamedTuple):
 
 
 def _read_machine() -> Reading:
-    try:
-        idle, waiting_for_disk = map(int, Path("/proc/stat").read_bytes().split(maxsplit=6)[4:6])
-    except (OSError, ValueError):
-        return Reading(time.monotonic(), None)
-    return Reading(time.monotonic(), (idle + waiting_for_disk) / os.sysconf("SC_CLK_TCK") / (os.cpu_count() or 1))
+    times = psutil.cpu_times()
+    return Reading(time.monotonic(), (times.idle + getattr(times, "iowait", 0.0)) / (os.cpu_count() or 1))
 
 
 class _Lap(NamedTuple):

@@ -18,9 +18,7 @@ from sim.topology.policy.objects import Pod
 def bare_room(name: str, pods: Sequence[Pod]) -> Iterator[EnginePodNetwork]:
     client = connect()
     images = ensure_images(("pause", "network-tools"), say=lambda _: None)
-    builder = BarePodBuilder(
-        client, name, images["pause"].reference, images["network-tools"].reference, "cluster.local"
-    )
+    builder = BarePodBuilder(client, name, images["pause"].reference, "cluster.local")
     with state.ownership(name):
         try:
             with builder.bare_network(pods) as room:

@@ -18,10 +18,12 @@ from click.testing import CliRunner
 from docker.errors import ImageNotFound
 
 from sim.backends.containers.engine import connect
+from sim.backends.images.building import Builder
 from sim.backends.images.custom import resolve_custom
 from sim.backends.images.ensure import ensure_images, resolve_present
 from sim.backends.images.leftovers import task_labels
 from sim.backends.images.lock import LOCK_FILE, Lock, load_lock, parse_lock, with_digests
+from sim.backends.images.recipe import context_tar
 from sim.backends.images.registry import ASK_TIMEOUT_S, Registries
 from sim.cli.images import images
 from sim.errors import RigError
@@ -341,3 +343,41 @@ def _silence() -> Iterator[tuple[str, list[socket.socket]]]:
             thread.join()
             for connection in connections:
                 connection.close()
+
+
+_LIKE_KINDS_IMAGE = """
+FROM {kubernetes} AS control
+FROM {node} AS packing
+COPY --from=control /usr/local/bin/ /usr/local/bin/
+WORKDIR /blobs
+RUN echo '{{}}' > manifest && tar -czf dns -C /usr/local/bin coredns \\
+ && for each in apiserver controller-manager scheduler proxy; do tar -cf $each -C / usr/local/bin/kube-$each; done
+FROM scratch
+COPY --from=packing /usr/local/bin/kubelet /usr/bin/
+COPY --from=packing /blobs /var/lib/containerd/io.containerd.content.v1.content/blobs/sha256
+"""
+
+
+@pytest.fixture(scope="module")
+def kind_image(registry):
+    """The real programs, in the places that they have in kind's node image."""
+    client, repository = registry.client, f"{registry.host}/kindest/node"
+    ours = ensure_images(["kubernetes", "kubernetes-node"], say=print)
+    recipe = _LIKE_KINDS_IMAGE.format(kubernetes=ours["kubernetes"].reference, node=ours["kubernetes-node"].reference)
+    with context_tar({}, {"Dockerfile": recipe}) as context:
+        Builder(client, print).build(context, f"{repository}:1", {})
+    events = client.api.push(repository, "1", stream=True, decode=True)
+    (digest,) = (event["aux"]["Digest"] for event in events if "aux" in event)
+    return f"{repository}@{digest}"
+
+
+@pytest.mark.parametrize("component", ["kubernetes", "kubernetes-node"])
+def test_on_a_processor_without_packages_the_programs_come_from_kinds_image(registry, kind_image, component):
+    lock = load_lock()
+    (build,) = lock.component(component).build
+    unlocked = {package: {name: {} for name in programs} for package, programs in build.conda_programs.items()}
+    build = build.model_copy(update={"conda_programs": unlocked, "kind_image": kind_image, "released_as": ()})
+    thing = lock.component(component).model_copy(update={"build": (build,)})
+    image, said = registry.ensure(lock.model_copy(update={"components": {"thing": thing}}))
+    assert f"pulling {kind_image}" in said
+    assert (image.version, "kind's node image" in image.reason) == ("1.34.3", True)

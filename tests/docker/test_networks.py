@@ -31,15 +31,9 @@ def stack() -> Iterator[LiveStack]:
         yield standing
 
 
-@pytest.fixture(params=[True, False], ids=["entered", "joined"])
-def networks(stack: LiveStack, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> NetworkNamespaces:
-    """As root on the engine's host, and as anyone else: by a container of the tools image."""
-    found = stack.engine.networking.namespaces
-    if request.param and not found.enterable("redis"):
-        pytest.skip("this process may not enter the engine's namespaces")
-    if not request.param:
-        monkeypatch.setattr(NetworkNamespaces, "enterable", lambda *_: False)
-    return found
+@pytest.fixture
+def networks(stack: LiveStack) -> NetworkNamespaces:
+    return stack.engine.networking.namespaces
 
 
 def test_what_is_set_there_is_there_and_nowhere_else(stack: LiveStack, networks: NetworkNamespaces) -> None:

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import subprocess
-import sysconfig
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -14,6 +12,7 @@ from typing import Any
 import pytest
 
 from sim.verify.sources import Sources
+from tests.docker.laptop import Laptop, laptop
 from tests.docker.shared_cluster import skip_without_cluster
 
 pytestmark = pytest.mark.alone  # on a busy machine sim leaves results unchecked
@@ -40,17 +39,16 @@ class _Terminal:
 
     home: Path
     folder: Path
+    machine: Laptop
     typed: int = 0
 
     def run(self, command: str, exit_code: int) -> None:
         self.typed += 1
-        log, where = self.home / f"output-{self.typed}.txt", self.home / "folder.txt"
-        path = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
+        log, where = self.home / f"output-{self.typed}.txt", self.machine.home / "folder.txt"
+        script = f'{command}\ncode=$?; printf %s "$PWD" > "$0"; exit $code'
         with log.open("w") as output:
             done = subprocess.run(
-                ["bash", "-c", f'{command}\ncode=$?; printf %s "$PWD" > "$0"; exit $code', where],
-                cwd=self.folder,
-                env=os.environ | {"PATH": path, "TMPDIR": str(self.home), "COLUMNS": "80"},
+                [*self.machine.command(self.folder), "bash", "-c", script, where],
                 stdout=output,
                 stderr=subprocess.STDOUT,
                 check=False,
@@ -72,9 +70,14 @@ def _objects(overlay: Path) -> Any:
     return {known: dict(data) for known, data in unit.inventory.objects.items()}
 
 
-def test_the_tutorial_ends_in_a_pass(tmp_path):
+@pytest.fixture
+def terminal(tmp_path):
+    with laptop() as machine:
+        yield _Terminal(tmp_path, machine.home, machine)
+
+
+def test_the_tutorial_ends_in_a_pass(terminal):
     copy, verify, apply, edit, verify_again = _commands()
-    terminal = _Terminal(tmp_path, tmp_path)
     terminal.run(copy, 0)
 
     terminal.run(verify, 1)

@@ -7,12 +7,15 @@ import os
 import signal
 import subprocess
 import sys
+import threading
+import time
 from contextlib import suppress
 from typing import IO
 
 from sim.support.pipes import child_environment
 
 _PR_SET_PDEATHSIG = 1  # linux/prctl.h
+_POLL_S = 0.5
 _NICENESS = -15
 
 
@@ -44,18 +47,23 @@ def raise_priority() -> None:
     """
     with suppress(OSError, AttributeError):
         os.setpriority(os.PRIO_PROCESS, 0, _NICENESS)
-    with suppress(OSError, AttributeError):
-        # The thread sleeps most of the time; if it does not, the kernel still reserves CPU time for others.
-        os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
+    if sys.platform == "linux":
+        with suppress(OSError):
+            # The thread sleeps most of the time; if it does not, the kernel still reserves CPU time for others.
+            os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
 
 
 def die_with_parent(parent_pid: int) -> None:
-    """Asks the kernel to kill this process when its parent ends; kills it at once if the parent has ended already.
-
-    Linux only. Elsewhere the process runs until its own time limit.
-    """
-    if not sys.platform.startswith("linux"):
+    """Asks the kernel to kill this process when its parent ends; kills it at once if the parent has ended already."""
+    if sys.platform != "linux":
+        threading.Thread(target=_watch_parent, args=(parent_pid,), name="parent", daemon=True).start()
         return
     ctypes.CDLL(None, use_errno=True).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
     if os.getppid() != parent_pid:
         os.kill(os.getpid(), signal.SIGKILL)
+
+
+def _watch_parent(parent_pid: int) -> None:
+    while os.getppid() == parent_pid:
+        time.sleep(_POLL_S)
+    os.kill(os.getpid(), signal.SIGKILL)

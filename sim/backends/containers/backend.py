@@ -21,8 +21,17 @@ from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerKind
 from sim.topology.resolved_image import ResolvedImage
 
-_LOOP_CONTROL = ("/dev/loop-control", "/sys/class/misc/loop-control")
-"""The first is there before the driver is loaded, and the second also where sim runs in a container."""
+
+def _may_have_loop_devices() -> bool:
+    """Whether the engine's host has them, or cannot be asked yet."""
+    from sim.backends.containers.engine import connect
+    from sim.backends.containers.host_helper import ask_host
+    from sim.backends.containers.on_host.machine import has_loop_devices
+
+    try:  # most commands that plan need no engine, and Linux has them nearly always
+        return Path("/dev/loop-control").exists() or ask_host(connect(), has_loop_devices) is not False
+    except RigError:
+        return True
 
 
 class Containers(Backend):
@@ -31,7 +40,7 @@ class Containers(Backend):
     partial_stacks = True
 
     def lacks(self, topology: Topology) -> Mapping[Capability, str]:
-        if any(Path(each).exists() for each in _LOOP_CONTROL):
+        if _may_have_loop_devices():
             return NO_CLUSTER
         return {**NO_CLUSTER, Capability.POWER_LOSS: "this machine has no loop devices"}
 

@@ -80,5 +80,5 @@ def _container(
         user="65534:65534",
         cap_drop=["ALL"],
         security_opt=["no-new-privileges"],
-        ulimits=ulimits(),
+        ulimits=ulimits(client),
     )

@@ -40,7 +40,6 @@ class BarePodBuilder:
     client: docker.DockerClient
     stack_id: str
     pause_image: str
-    tools_image: str
     cluster_domain: str
 
     @property
@@ -95,7 +94,6 @@ class BarePodBuilder:
         return NetworkNamespaces(
             self.client,
             self.stack_id,
-            self.tools_image,
             lambda key: labels.pause_name(self.stack_id, pods.get(key, key)),
         )
 

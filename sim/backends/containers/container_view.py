@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import os
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
 from docker.errors import DockerException
@@ -15,7 +13,7 @@ from docker.models.containers import Container
 from sim.backends.containers import log_lines
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.exec_stream import stream_command
-from sim.backends.containers.network_namespaces import is_process_of
+from sim.backends.containers.host_channels import Channel, open_socket
 from sim.backends.control import ServerState
 from sim.errors import RigError, Unreachable
 from sim.released_names import CONTROL, also_called
@@ -66,16 +64,11 @@ class ContainerView(ABC):
         container = self._container(server)
         return stream_command(container.client, str(container.name), argv, environment, stdin)
 
-    def files(self, server: str) -> Path | None:
-        """The container's root file system as a local path; only for root on the engine's own machine.
-
-        None while it is paused, because its sockets would accept a connection and never answer.
-        """
+    def local_socket(self, server: str, path: str) -> Channel | None:
+        """Connects to a Unix socket in the container. Not while that is paused: it would accept and never answer."""
         container = self._container(server)
-        if container.attrs["State"]["Paused"]:
-            return None
-        pid = int(container.attrs["State"]["Pid"])
-        return Path(f"/proc/{pid}/root") if os.geteuid() == 0 and is_process_of(str(container.id), pid) else None
+        state = container.attrs["State"]
+        return None if state["Paused"] else open_socket(container.client, str(container.id), int(state["Pid"]), path)
 
     def environment(self, server: str) -> tuple[str, ...]:
         """Names only: the values contain secrets."""

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import os
 import platform
 import shutil
-import subprocess
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -13,12 +11,11 @@ from sim.backends.containers import labels
 from sim.backends.containers.doctor_checks import Check, Facts, Level, judge
 from sim.backends.containers.engine import Address, find_engine, product_of
 from sim.backends.containers.limit_checks import judge_limits
+from sim.backends.containers.on_host import machine
 from sim.errors import RigError
 
 if TYPE_CHECKING:
     import docker
-
-_TRY_TIMEOUT_S = 10
 
 
 def examine() -> tuple[Check, ...]:
@@ -29,9 +26,12 @@ def examine() -> tuple[Check, ...]:
     except RigError as error:
         found = f"{error.what} {error.evidence}".strip()
         return (Check("engine", Level.PROBLEM, found, error.next_step),)
-    from sim.backends.containers.host_limits import read_limits  # noqa: PLC0415 - it loads the engine's library
+    from sim.backends.containers.host_limits import read_limits  # noqa: PLC0415 - these load the engine's library
+    from sim.backends.containers.trial_container import try_containers  # noqa: PLC0415
 
-    return (*judge(facts), *(judge_limits(read_limits()) if facts.local else ()))
+    if facts.remote:
+        return judge(facts)
+    return (*judge(facts), try_containers(client), *judge_limits(read_limits(client)))
 
 
 def gather(client: docker.DockerClient, address: Address) -> Facts:
@@ -51,7 +51,8 @@ def gather(client: docker.DockerClient, address: Address) -> Facts:
 
 def _facts(client: docker.DockerClient, address: Address) -> Facts:
     from sim.backends.containers.host import available_memory_bytes  # noqa: PLC0415 - these load the engine's library
-    from sim.backends.containers.subnets import RANGE, engine_networks, free_subnets, host_routes  # noqa: PLC0415
+    from sim.backends.containers.host_helper import ask_host, is_helper  # noqa: PLC0415
+    from sim.backends.containers.subnets import engine_networks, free_subnets, host_routes, subnet_range  # noqa: PLC0415
     from sim.backends.containers.sweeping import orphans, stacks_present  # noqa: PLC0415
 
     info: dict[str, Any] = client.info()
@@ -60,7 +61,10 @@ def _facts(client: docker.DockerClient, address: Address) -> Facts:
     available_bytes, cpus = available_memory_bytes(client)
     root = str(info.get("DockerRootDir") or "/var/lib/docker")
     abandoned = orphans(client)
-    running = client.api.containers()
+    running = [container.get("Labels") or {} for container in client.api.containers()]
+    disk_free_bytes = ask_host(client, machine.free_disk_bytes)
+    if disk_free_bytes is None and local:  # the helper has no image yet
+        disk_free_bytes = free_disk_bytes(Path(root))
     return Facts(
         address=address.url,
         found_by=address.found_by,
@@ -70,9 +74,9 @@ def _facts(client: docker.DockerClient, address: Address) -> Facts:
         memory_bytes=int(info["MemTotal"]),
         available_memory_bytes=available_bytes,
         disk_path=root,
-        disk_free_bytes=free_disk_bytes(Path(root)) if local else None,
-        free_subnets=len(free_subnets((*engine_networks(client), *host_routes()))),
-        subnet_range=str(RANGE),
+        disk_free_bytes=disk_free_bytes,
+        free_subnets=len(free_subnets((*engine_networks(client), *host_routes(client)))),
+        subnet_range=str(subnet_range()),
         storage_driver=str(info["Driver"]),
         cgroup_version=str(info.get("CgroupVersion") or "1"),
         local=local,
@@ -80,9 +84,11 @@ def _facts(client: docker.DockerClient, address: Address) -> Facts:
         rootless=any("rootless" in option for option in info.get("SecurityOptions") or ()),
         kept_stacks=tuple(sorted(stacks_present(client) - abandoned)),
         orphan_stacks=tuple(sorted(abandoned)),
-        foreign_containers=sum(labels.STACK not in (c.get("Labels") or {}) for c in running),
-        netem=_works("tc", "qdisc", "add", "dev", "lo", "root", "netem", "delay", "1ms") if local else None,
-        nftables=_works("nft", "add", "table", "inet", "sim_doctor") if local else None,
+        foreign_containers=sum(labels.STACK not in found and not is_helper(found) for found in running),
+        netem=ask_host(
+            client, machine.works_in_new_network, ("tc", "qdisc", "add", "dev", "lo", "root", "netem", "delay", "1ms")
+        ),
+        nftables=ask_host(client, machine.works_in_new_network, ("nft", "add", "table", "inet", "sim_doctor")),
     )
 
 
@@ -94,20 +100,3 @@ def free_disk_bytes(root: Path) -> int | None:
         except OSError:
             continue
     return None
-
-
-def _works(*command: str) -> bool | None:
-    """Try the command in a temporary network namespace; None where one cannot be created."""
-    search = f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin"
-    unshare, program = shutil.which("unshare", path=search), shutil.which(command[0], path=search)
-    if os.geteuid() != 0 or unshare is None:
-        return None
-    if program is None:
-        return False if command[0] == "nft" else None
-    try:
-        done = subprocess.run(
-            [unshare, "--net", program, *command[1:]], capture_output=True, timeout=_TRY_TIMEOUT_S, check=False
-        )
-    except (OSError, subprocess.TimeoutExpired):
-        return None
-    return done.returncode == 0

@@ -117,12 +117,7 @@ def _locality(facts: Facts) -> Check:
         return Check("place", Level.OK, "on this machine")
     if facts.remote:
         return Check("place", Level.PROBLEM, "on another machine, whose loopback ports are out of reach", REMOTE_ADVICE)
-    return Check(
-        "place",
-        Level.WARNING,
-        "in a virtual machine or container of its own: no cluster can run, and stacks are untested",
-        "run sim inside that Linux machine",
-    )
+    return Check("place", Level.OK, "in a VM, or outside this container: the figures below are of that machine")
 
 
 def _cpus(facts: Facts) -> Check:
@@ -145,7 +140,7 @@ def _memory(facts: Facts) -> Check:
             "memory",
             Level.WARNING,
             f"{found}; all servers together need {_gib(_WANTED_MEMORY_BYTES)}",
-            "sim up --only NAME,… for a part, or stop other containers",
+            "sim up --only NAME,… for a part, stop other containers, or give the engine's machine more memory",
         )
     return Check(
         "memory",
@@ -158,7 +153,10 @@ def _memory(facts: Facts) -> Check:
 def _disk(facts: Facts) -> Check:
     if facts.disk_free_bytes is None:
         return Check(
-            "disk", Level.WARNING, f"{facts.disk_path} cannot be seen from here", "check it on the engine's host"
+            "disk",
+            Level.WARNING,
+            "not measured without sim's helper",
+            "sim images ensure network-tools, then sim doctor",
         )
     found = f"{_gib(facts.disk_free_bytes)} free in {facts.disk_path}"
     if facts.disk_free_bytes >= _WANTED_DISK_BYTES:
@@ -174,7 +172,7 @@ def _subnets(facts: Facts) -> Check:
     if facts.free_subnets >= _WANTED_SUBNETS:
         return Check("address pools", Level.OK, found)
     level = Level.WARNING if facts.free_subnets else Level.PROBLEM
-    return Check("address pools", level, found, "sim sweep, then docker network prune")
+    return Check("address pools", level, found, "sim sweep, or another range, such as SIM_SUBNETS=172.29.0.0/16")
 
 
 def _storage(facts: Facts) -> Check:
@@ -216,7 +214,7 @@ def _netem(facts: Facts) -> Check:
             # Not a warning: the faults have other ways to lose and delay packets, and few cloud kernels include netem.
             return Check("netem", Level.OK, "not in this kernel, and not needed: faults use nftables and NFQUEUE")
         case None:
-            return Check("netem", Level.OK, "not checked: that needs root and tc")
+            return Check("netem", Level.OK, "not checked before the images are built")
 
 
 def _nftables(facts: Facts) -> Check:
@@ -228,10 +226,10 @@ def _nftables(facts: Facts) -> Check:
                 "nftables",
                 Level.WARNING,
                 "rules cannot be set: network faults and policies would be UNKNOWN",
-                "apt-get install nftables (or your distribution's package)",
+                "give the engine a kernel with nf_tables",
             )
         case None:
-            return Check("nftables", Level.OK, "not checked without root: rules are set from a container instead")
+            return Check("nftables", Level.OK, "not checked before the images are built")
 
 
 def _gib(size_bytes: int) -> str:

@@ -12,6 +12,8 @@ from docker.credentials.errors import StoreError
 from docker.errors import DockerException
 from docker.tls import TLSConfig
 
+from sim.backends.images.processor import note_engine_processor
+
 UNREADABLE_LOGIN = (DockerException, StoreError, OSError, ValueError, TypeError, AttributeError)
 
 
@@ -36,6 +38,12 @@ class _Api(docker.APIClient):  # type: ignore[misc]
         logins = settings.get("auths")
         readable = {k: v for k, v in logins.items() if _is_readable(k, v)} if isinstance(logins, dict) else {}
         self._settings = settings and settings | {"auths": readable}
+
+    def version(self, *arguments: Any, **keywords: Any) -> Any:
+        """docker-py asks for it when it connects."""
+        found = super().version(*arguments, **keywords)
+        note_engine_processor(found.get("Arch", ""))
+        return found
 
     def merge_environment_settings(self, *arguments: Any, **keywords: Any) -> Any:
         """``HTTP_PROXY`` is for the internet, and a proxy cannot reach an engine on this machine's loopback."""

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from docker.errors import DockerException
 from docker.utils.socket import STDERR, frames_iter
 
+from sim.backends.containers.attached import close_attached
 from sim.errors import RigError, Unreachable
 
 if TYPE_CHECKING:
@@ -53,7 +54,7 @@ def stream_command(
     finally:
         _shut_down(connection)
         feeder.join()
-        stream.close()
+        close_attached(stream)
     if failures:
         raise failures[0]
     code = _exit_code(client, command)

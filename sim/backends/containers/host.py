@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import os
 import platform
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from sim.backends.containers.engine import no_answer
+from sim.backends.containers.on_host import machine
 from sim.backends.control import HostLoad
 from sim.record import Host
 
@@ -15,30 +15,20 @@ if TYPE_CHECKING:
     import docker
 
 
-def available_memory_bytes(client: docker.DockerClient, meminfo: Path = Path("/proc/meminfo")) -> tuple[int, int]:
-    """(available memory in bytes, CPUs). For a remote engine the total memory: its API reports no more."""
+def available_memory_bytes(client: docker.DockerClient) -> tuple[int, int]:
+    """(available memory in bytes, CPUs). Before the images are built, the total memory: the API reports no more."""
+    from sim.backends.containers.host_helper import ask_host  # noqa: PLC0415 - the fake needs no docker library
+
     info = _info(client)
-    cpus = int(info["NCPU"])
-    if info.get("Name") == platform.node() and meminfo.exists():
-        for line in meminfo.read_text().splitlines():
-            if line.startswith("MemAvailable:"):
-                return int(line.split()[1]) * 1024, cpus
-    return int(info["MemTotal"]), cpus
+    return ask_host(client, machine.available_memory_bytes) or int(info["MemTotal"]), int(info["NCPU"])
 
 
-def load(client: docker.DockerClient, proc: Path = Path("/proc")) -> HostLoad | None:
-    """CPU time and running processes. None for a remote engine, or where the kernel does not report them."""
-    if not client.api.base_url.startswith("http+docker://"):  # a socket of this machine
-        return None
-    try:
-        cores = next(line for line in (proc / "stat").read_text().splitlines() if line.startswith("cpu "))
-        running = (proc / "loadavg").read_text().split()[3].partition("/")[0]
-    except (OSError, StopIteration, IndexError):
-        return None
-    user, nice, system, _, disk, irq, soft_irq, stolen = (int(field) for field in cores.split()[1:9])
-    tick_s = 1 / os.sysconf("SC_CLK_TCK")
-    busy = user + nice + system + irq + soft_irq + stolen
-    return HostLoad(os.cpu_count() or 1, busy * tick_s, disk * tick_s, int(running))
+def load(client: docker.DockerClient) -> HostLoad | None:
+    """CPU time and running processes. None where they cannot be read."""
+    from sim.backends.containers.host_helper import ask_host  # noqa: PLC0415 - as above
+
+    counters = ask_host(client, machine.load)
+    return HostLoad(*counters) if counters else None
 
 
 def describe(client: docker.DockerClient) -> Host:

@@ -68,7 +68,7 @@ def _sysctl(name: str, value: int) -> str:
 def _engine_files(limits: HostLimits) -> Check:
     name, most = "open files (engine)", limits.engine_open_files
     if most is None:
-        return Check(name, Level.OK, "its limit cannot be read here: containers get its default")
+        return Check(name, Level.OK, "not read before the images are built")
     if most >= OPEN_FILES:
         return Check(name, Level.OK, f"at most {most}; a server gets {OPEN_FILES}")
     return Check(

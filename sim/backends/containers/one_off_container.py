@@ -45,7 +45,7 @@ def run_one_off(
             memswap_limit=limits.memory_bytes,
             nano_cpus=round(limits.cpu_cores * _NANO),
             security_opt=["no-new-privileges"],
-            ulimits=ulimits(),
+            ulimits=ulimits(client),
             **options,
         )
         return run_until_ready(container, ready, within_s)

@@ -9,7 +9,7 @@ from typing import Any
 
 import docker
 
-from sim.backends.containers import cgroups, labels
+from sim.backends.containers import labels
 from sim.backends.containers.local_container import DockerContainer, container_of
 from sim.backends.containers.state import state_root
 from sim.backends.containers.ulimits import ulimits
@@ -86,7 +86,7 @@ class PodContainers:
             "network": None,
             "network_mode": f"container:{labels.pause_name(self._settings.stack_id, server.pod)}",
             "security_opt": ["no-new-privileges"],
-            "ulimits": ulimits(),
+            "ulimits": ulimits(self._client),
             "log_config": docker.types.LogConfig(type="json-file", config=_LOG_OPTIONS),
         }
         container.with_command(list(server.command))
@@ -110,7 +110,7 @@ class PodContainers:
         if server.capabilities:
             options["cap_add"] = list(server.capabilities)
         if server.reads_control_groups:
-            container.volumes |= {str(cgroups.ROOT): {"bind": str(restarts.GROUPS), "mode": "ro"}}
+            container.volumes |= {"/sys/fs/cgroup": {"bind": str(restarts.GROUPS), "mode": "ro"}}
         if server.container_logs:
             options["mounts"] = [self._engine_logs()]
         return container.with_kwargs(**options, **further or {})

@@ -156,7 +156,7 @@ class PodEngine(StackContainers):
             ) from error
         self._started.discard(server)
         self._endpoints.pop(server, None)
-        self._ids.pop(server, None)
+        self._processes.pop(server, None)
         self.write_pod_names()
 
     def ready(self, server: str) -> bool:

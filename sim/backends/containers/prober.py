@@ -1,39 +1,26 @@
-"""Starts the prober's process and talks to it: a child process for root, else a container of the tools image."""
+"""Starts the prober's process and talks to it. Other programs that answer lines of JSON are spoken to alike."""
 
 from __future__ import annotations
 
 import json
-import os
 import socket
 import struct
-import subprocess
-import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from pathlib import Path
-from typing import IO, Any, Protocol
+from typing import Any, Protocol
 
 import docker
 from docker.errors import DockerException
 from requests.exceptions import RequestException
 
+from sim.backends.containers.attached import close_attached
+from sim.backends.containers.host_channels import Channel
 from sim.errors import RigError
-from sim.support.pipes import close_pipes
 
 PROGRAM = ("-S", "-m", "sim.services.prober")
-_SOURCES = Path(__file__).parents[3]
-_STOP_TIMEOUT_S = 5.0
 _ANSWER_TIMEOUT_S = 120.0
 _FRAME = struct.Struct(">BxxxI")
 _STDOUT = 1
-_HOST_OPTIONS: Mapping[str, Any] = {
-    "pid_mode": "host",
-    "network_mode": "host",
-    "cap_drop": ["ALL"],
-    # Needed to enter a namespace, to find it under /proc, and to add the pods' link-layer addresses in it.
-    "cap_add": ["SYS_ADMIN", "SYS_PTRACE", "NET_ADMIN"],
-    "security_opt": ["apparmor=unconfined", "seccomp=unconfined"],
-}
 
 
 class ProberConnection(Protocol):
@@ -69,51 +56,26 @@ class Prober:
             self._line.close()
 
 
-class ChildProcessConnection:
-    """The prober as a child process. Needs root to enter the pods' namespaces."""
+class HostConnection:
+    """A program on the engine's host."""
 
-    def __init__(self) -> None:
-        environment = {"PATH": os.environ.get("PATH", ""), "PYTHONPATH": str(_SOURCES), "PYTHONDONTWRITEBYTECODE": "1"}
-        self._process = subprocess.Popen(
-            [sys.executable, *PROGRAM],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.DEVNULL,  # it replies with its errors; Ctrl-C would print its traceback
-            env=environment,
-            cwd="/",
-        )
-
-    @property
-    def pid(self) -> int:
-        return self._process.pid
+    def __init__(self, channel: Channel) -> None:
+        self._channel = channel
 
     def send(self, line: bytes) -> None:
-        _write(self._process.stdin, line)
+        self._channel.sendall(line)
 
     def receive(self) -> bytes:
-        assert self._process.stdout is not None  # noqa: S101 - asked for as a pipe
-        return self._process.stdout.readline()
+        return self._channel.readline()
 
     def close(self) -> None:
-        close_pipes(self._process)
-        try:
-            self._process.wait(_STOP_TIMEOUT_S)
-        except subprocess.TimeoutExpired:
-            self._process.kill()
-            self._process.wait()
-
-
-def _write(pipe: IO[bytes] | None, line: bytes) -> None:
-    assert pipe is not None  # noqa: S101 - asked for as a pipe
-    pipe.write(line)
-    pipe.flush()
+        self._channel.close()
 
 
 class ContainerConnection:
-    """The prober in a container of the tools image that sees the host's processes.
+    """A program in a container of its own, which is removed on close, or by the sweep.
 
-    The container is removed on close, or by the sweep. ``program``: Python's arguments, for another such program,
-    and ``host_options`` the engine's, for one that needs others.
+    ``program`` are Python's arguments, and ``host_options`` the engine's.
     """
 
     def __init__(
@@ -121,8 +83,8 @@ class ContainerConnection:
         client: docker.DockerClient,
         image: str,
         stack_labels: Mapping[str, str],
-        program: Sequence[str] = PROGRAM,
-        host_options: Mapping[str, Any] = _HOST_OPTIONS,
+        program: Sequence[str],
+        host_options: Mapping[str, Any],
     ) -> None:
         self._api = client.api
         options = self._api.create_host_config(**host_options)
@@ -171,7 +133,7 @@ class ContainerConnection:
         return b"".join(parts)
 
     def close(self) -> None:
-        self._attached.close()
+        close_attached(self._attached)
         with suppress(DockerException, RequestException):  # the sweep by label removes what is left
             self._api.remove_container(self._id, force=True)
 

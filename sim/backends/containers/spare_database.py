@@ -44,7 +44,7 @@ def spare_database(
             network_mode="none",
             labels=dict(stack_labels),
             security_opt=["no-new-privileges"],
-            ulimits=ulimits(),
+            ulimits=ulimits(client),
         )
         spare = _dump_client(client, container, name)
         spare.log_reader = partial(log_reader, client, stack_labels)

@@ -52,7 +52,7 @@ class LiveStack:
             self.saved.secrets,
             self.engine.execute,
             self.engine.stream,
-            files=self.engine.files,
+            local_socket=self.engine.local_socket,
         )
 
     @property

@@ -10,11 +10,12 @@ from docker.errors import DockerException, NotFound
 from docker.models.containers import Container
 
 from sim.backends.containers import labels
-from sim.backends.containers.cgroups import read_usage
 from sim.backends.containers.container_limits import change_limits, usage
 from sim.backends.containers.container_view import ContainerView
 from sim.backends.containers.engine import engine_message
+from sim.backends.containers.host_helper import ask_host
 from sim.backends.containers.inventory import published_ports, server_states
+from sim.backends.containers.on_host import cgroups
 from sim.backends.containers.pod_containers import PodSettings
 from sim.backends.containers.pod_termination import terminate
 from sim.backends.control import Usage
@@ -32,7 +33,7 @@ class StackContainers(ContainerView):
         self._plan = plan
         self._settings = settings
         self._endpoints: dict[str, Mapping[int, Endpoint]] = {}
-        self._ids: dict[str, str] = {}
+        self._processes: dict[str, tuple[str, int]] = {}
         self.substitutes: dict[str, str] = {}
         """Server → the container that runs in place of its own for a while."""
 
@@ -130,10 +131,9 @@ class StackContainers(ContainerView):
         change_limits(self._client, self._container(server).id, server, memory_bytes, cpu_cores)
 
     def usage(self, server: str) -> Usage:
-        known = self._ids.get(server)
-        found = read_usage(known) if known else None
-        if found is None:
-            # No container id is cached yet, or the container was replaced.
-            self._ids[server] = known = str(self._container(server).id)
-            found = read_usage(known)
-        return found or usage(self._client, known or "", server)
+        known = self._processes.get(server)
+        if known is None or not (found := ask_host(self._client, cgroups.usage, *known, "")):  # it may have restarted
+            container = self._container(server)
+            self._processes[server] = known = str(container.id), int(container.attrs["State"]["Pid"])
+            found = ask_host(self._client, cgroups.usage, *known, "")
+        return Usage(*found) if found else usage(self._client, known[0], server)

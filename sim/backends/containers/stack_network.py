@@ -63,8 +63,7 @@ class StackNetworking:
     """``enforced``: whether the plan's policies apply to this stack outside of temporary changes."""
 
     def __init__(self, client: docker.DockerClient, stack_id: str, plan: Plan, *, enforced: bool) -> None:
-        tools = plan.tools_image.reference if plan.tools_image else ""
-        self._builder = BarePodBuilder(client, stack_id, plan.pause_image.reference, tools, plan.cluster_domain)
+        self._builder = BarePodBuilder(client, stack_id, plan.pause_image.reference, plan.cluster_domain)
         self._network_name = labels.network_name(stack_id)
         self._stack_id = stack_id
         self._plan = plan

@@ -69,7 +69,7 @@ def stock_server(
             network_mode="none",
             hostname="localhost",  # without a network, no other name resolves
             security_opt=["no-new-privileges"],
-            ulimits=ulimits(),
+            ulimits=ulimits(client),
         )
         try:
             yield StockContainer(name, container.start().get_wrapped_container())

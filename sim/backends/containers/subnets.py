@@ -3,19 +3,27 @@
 from __future__ import annotations
 
 import ipaddress
+import os
 import random
 from collections.abc import Iterable, Mapping
-from pathlib import Path
+from contextlib import suppress
 
 import docker
 from docker.errors import APIError
 
 from sim.backends.containers.engine import engine_message
-from sim.errors import RigError
+from sim.backends.containers.host_helper import ask_host
+from sim.backends.containers.on_host import machine
+from sim.errors import BadInput, RigError
 
 Network = ipaddress.IPv4Network
 # A separate range inside 10.0.0.0/8 (RFC 1918), outside the engine's default pools.
 RANGE = ipaddress.IPv4Network("10.213.0.0/16")
+RANGE_VARIABLE = "SIM_SUBNETS"
+OTHER_RANGE = f"another range, such as {RANGE_VARIABLE}=172.29.0.0/16"
+_PRIVATE = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")
+_SERVICES = Network("10.96.0.0/16")
+"""A cluster's Service addresses."""
 
 
 def engine_networks(client: docker.DockerClient) -> tuple[Network, ...]:
@@ -29,24 +37,31 @@ def engine_networks(client: docker.DockerClient) -> tuple[Network, ...]:
     return tuple(found)
 
 
-def host_routes(table: Path = Path("/proc/net/route")) -> tuple[Network, ...]:
-    """Subnets in the host's routing table, without the default route; none where the table cannot be read."""
-    if not table.exists():
-        return ()
-    routes = []
-    for line in table.read_text().splitlines()[1:]:
-        fields = line.split()
-        destination, mask = (int.from_bytes(bytes.fromhex(fields[i]), "little") for i in (1, 7))
-        if mask:
-            routes.append(Network((destination, mask.bit_count()), strict=False))
-    return tuple(routes)
+def subnet_range() -> Network:
+    """Raises BadInput for a setting that is no private range."""
+    written = os.environ.get(RANGE_VARIABLE, "").strip()
+    with suppress(ValueError):
+        network = Network(written or RANGE)
+        is_private = any(network.subnet_of(Network(block)) for block in _PRIVATE)
+        if is_private and network.prefixlen in range(16, 25) and not network.overlaps(_SERVICES):
+            return network
+    raise BadInput(
+        f"{RANGE_VARIABLE}={written} is no private range from /16 to /24 outside {_SERVICES}.", next_step=OTHER_RANGE
+    )
+
+
+def host_routes(client: docker.DockerClient) -> tuple[Network, ...]:
+    """The routes of the engine's host that a subnet must avoid.
+
+    Not a wider one than sim's range through a gateway or a tunnel: a VPN claims all of 10.0.0.0/8, and uses little.
+    """
+    routes = {Network(route): is_near for route, is_near in (ask_host(client, machine.routes) or {}).items()}
+    return tuple(route for route, is_near in routes.items() if is_near or route.prefixlen >= RANGE.prefixlen)
 
 
 def free_subnets(taken: Iterable[Network]) -> tuple[Network, ...]:
     used = tuple(taken)
-    return tuple(
-        subnet for subnet in RANGE.subnets(new_prefix=24) if not any(subnet.overlaps(network) for network in used)
-    )
+    return tuple(subnet for subnet in subnet_range().subnets(new_prefix=24) if not any(map(subnet.overlaps, used)))
 
 
 def choose_subnet(client: docker.DockerClient, rng: random.Random) -> str:
@@ -54,9 +69,9 @@ def choose_subnet(client: docker.DockerClient, rng: random.Random) -> str:
 
     Raises RigError when none is free.
     """
-    free = free_subnets((*engine_networks(client), *host_routes()))
+    free = free_subnets((*engine_networks(client), *host_routes(client)))
     if not free:
-        raise RigError(f"No /24 is free in {RANGE}.", next_step="sim sweep, or remove unused networks of the engine")
+        raise RigError(f"No /24 is free in {subnet_range()}.", next_step=f"sim sweep, or {OTHER_RANGE}")
     return str(rng.choice(free))
 
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import errno
 import socket
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from pathlib import Path
 from typing import TYPE_CHECKING
 
+import psutil
 from docker.errors import DockerException
 from requests.exceptions import RequestException
 
@@ -19,9 +19,6 @@ from sim.topology.plan.model import LOOPBACK
 
 if TYPE_CHECKING:
     import docker
-
-_LISTENING = "0A"
-_PROC = Path("/proc")
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,27 +73,11 @@ def _container(client: docker.DockerClient, port: int) -> Holder | None:
     return None
 
 
-def _process(port: int, proc: Path = _PROC) -> Holder:
+def _process(port: int) -> Holder:
     """The process with a socket that listens on the port; unknown when it belongs to another user."""
-    sockets = {f"socket:[{inode}]" for inode in _listening(port, proc)}
-    for process in proc.glob("[0-9]*") if sockets else ():
-        with suppress(OSError):  # it may end at this moment, or belong to another user
-            if not sockets.isdisjoint(_open_files(process)):
-                return Holder(f"{(process / 'comm').read_text().strip()} (process {process.name})")
+    for process in psutil.process_iter():
+        with suppress(psutil.Error):
+            for connection in process.net_connections("tcp"):
+                if connection.status == psutil.CONN_LISTEN and connection.laddr.port == port:
+                    return Holder(f"{process.name()} (process {process.pid})")
     return Holder()
-
-
-def _open_files(process: Path) -> Iterable[str]:
-    for link in (process / "fd").iterdir():
-        with suppress(OSError):  # closed meanwhile
-            yield str(link.readlink())
-
-
-def _listening(port: int, proc: Path) -> Iterable[str]:
-    """Inodes of the sockets that listen on the port, from the kernel's tables."""
-    for table in ("tcp", "tcp6"):
-        with suppress(OSError):
-            for line in (proc / "net" / table).read_text().splitlines()[1:]:
-                fields = line.split()
-                if fields[3] == _LISTENING and int(fields[1].rpartition(":")[2], 16) == port:
-                    yield fields[9]

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 from docker.errors import DockerException
 from docker.utils.socket import STDERR, next_frame_header, read
 
+from sim.backends.containers.attached import close_attached
 from sim.errors import Unreachable
 
 if TYPE_CHECKING:
@@ -44,7 +45,10 @@ def attach_terminal(
         _raw_terminal() if interactive else _unchanged(),
         _forward_window_size(client, command, interactive=interactive),
     ):
-        _pump(stream, connection, interactive=interactive)
+        try:
+            _pump(stream, connection, interactive=interactive)
+        finally:
+            close_attached(stream)
     return int(client.api.exec_inspect(command)["ExitCode"] or 0)
 
 

@@ -128,7 +128,7 @@ class Builder:
             entrypoint=command[0],
             command=list(command[1:]),
             network_disabled=True,
-            ulimits=ulimits(),
+            ulimits=ulimits(self.client),
             labels=task_labels("measure"),
         )
         try:

@@ -145,6 +145,10 @@ def _pulled(component: str, entry: Component, reference: str, *, first: bool) ->
 
 
 def _built(component: str, entry: Component, build: BuildEntry, fidelity: Fidelity, below: str) -> Candidate:
+    name = f"{REPOSITORY}/{component}:{recipe_key(build, below)}"
+    hashes = (by_processor for programs in build.conda_programs.values() for by_processor in programs.values())
+    if build.kind_image and any(machine() not in by_processor for by_processor in hashes):
+        build = build.model_copy(update={"made_from": "kind's node image and Debian trixie's packages"})
     if entry.image is None and fidelity is Fidelity.STAND_IN:
         reason = f"{build.software} from {build.made_from} stands in; the document names no image"
     elif entry.image is None:
@@ -158,7 +162,7 @@ def _built(component: str, entry: Component, build: BuildEntry, fidelity: Fideli
     return Candidate(
         component=component,
         documented=entry.documented,
-        name=f"{REPOSITORY}/{component}:{recipe_key(build, below)}",
+        name=name,
         software=build.software,
         fidelity=fidelity,
         reason=reason,

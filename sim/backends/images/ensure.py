@@ -67,14 +67,16 @@ def ensure_images(
     lock = lock or load_lock()
     given = _changed(lock, named or {})
     versions = versions or chosen_versions()
+    for name in components:
+        lock.component(name)
+    _check_requests(lock, from_source)
+    client = client or connect()  # the candidates depend on its processor
     wanted = {
         name: eligible_candidates(candidates(lock, name, given.get(name, ""), versions), from_source)
         for name in dict.fromkeys(components)
     }
     if not may_build:
         wanted = {name: tuple(way for way in ways if way.pull) for name, ways in wanted.items()}
-    _check_requests(lock, from_source)
-    client = client or connect()
     offline = offline or is_offline()
     due = [] if offline or from_source else [name for name in wanted if ask_again or _is_due(name)]
     return ensure_ways(
@@ -247,7 +249,8 @@ class _Supply:
             ThreadPoolExecutor(1) as beside,
         ):
             base = beside.submit(self._base_with, steps_before_files(entry))
-            with context_tar({**recipe_files(entry), **fetch(entry, Path(folder), say, self.builder.stop)}) as context:
+            fetched = fetch(entry, Path(folder), say, self.registries)
+            with context_tar({**recipe_files(entry), **fetched}) as context:
                 plain = self.builder.build(context, "", {"BASE": base.result(), "COMPONENT": component})
         version = self.builder.measure(plain, candidate.version)
         labels = {LABEL_COMPONENT: component, LABEL_VERSION: version}

@@ -7,19 +7,20 @@ import zipfile
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from threading import Event
 
 from sim.backends.images.conda import conda_binary, conda_prefix, conda_programs, packed
 from sim.backends.images.go import module_program, recipe_programs
+from sim.backends.images.kind_image import kind_programs
 from sim.backends.images.lock import RECIPES, BuildEntry
 from sim.backends.images.processor import machine
+from sim.backends.images.registry import Registries
 from sim.backends.images.resolution import ImageUnavailableError
 from sim.backends.images.wheels import download_wheel, locked_wheels
 
 _CHUNK_BYTES = 1 << 20
 
 
-def fetch(entry: BuildEntry, folder: Path, say: Callable[[str], None], stop: Event) -> dict[str, Path]:
+def fetch(entry: BuildEntry, folder: Path, say: Callable[[str], None], registries: Registries) -> dict[str, Path]:
     """Name in the build context → file; empty when the recipe needs none. Raises ImageUnavailableError."""
     files: dict[str, Path] = {}
     if entry.requirements is not None and entry.python is not None:
@@ -31,10 +32,16 @@ def fetch(entry: BuildEntry, folder: Path, say: Callable[[str], None], stop: Eve
     if entry.put is not None:
         files[entry.put] = _binary(entry, entry.put, folder, say)
     with ThreadPoolExecutor() as pool:
-        under_way = [pool.submit(recipe_programs, entry, say, stop)] if entry.go_programs else []
+        under_way = [pool.submit(recipe_programs, entry, say, registries.stop)] if entry.go_programs else []
+        from_kind: list[str] = []
         for package, programs in entry.conda_programs.items():
             locked = {name: hashes.get(machine()) for name, hashes in programs.items()}
-            under_way.append(pool.submit(conda_programs, package, locked, folder / package.partition("=")[0]))
+            if entry.kind_image and None in locked.values():
+                from_kind += programs
+            else:
+                under_way.append(pool.submit(conda_programs, package, locked, folder / package.partition("=")[0]))
+        if from_kind:
+            files |= kind_programs(registries, str(entry.kind_image), from_kind, folder)
         for each in under_way:
             files |= each.result()
     return files

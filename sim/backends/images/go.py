@@ -14,16 +14,19 @@ from functools import partial
 from pathlib import Path
 
 from sim.backends.images.lock import RECIPES, BuildEntry
+from sim.backends.images.processor import go_architecture
 from sim.backends.images.recipe import short_key
 from sim.backends.images.resolution import ImageUnavailableError
 from sim.backends.images.tools import run_tool
 from sim.errors import RigError
 from sim.support import conda_forge
+from sim.support.programs import install_package
 from sim.support.wording import counted
 
 Say = Callable[[str], None]
 
 _DEADLINE_S = 3600
+_VERSION = "1.26.3"
 _TOOLCHAINS = {
     "linux-64": (
         "linux-64/go-1.26.3-h1a1113d_0.conda",
@@ -44,7 +47,7 @@ _SETTINGS = {
 
 def module_program(module: str, ldflags: str, name: str, say: Say) -> Path:
     """The program of a package, ``path@version``. Raises ImageUnavailableError."""
-    kept = conda_forge.cache_folder() / "go" / module.replace("/", "_")
+    kept = _kept_programs() / module.replace("/", "_")
     if not (kept / name).is_file():
         go = _own_go() or _fetched_go()
         say(f"{name}: building {module} with {go}; minutes, once")
@@ -63,7 +66,7 @@ def recipe_programs(entry: BuildEntry, say: Say, stop: threading.Event) -> dict[
     if entry.go_ldflags:
         inputs.append(entry.go_ldflags)
     key = short_key([*inputs, str(entry.go_source), *entry.go_programs.values(), *entry.go_files])
-    kept = conda_forge.cache_folder() / "go" / f"{entry.recipe}-{key}"
+    kept = _kept_programs() / f"{entry.recipe}-{key}"
     if not kept.is_dir():
         go = _fetched_go()
         flags = [f"-ldflags=-s -w {entry.go_ldflags or ''}"]
@@ -85,6 +88,10 @@ def recipe_programs(entry: BuildEntry, say: Say, stop: threading.Event) -> dict[
             for file in entry.go_files:
                 _copy_as_file(source / file, folder)
     return {path.name: path for path in kept.iterdir()}
+
+
+def _kept_programs() -> Path:
+    return conda_forge.cache_folder() / ("go" if go_architecture() == "amd64" else f"go-{go_architecture()}")
 
 
 def _tell(say: Say, recipe: str, log: str) -> None:
@@ -155,6 +162,7 @@ def _run(
 ) -> str:
     # A GOROOT of the user's belongs to another toolchain.
     environment = {name: value for name, value in os.environ.items() if name != "GOROOT"} | _SETTINGS
+    environment["GOARCH"] = go_architecture()
     if toolchain:
         environment["GOTOOLCHAIN"] = toolchain  # Go fetches and verifies it like a module
     command = [str(go), "-C", str(folder), *arguments]
@@ -169,18 +177,20 @@ def _own_go() -> Path | None:
 
 
 def _fetched_go() -> Path:
-    """The locked toolchain of conda-forge; on a platform without one, the user's."""
-    if conda_forge.this_platform() not in _TOOLCHAINS:
-        if go := _own_go():
-            return go
-        raise ImageUnavailableError("there is no Go toolchain on this machine (install Go, then ask for it again)")
-    file, sha256 = _TOOLCHAINS[conda_forge.this_platform()]
-    kept = conda_forge.cache_folder() / "programs" / Path(file).stem
+    """The locked toolchain of conda-forge. On a platform without one the user's, or else that version unlocked."""
+    file, sha256 = _TOOLCHAINS.get(conda_forge.this_platform(), ("", ""))
+    if not file and (go := _own_go()):
+        return go
+    kept = conda_forge.cache_folder() / "programs" / (Path(file).stem or f"go-{_VERSION}")
     with _FETCHING:
         if not kept.is_dir():
             try:
                 with _becoming(kept) as folder:
-                    conda_forge.download_unpacked(file, sha256, folder)
+                    if file:
+                        conda_forge.download_unpacked(file, sha256, folder)
+                    else:
+                        folder.rmdir()  # micromamba creates it
+                        install_package("go", _VERSION, folder)
             except RigError as error:
                 raise ImageUnavailableError(error.what.rstrip("."), error.evidence) from error
     return kept / "go" / "bin" / "go"

@@ -126,7 +126,7 @@ def _initialised(client: docker.DockerClient, image: ResolvedImage, flags: Seque
         command=_initialise_command(image, flags),
         user="mysql",
         network_disabled=True,
-        ulimits=ulimits(),
+        ulimits=ulimits(client),
         labels=task_labels("initialise"),
     )
     try:

@@ -59,7 +59,8 @@ class BuildEntry(_Strict):
     over a copy of the module ``go_source`` if there is one; ``go_files`` of that module are added, too; without
     ``go_optimised`` they compile sooner and run slower; ``go_toolchain`` is for a module that needs a later Go than
     sim's. On the processors in ``superseded_on``, the build is made only to open saved data.
-    ``released_as`` are images of earlier releases that do the same job.
+    ``released_as`` are images of earlier releases that do the same job. ``kind_image`` has the ``conda_programs`` for a
+    processor without hashes.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
@@ -79,6 +80,7 @@ class BuildEntry(_Strict):
     conda: CondaPackage | None = None
     conda_sha256: Mapping[str, Sha256] = {}
     conda_programs: Mapping[CondaPackage, Mapping[Name, Mapping[str, Sha256]]] = {}
+    kind_image: Annotated[str, StringConstraints(pattern=r"^\S+@sha256:[0-9a-f]{64}$")] | None = None
     conda_packages: Mapping[str, Mapping[CondaFile, Sha256]] = {}
     conda_files: tuple[
         Annotated[str, StringConstraints(pattern=r"^[a-z]+(/[A-Za-z0-9_*-][A-Za-z0-9_.*-]*)*$")], ...

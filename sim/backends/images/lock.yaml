@@ -479,6 +479,8 @@ components:
         software: kubernetes
         fidelity: same-software
         from: conda-forge's packages and Debian trixie's etcd
+        # conda-forge has these for x86-64 alone. This image is of Kubernetes 1.34.3, too.
+        kind_image: &kind kindest/node@sha256:08497ee19eace7b4b5348db5c6a1591d7752b164530a36f855cb0f2bdcbadd48
         conda_programs:
           kubernetes-server=1.34.3=h6950dcc_0:
             kube-apiserver:
@@ -500,6 +502,7 @@ components:
         software: kubernetes
         fidelity: same-software
         from: conda-forge's and Debian trixie's packages, and Go modules
+        kind_image: *kind
         conda_programs:
           kubernetes-node=1.34.3=h6950dcc_0:
             kubelet:

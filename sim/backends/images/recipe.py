@@ -34,7 +34,8 @@ def _below(place: Path) -> Iterator[Path]:
 def recipe_key(entry: BuildEntry, base_key: str) -> str:
     """A hash of every file's name and content, the lock entry and the base image's key."""
     # Without what only says when the build is chosen, so that the images of earlier releases keep their names.
-    recipe = entry.model_dump_json(exclude={"series", "newer", "superseded_on", "released_as"}, exclude_defaults=True)
+    left_out = {"series", "newer", "superseded_on", "released_as", "kind_image"}
+    recipe = entry.model_dump_json(exclude=left_out, exclude_defaults=True)
     lines = [f"base {base_key}", f"entry {recipe}"]
     for name, path in sorted(recipe_files(entry).items()):
         lines.append(f"file {name} {hashlib.sha256(path.read_bytes()).hexdigest()}")

@@ -23,6 +23,8 @@ INNER_API_PORT = 6443
 DNS_ADDRESS = "10.96.0.10"
 MACHINE_HOST, API_HOST, FIRST_NODE_HOST, FIRST_POD_HOST = 1, 2, 11, 32
 """Places in a cluster's subnet. The control plane's other programs follow the API server."""
+REGISTRY_HOST, PORT_HOSTS = 6, (7, 8, 9, 10)
+"""The containers with ports on loopback; see :mod:`.nodes.registry_tunnel` and :mod:`.ports.published`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +47,8 @@ class Cluster:
     """False for a cluster that was made when the newer versions were always built."""
     metrics_image: str | None = None
     """Empty for a cluster without metrics-server. None for one that was made when the nodes' image had it."""
+    publishes_ports: bool = False
+    """False for a cluster of 0.5 or earlier: its nodes mount this machine's files, and sim dials its pods."""
 
     @property
     def has_metrics(self) -> bool:
@@ -52,6 +56,11 @@ class Cluster:
 
     def address(self, host: int) -> str:
         return str(ipaddress.ip_network(self.subnet)[host])
+
+    @property
+    def machine_addresses(self) -> list[str]:
+        """Those from which this machine's connections reach the pods."""
+        return [self.address(host) for host in (MACHINE_HOST, *(PORT_HOSTS if self.publishes_ports else ()))]
 
     def node_address(self, node: str) -> str:
         return self.address(FIRST_NODE_HOST + list(self.nodes).index(node))

@@ -88,8 +88,8 @@ def start_cluster(client: docker.DockerClient, spec: ClusterSpec, progress: Prog
     """
     with _engine_errors(spec.name):
         require_local_engine(client)
-        warn_of_limits(progress)
         images = cluster_images(client, progress, WITH_METRICS if spec.metrics else WITHOUT_METRICS)
+        warn_of_limits(client, progress)
         _reclaim(client, spec.name)
     with watched_ownership(spec.name) as watchdog:
         if cluster_state.is_kept(spec.name) or spec.name in state.remembered():
@@ -174,6 +174,7 @@ def _create(client: docker.DockerClient, spec: ClusterSpec, images: Mapping[str,
             control_plane_image=images[COMPONENT].reference,
             server_versions=chosen_versions(),
             pulls_newer=True,
+            publishes_ports=True,
             node_image=images[NODE_COMPONENT].reference,
             metrics_image=images[METRICS_COMPONENT].reference if spec.metrics else "",
         )

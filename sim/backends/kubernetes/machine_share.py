@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from docker.errors import DockerException
 
 from sim.backends.containers import container_limits, host, labels
-from sim.backends.containers.doctor import free_disk_bytes
 from sim.backends.containers.engine import no_answer
+from sim.backends.containers.host_helper import ask_host
 from sim.backends.containers.host_limits import read_limits
 from sim.backends.containers.limit_checks import max_clusters
+from sim.backends.containers.on_host import machine
 from sim.backends.kubernetes.control_plane.settings import SYSTEM_CPU_SHARES
 from sim.backends.kubernetes.nodes.containers import NODE_ROLE
 from sim.backends.kubernetes.resources import NODES, PODS
@@ -58,8 +58,8 @@ def measure_footprint(client: docker.DockerClient, running: RunningCluster) -> F
         image_bytes=sum(image_sizes),
         cores=cores,
         free_memory_bytes=free_memory_bytes,
-        free_disk_bytes=free_disk_bytes(Path(client.info()["DockerRootDir"])),
-        max_clusters=max_clusters(read_limits(), pods=len(running.api.items(PODS))),
+        free_disk_bytes=ask_host(client, machine.free_disk_bytes),
+        max_clusters=max_clusters(read_limits(client), pods=len(running.api.items(PODS))),
     )
 
 

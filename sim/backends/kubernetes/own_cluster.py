@@ -16,7 +16,6 @@ from sim.backends.containers.sweeping import sweep
 from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import CONFLICT
-from sim.backends.kubernetes.control_plane.prerequisites import require_supported_machine
 from sim.backends.kubernetes.drilled import ON_OWN_CLUSTER, KeptCluster, Provided, Undo, Work, is_stand_in
 from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, open_cluster, resume_cluster, start_cluster
 from sim.backends.kubernetes.machine_share import Footprint, measure_footprint, running_containers, set_cpu_weight
@@ -26,6 +25,7 @@ from sim.backends.kubernetes.nodes.images import NodeImages
 from sim.backends.kubernetes.nodes.pods import NodePods
 from sim.backends.kubernetes.nodes.processes import NodeProcesses
 from sim.backends.kubernetes.nodes.volatile_disks import PodDisks
+from sim.backends.kubernetes.ports.published import published_endpoint
 from sim.backends.kubernetes.resources import NAMESPACES, PODS, Object, Resource, name_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
@@ -57,7 +57,6 @@ def own_cluster(
     ``reuse`` takes the one that was kept for the same ``purpose``, if there is one, and keeps it. It has no
     metrics-server: a verification applies no autoscaler.
     """
-    require_supported_machine()
     client = connect()
     with ExitStack() as held:
         running = _kept(client, purpose, progress, held) if reuse else None
@@ -153,7 +152,7 @@ class OwnCluster:
         return Provided(content=found.manifest) if found else None
 
     def endpoint(self, address: str, port: int) -> Endpoint | None:
-        return Endpoint(address, port)
+        return published_endpoint(self._client, self._running.cluster, address, port)
 
     def in_network(self, pod: Object, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
         return self._pods.namespaces(lambda _: pod).run(name_of(pod), argv, stdin)

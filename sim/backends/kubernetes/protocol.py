@@ -9,6 +9,7 @@ from subprocess import CompletedProcess
 from typing import TYPE_CHECKING, Protocol
 
 from sim.backends.kubernetes.resources import Object
+from sim.servers.endpoint import Endpoint
 
 if TYPE_CHECKING:
     from sim.backends.kubernetes.api import KubernetesApi
@@ -31,6 +32,10 @@ class ClusterUnderTest(Protocol):
     @property
     def nodes(self) -> Mapping[str, str]:
         """Name → zone."""
+        ...
+
+    def endpoint(self, address: str, port: int) -> Endpoint:
+        """Where this machine reaches that port of a pod, whatever the NetworkPolicies say."""
         ...
 
     @property

@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
@@ -27,6 +27,7 @@ from sim.backends.kubernetes.operators.secret_store import NAMESPACE as STORE_NA
 from sim.backends.kubernetes.operators.secret_store import entry_name, stored_secrets
 from sim.backends.kubernetes.parts import cluster_parts
 from sim.backends.kubernetes.platform.control import ClusterControl
+from sim.backends.kubernetes.ports.published import published_endpoint
 from sim.backends.kubernetes.resources import NAMESPACES, SECRETS, Object, name_of, namespace_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.preparing import StackOptions, TopologyFile, complete_plan, on_single_servers, planner
@@ -37,6 +38,7 @@ from sim.manifests.render.kustomize.layout import Layout
 from sim.manifests.render.kustomize.tree import kustomize_tree
 from sim.record import Host, ServerRow, StartupSpan
 from sim.servers.clients import LiveServers
+from sim.servers.endpoint import Endpoint
 from sim.support.waiting import poll
 from sim.topology.plan.model import Plan
 
@@ -58,6 +60,10 @@ class ClusterAccess:
     @property
     def api(self) -> KubernetesApi:
         return self.running.api
+
+    def endpoint(self, address: str, port: int) -> Endpoint:
+        with closing(connect()) as client:
+            return published_endpoint(client, self.running.cluster, address, port)
 
     @property
     def nodes(self) -> Mapping[str, str]:

@@ -46,6 +46,12 @@ def deploying_command(sources: Sources, options: VerifyOptions) -> Command:
     )
 
 
+def command_for_another_cluster(sources: Sources) -> str:
+    """The command that verifies the same manifests, without the options that only sim's own cluster has."""
+    kept = (name for name in _DEPLOYING if name not in {"build", "pull"})
+    return " ".join([sources.command(), *map(shlex.quote, _typed_words(*kept))])
+
+
 def _typed_parameters() -> list[click.Parameter]:
     context = click.get_current_context()
     return [

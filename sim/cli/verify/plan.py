@@ -11,7 +11,7 @@ from pathlib import Path
 from sim.cli.options import named_images
 from sim.cli.spinner import say, spinner
 from sim.cli.verify.baseline import earlier_report
-from sim.cli.verify.command_lines import deploying_command
+from sim.cli.verify.command_lines import command_for_another_cluster, deploying_command
 from sim.cli.verify.contradictions import refuse_contradictions
 from sim.cli.verify.images import image_options
 from sim.cli.verify.options import VerifyOptions
@@ -97,7 +97,7 @@ def make_plan(options: VerifyOptions) -> Plan:
     if has_live_step(steps) and not options.is_for_users_cluster:
         from sim.cli.verify.elsewhere import kind_commands  # noqa: PLC0415 - slow to load
 
-        kind_advice = kind_commands(command.text)
+        kind_advice = kind_commands(command_for_another_cluster(sources))
         if not kind_advice:
             live = replace(live, obtaining=image_options(options, inventory, project, images))
     return Plan(

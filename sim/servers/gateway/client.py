@@ -5,7 +5,6 @@ Each thread has its own keep-alive session.
 
 from __future__ import annotations
 
-import socket
 import threading
 import time
 from collections.abc import Callable, Mapping
@@ -21,7 +20,6 @@ from sim.servers.http_protocol import SILENCE, HealthKind, HttpReply
 _CONNECT_TIMEOUT_S = 2.0
 _HEALTH_TIMEOUT_S = 5.0
 _HTTP_PORT = 80
-_DIAL_TIMEOUT_S = 0.5
 
 
 class _Sessions(threading.local):
@@ -59,26 +57,18 @@ class _HttpGateway:
 
 
 class GatewayClient(_HttpGateway):
-    """``endpoint`` is the gateway's published port, ``pod`` the port at the pod's own address.
-
-    This machine may or may not reach ``pod``. ``published`` maps a host and port of the pod network to a local address.
-    """
+    """``endpoint`` is the gateway's published port. ``published`` maps a pod's host and port to a local address."""
 
     def __init__(
         self,
         name: str,
         endpoint: Callable[[], Endpoint],
         published: Callable[[str, int], Endpoint | None],
-        pod: Endpoint | None = None,
     ) -> None:
         super().__init__(name, endpoint)
-        self._pod = pod
         self._published = published
 
     def url(self) -> str:
-        """The pod's own address if reachable: a published port doubles the CPU cost, through the engine's proxy."""
-        if self._pod is not None and _answers(self._pod):
-            return f"http://{self._pod}"
         return f"http://{self._where()}"
 
     def follow(
@@ -120,14 +110,6 @@ class UrlGateway(_HttpGateway):
 
 def _root(where: Endpoint | str) -> str:
     return where if isinstance(where, str) else f"http://{where}"
-
-
-def _answers(endpoint: Endpoint) -> bool:
-    try:
-        socket.create_connection((endpoint.host, endpoint.port), _DIAL_TIMEOUT_S).close()
-    except OSError:
-        return False
-    return True
 
 
 class ServiceClient:

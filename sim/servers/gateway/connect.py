@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from sim.servers.connector import Connector
-from sim.servers.endpoint import Endpoint
 from sim.servers.gateway.client import GatewayClient
 from sim.servers.live import Live
 from sim.servers.service.readiness import health_probe
@@ -11,8 +10,7 @@ from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> GatewayClient:
-    pod = Endpoint(server.address, server.port("http").number)
-    return GatewayClient(server.name, stack.port(server, "http"), stack.published, pod)
+    return GatewayClient(server.name, stack.port(server, "http"), stack.published)
 
 
 LIVE = Live(probe=health_probe, client=client, keeps_client=True)

@@ -6,9 +6,9 @@ from collections.abc import Callable, Sequence
 
 from sim.errors import Refused
 from sim.servers.answers import YES, Answer
-from sim.servers.endpoint import Endpoint, Exec
+from sim.servers.endpoint import Endpoint, Exec, LocalSocket
 from sim.servers.mysql.admin import quoted_account, quoted_identifier, quoted_text
-from sim.servers.mysql.driver import ContainerFiles, SocketAdmin, connect, fetch
+from sim.servers.mysql.driver import SocketAdmin, connect, fetch
 from sim.servers.mysql.permission_probes import GRANT_OPTION, SqlAttempt
 
 _NO_SUCH_GRANT = "1141"
@@ -24,11 +24,11 @@ class MySqlAccess:
         *,
         root_password: str,
         execute: Exec,
-        files: ContainerFiles = lambda _: None,
+        local_socket: LocalSocket = lambda *_: None,
     ) -> None:
         self.name = name
         self._endpoint = endpoint
-        self._admin = SocketAdmin(name, root_password, execute, files)
+        self._admin = SocketAdmin(name, root_password, execute, local_socket)
 
     def attempts(self, user: str, password: str, schema: str, attempts: Sequence[SqlAttempt]) -> tuple[Answer, ...]:
         try:

@@ -8,13 +8,12 @@ from contextlib import contextmanager
 from typing import Any
 
 from sim.released_names import STORE, also_called
-from sim.servers.endpoint import Endpoint, Exec
+from sim.servers.endpoint import Endpoint, Exec, LocalSocket
 from sim.servers.mysql import contents, holders
 from sim.servers.mysql.admin import quoted_account, quoted_identifier, quoted_text
 from sim.servers.mysql.contents import Tables
 from sim.servers.mysql.driver import (
     Connection,
-    ContainerFiles,
     MySqlSession,
     SocketAdmin,
     connect,
@@ -45,13 +44,13 @@ class MySqlServer:
         password: str,
         root_password: str,
         execute: Exec,
-        files: ContainerFiles = lambda _: None,
+        local_socket: LocalSocket = lambda *_: None,
     ) -> None:
         self.name = name
         self._endpoint = endpoint
         self._user = user
         self._password = password
-        self._admin = SocketAdmin(name, root_password, execute, files)
+        self._admin = SocketAdmin(name, root_password, execute, local_socket)
 
     def login(self, user: str, password: str, database: str | None = None) -> Answer:
         """Log in and ``SELECT 1``; a refusal carries the server's own error code (1045, 1044, 1049…)."""

@@ -22,20 +22,24 @@ def client(stack: Connector, server: ServerSpec) -> MySqlServer:
         password=stack.secret(server, "password_secret"),
         root_password=stack.secret(server, "root_password_secret"),
         execute=stack.execute,
-        files=stack.files,
+        local_socket=stack.local_socket,
     )
 
 
 def access(stack: Connector, server: ServerSpec) -> MySqlAccess:
     root_password = stack.secret(server, "root_password_secret")
     return MySqlAccess(
-        server.name, stack.port(server, "mysql"), root_password=root_password, execute=stack.execute, files=stack.files
+        server.name,
+        stack.port(server, "mysql"),
+        root_password=root_password,
+        execute=stack.execute,
+        local_socket=stack.local_socket,
     )
 
 
 def settings(stack: Connector, server: ServerSpec) -> MySqlSettings:
     password = stack.secret(server, "root_password_secret")
-    return MySqlSettings(SocketAdmin(server.name, password, stack.execute, stack.files))
+    return MySqlSettings(SocketAdmin(server.name, password, stack.execute, stack.local_socket))
 
 
 LIVE = Live(probe=login_probe, client=client, access=access, settings=settings, data=DatabasePart, rotator=MySqlRotator)

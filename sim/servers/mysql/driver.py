@@ -2,26 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
-from pathlib import Path
 from typing import Any, TypeAlias
 
 import pymysql
 from pymysql.constants import CLIENT, CR
 
 from sim.errors import Refused, Unreachable
-from sim.servers.endpoint import Endpoint, Exec
+from sim.servers.endpoint import Endpoint, Exec, LocalSocket
 from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.protocol import Answer
 
 Connection: TypeAlias = "pymysql.Connection[Any]"  # quoted: only the stubs make it generic
-ContainerFiles: TypeAlias = Callable[[str], Path | None]
 
 _CONNECT_TIMEOUT_S = 2.0
 _READ_TIMEOUT_S = 5.0
 _ADMIN_TIMEOUT_S = 120.0  # it also counts the rows of large tables
-_SOCKET = "run/mysqld/mysqld.sock"
+_SOCKET = "/run/mysqld/mysqld.sock"
 
 
 class MySqlSession:
@@ -50,22 +48,21 @@ class MySqlSession:
 class SocketAdmin(LocalAdmin):
     """Root over the server's local socket, opened from outside its container.
 
-    ``files`` returns the container's root file system as a local path. Where there is none, or the socket is elsewhere,
-    a client is started in the container, which costs a tenth of a CPU second each time.
+    Where that fails, a client is started in the container, which costs a tenth of a CPU second each time.
     """
 
-    def __init__(self, server: str, root_password: str, execute: Exec, files: ContainerFiles) -> None:
+    def __init__(self, server: str, root_password: str, execute: Exec, local_socket: LocalSocket) -> None:
         super().__init__(server, root_password, execute)
-        self._files = files
+        self._local_socket = local_socket
 
     def rows(self, sql: str) -> tuple[tuple[str, ...], ...]:
-        files = self._files(self._server)
-        if files is None or not (files / _SOCKET).is_socket():
+        socket = self._local_socket(self._server, _SOCKET)
+        if socket is None:
             return super().rows(sql)
         with map_driver_errors(self._server):
             connection = pymysql.connect(
                 ssl_disabled=True,
-                unix_socket=str(files / _SOCKET),
+                defer_connect=True,
                 user="root",
                 password=self._root_password,
                 charset="utf8mb4",
@@ -75,6 +72,9 @@ class SocketAdmin(LocalAdmin):
                 read_timeout=_ADMIN_TIMEOUT_S,
                 autocommit=True,
             )
+            # On its socket the server expects the plain password. PyMySQL sends that only on one that it has opened.
+            connection._secure = True  # type: ignore[attr-defined]  # noqa: SLF001
+            connection.connect(socket)
             try:
                 with connection.cursor() as cursor:
                     cursor.execute(sql)

@@ -18,7 +18,7 @@ from sim.verify.drills.dependency import run_in_network
 from sim.verify.observers.sockets import address_and_port
 
 _LIST = ("ss", "--no-header", "--tcp", "--numeric", "state", "established")
-_CLOSE = ("ss", "--kill", "--no-header", "--tcp", "--numeric", "state", "connected")
+_CLOSE = ("python3", "-S", "-m", "sim.backends.containers.on_host.closing")
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -45,10 +45,7 @@ def _parse(listing: str, ports: Collection[int]) -> Iterable[Connection]:
 
 
 def close_at_server(platform: Deployed, pods: Iterable[Object], connections: Collection[Connection]) -> None:
-    """Closes the server's end, so that it holds no lock for these clients and hands them no job. Raises RigError.
-
-    A kernel without ``CONFIG_INET_DIAG_DESTROY`` leaves them open, and reports no error.
-    """
+    """Closes the server's end, so that it holds no lock for these clients and hands them no job. Raises RigError."""
     peers = _any_of(f"dst {connection.address}:{connection.port}" for connection in sorted(connections))
     for pod in pods:
         run_in_network(platform, pod, (*_CLOSE, peers))

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 from xml.etree import ElementTree as ET
 
 import pytest
@@ -315,17 +316,14 @@ def test_deploying_and_repeating_refuse_what_they_cannot_do(options: str, refusa
     assert refusal in error.what
 
 
-@pytest.mark.parametrize(
-    ("system", "processor", "why"), [("Darwin", "arm64", "macOS"), ("Linux", "aarch64", "aarch64")]
-)
-def test_where_the_nodes_cannot_run_the_static_steps_do_and_kind_is_offered(
-    monkeypatch: pytest.MonkeyPatch, system: str, processor: str, why: str
-) -> None:
-    monkeypatch.setattr("platform.system", lambda: system)
-    monkeypatch.setattr("platform.machine", lambda: processor)
+def test_where_the_nodes_cannot_run_the_static_steps_do_and_kind_is_offered(monkeypatch: pytest.MonkeyPatch) -> None:
+    why = "rootless"
+    engine = Mock(**{"info.return_value": {"SecurityOptions": [f"name={why}"]}})
+    for module in ("backends.kubernetes.control_plane.prerequisites", "verify.deployment.cluster_source"):
+        monkeypatch.setattr(f"sim.{module}.connect", lambda: engine)
     monkeypatch.setenv("DOCKER_HOST", "unix:///no-engine.sock")
 
-    ran = _verify(SHOP, only="1,3,5")
+    ran = _verify(SHOP, "--build", only="1,3,5")
 
     outcomes = {line.step.number: line.word for line in step_lines(judge_folder(_LATEST))}
     assert (ran.return_value, outcomes[3], outcomes[5]) == (3, "unknown", "unknown")

@@ -80,9 +80,9 @@ def _no_engine(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.usefixtures("_no_engine")
 def test_a_machine_that_must_leave_scenarios_out_has_the_same_split(monkeypatch: pytest.MonkeyPatch) -> None:
     patterns = ["failover/*power-loss", "failover/consumer-dies*"]
-    monkeypatch.setattr(containers, "_LOOP_CONTROL", ("/",))
+    monkeypatch.setattr(containers, "_may_have_loop_devices", lambda: True)
     able = _selection(patterns, ShardChoice(2, 2))
-    monkeypatch.setattr(containers, "_LOOP_CONTROL", ())
+    monkeypatch.setattr(containers, "_may_have_loop_devices", lambda: False)
     unable = _selection(patterns, ShardChoice(2, 2))
     assert (unable.shards, able.left_out) == (able.shards, ())
     assert {one.name for one in unable.left_out} == {name for name in able.shards[1].scenarios if "power" in name}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -30,15 +29,9 @@ def _mysql_admin(code: int, *outputs: str) -> LocalAdmin:
     return LocalAdmin("auth-service-mysql", "root-pw", execute)
 
 
-@pytest.mark.parametrize("folder_visible", [False, True])
-def test_mysql_root_uses_the_client_in_the_container_without_a_usable_socket(
-    tmp_path: Path, *, folder_visible: bool
-) -> None:
-    """The socket's folder cannot be seen on another machine or by another user; it may also have no socket."""
+def test_mysql_root_uses_the_client_in_the_container_without_a_usable_socket() -> None:
     printed = (0, "a\tb\nsim: end of answer\n")
-    admin = SocketAdmin(
-        "auth-service-mysql", "root-pw", lambda *_: printed, lambda _: tmp_path if folder_visible else None
-    )
+    admin = SocketAdmin("auth-service-mysql", "root-pw", lambda *_: printed, lambda *_: None)
     assert admin.rows("SELECT 1") == (("a", "b"),)
 
 

@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from sim.backends.containers.contention.sampler import OUTSIDE, RUN, SHARED
+from sim.backends.containers.on_host.sampler import OUTSIDE, RUN, SHARED
 from sim.support.contention import Period
 
 _BACKGROUND_SHARE = 0.1
@@ -22,7 +22,7 @@ _HEAVY_BYTES_PER_S = 4 * 2**20
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """One line of the sampler. ``…_of``: by owner, since the line before; the other counters run since the boot."""
+    """One reading of the sampler. ``…_of``: by owner, since the one before; the other counters run since the boot."""
 
     at_s: float
     cpus: int
@@ -35,6 +35,8 @@ class Sample:
     cpu_s_of: Mapping[str, float]
     written_bytes_of: Mapping[str, int]
     stacks: Sequence[str]
+    offset_s: float = 0.0
+    """From the clock of the engine's host to sim's."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +64,8 @@ class Attribution:
         if cpu + stolen < _BACKGROUND_SHARE:
             cpu = stolen = 0.0
         disk = min(1.0, self._disk_taken_s(before, after) / elapsed_s)
-        return Period(before.at_s - self.origin_s, after.at_s - self.origin_s, cpu, stolen, disk)
+        from_s, to_s = (sample.at_s + sample.offset_s - self.origin_s for sample in (before, after))
+        return Period(from_s, to_s, cpu, stolen, disk)
 
     def _own_part(self, by_owner: Mapping[str, float], stacks: Sequence[str]) -> float:
         own_stacks = [self.only_stack] if self.only_stack else stacks

@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-import json
-import subprocess
-import sys
+import math
+import secrets
 import threading
 import time
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
+from dataclasses import replace
 from functools import cache, partial
-from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
+
+import psutil
 
 from sim.backends.containers import labels
-from sim.backends.containers.contention import sampler
 from sim.backends.containers.contention.attribution import Attribution, Sample
 from sim.backends.containers.engine import connect
+from sim.backends.containers.on_host import sampler
 from sim.errors import RigError
 from sim.support.contention import Contention, Meter, NoMeter, Period
 
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     import docker
 
 _STACK_LABELS = (labels.STACK, "com.docker.compose.project")
+_PERIOD_S = 1.0
 _CATCH_UP_DEADLINE_S = 15.0
 
 
@@ -34,37 +36,43 @@ def metering(stack: str, run_pid: int, origin_s: float, *, by_itself: bool = Fal
 
     The run's own load is that of the process ``run_pid`` with all its children, of this stack or cluster, and of all
     others that the run starts. ``by_itself`` makes those others contention, as the copies of a verification are.
-
-    Nothing is measured where sim cannot see the run's containers among this machine's processes, as with Docker
-    Desktop: their load would count as that of others.
     """
+    from sim.backends.containers.host_helper import ask_host  # noqa: PLC0415 - the fake needs no docker library
+
     try:
         client = connect()
     except RigError:  # a backend without an engine
         yield NoMeter()
         return
     with closing(client):
-        if _sees_containers(client, stack):
-            attribution = Attribution(cache(partial(_stack_of, client)), origin_s, stack if by_itself else "")
-            with _sampling(stack, run_pid, attribution) as meter:
-                yield meter
-        else:
+        run = psutil.Process(run_pid)
+        on_host = ask_host(client, sampler.find_process, run_pid, run.cmdline()[0])
+        if on_host is None:
             yield NoMeter()
-
-
-@contextmanager
-def _sampling(stack: str, run_pid: int, attribution: Attribution) -> Iterator[Meter]:
-    """The sampler has a process group of its own, so that Ctrl-C does not reach it. It ends when sim does."""
-    meter = _SampledMeter(attribution)
-    command = [sys.executable, "-I", "-S", sampler.__file__, str(run_pid), stack]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, process_group=0) as process:
-        reader = threading.Thread(target=meter.follow, args=(process.stdout,), name="contention", daemon=True)
-        reader.start()
+            return
+        stack_of = partial(_stack_of, client, stack, None if on_host or by_itself else run)
+        meter = _SampledMeter(Attribution(cache(stack_of), origin_s, stack if by_itself else ""))
+        name, stop = secrets.token_hex(), threading.Event()
+        samples = _samples(lambda: ask_host(client, sampler.sample, name, on_host, stack), stop)
+        threading.Thread(target=meter.follow, args=(samples,), name="contention", daemon=True).start()
         try:
             yield meter
         finally:
-            process.terminate()
-            reader.join()
+            stop.set()
+
+
+def _samples(read: Callable[[], Mapping[str, Any] | None], stop: threading.Event) -> Iterator[Sample]:
+    """Yields one each period, with its time on this machine's clock: a VM has its own."""
+    offset_s = math.inf
+    while True:
+        due_s = time.monotonic() + _PERIOD_S
+        if (fields := read()) is None:
+            return
+        sample = Sample(**fields)
+        offset_s = min(offset_s, time.monotonic() - sample.at_s)  # by the answer that came the fastest
+        yield replace(sample, offset_s=offset_s)
+        if stop.wait(max(_PERIOD_S / 2, due_s - time.monotonic())):
+            return
 
 
 class _SampledMeter:
@@ -74,14 +82,10 @@ class _SampledMeter:
         self._has_ended = False
         self._changed = threading.Condition()
 
-    def follow(self, lines: Iterable[bytes]) -> None:
-        """Read the sampler's lines until it ends."""
+    def follow(self, samples: Iterable[Sample]) -> None:
         before = None
         try:
-            for line in lines:
-                if not line.endswith(b"\n"):  # it was ended while it wrote
-                    return
-                after = Sample(**json.loads(line))
+            for after in samples:
                 if before is not None:
                     self._add(self._attribution.between(before, after))
                 before = after
@@ -106,28 +110,27 @@ class _SampledMeter:
             self._changed.wait_for(lambda: self._has_ended or self.since(now_s).periods, _CATCH_UP_DEADLINE_S)
 
 
-def _sees_containers(client: docker.DockerClient, stack: str) -> bool:
-    """Whether the process of one of the stack's containers is in this machine's ``/proc``."""
-    from docker.errors import DockerException  # noqa: PLC0415 - the fake needs no docker library
+def _stack_of(client: docker.DockerClient, own: str, unseen_run: psutil.Process | None, container_id: str) -> str:
+    """Returns a container's stack; empty for one that is not sim's, or is gone.
 
-    with suppress(DockerException, OSError):
-        for container in client.api.containers():
-            if _stack_by_labels(container["Labels"]) == stack:
-                pid = client.api.inspect_container(container["Id"])["State"]["Pid"]
-                if pid:
-                    return container["Id"] in Path(f"/proc/{pid}/cgroup").read_text()
-    return False
-
-
-def _stack_of(client: docker.DockerClient, container_id: str) -> str:
-    """Empty for a container that is not sim's, is another engine's, or is gone."""
+    The sampler cannot tell which stacks a run outside its VM has started, so those count as its ``own`` here.
+    """
     from docker.errors import DockerException  # noqa: PLC0415 - as above
 
+    from sim.backends.containers.host_helper import is_helper  # noqa: PLC0415
+
     try:
-        return _stack_by_labels(client.api.inspect_container(container_id)["Config"]["Labels"])
+        found = client.api.inspect_container(container_id)["Config"]["Labels"] or {}
     except (DockerException, OSError):
         return ""
+    stack = str(next(filter(None, map(found.get, _STACK_LABELS)), ""))
+    is_beside = stack not in {"", own} and unseen_run and _has_watchdog_for(unseen_run, stack)
+    return own if is_beside or is_helper(found) else stack
 
 
-def _stack_by_labels(found: Mapping[str, str] | None) -> str:
-    return next(filter(None, map((found or {}).get, _STACK_LABELS)), "")
+def _has_watchdog_for(run: psutil.Process, stack: str) -> bool:
+    for child in run.children(recursive=True):
+        with suppress(psutil.Error):
+            if {"sim.backends.containers.watchdog", stack} <= set(child.cmdline()):
+                return True
+    return False

@@ -10,6 +10,7 @@ from typing import Any
 import docker
 
 from sim.backends.containers import labels
+from sim.backends.containers.copying import copy_into
 from sim.backends.containers.log_excerpt import log_excerpt
 from sim.backends.kubernetes.cluster import INNER_API_PORT, Cluster
 from sim.backends.kubernetes.control_plane.certificates import METRICS_SERVER
@@ -31,6 +32,7 @@ _LOG_OPTIONS = {"max-size": "10m", "max-file": "2"}
 _LOG_LINES = 200
 # On an overloaded machine the programs exit when a step of their start takes too long.
 _RESTART_POLICY = {"Name": "on-failure", "MaximumRetryCount": 3}
+_KEYS = "pki"
 _ROLE = "control-plane"
 
 
@@ -45,9 +47,12 @@ class ControlPlane:
         return labels.container_name(self._cluster.id, program)
 
     def create(self, programs: Sequence[str] = PROGRAMS) -> None:
-        self._client.volumes.create(self._volume, labels=self._cluster.labels())
+        for name in (ETCD, _KEYS):
+            self._client.volumes.create(self._volume(name), labels=self._cluster.labels())
         with ThreadPoolExecutor(len(PROGRAMS)) as pool:
             list(pool.map(self._create, of_cluster(self._cluster, programs)))
+        keys = {file.name: file.read_bytes() for file in self._cluster.pki.iterdir()}
+        copy_into(self._client, self.container(API_SERVER), PKI_PATH, keys, 0o444)
 
     def start(self, programs: Sequence[str]) -> None:
         """In this order. No error for one that runs already."""
@@ -71,13 +76,12 @@ class ControlPlane:
                     next_step="sim doctor, then sim cluster up again",
                 )
 
-    @property
-    def _volume(self) -> str:
-        return labels.volume_name(self._cluster.id, ETCD)
+    def _volume(self, name: str) -> str:
+        return labels.volume_name(self._cluster.id, name)
 
     def _create(self, program: str) -> None:
-        keys = docker.types.Mount(PKI_PATH, str(self._cluster.pki), type="bind", read_only=True)
-        data = docker.types.Mount(ETCD_PATH, self._volume)
+        keys = docker.types.Mount(PKI_PATH, self._volume(_KEYS), read_only=program != API_SERVER)
+        data = docker.types.Mount(ETCD_PATH, self._volume(ETCD))
         cluster, api = self._cluster, self._client.api
         placement: dict[str, Any] = {
             "working_dir": PKI_PATH,
@@ -85,19 +89,17 @@ class ControlPlane:
         }
         if program == ETCD:
             placement = {"network_mode": "none", "working_dir": ETCD_PATH, "mounts": [data]}
-        elif not cluster.subnet:
-            placement["network_mode"] = "host"
-        else:
+        elif cluster.subnet:
             endpoint = api.create_endpoint_config(ipv4_address=address_of(program, cluster))
             placement |= {"network": cluster.network, "networking_config": {cluster.network: endpoint}}
-            if program == API_SERVER:
-                placement["ports"] = {f"{INNER_API_PORT}/tcp": (LOOPBACK, cluster.api_port)}
+        if program == API_SERVER:
+            placement["ports"] = {f"{INNER_API_PORT}/tcp": (LOOPBACK, cluster.api_port)}
         self._client.containers.create(
             (cluster.metrics_image or cluster.node_image) if program == METRICS_SERVER else cluster.control_plane_image,
             command(program, cluster),
             name=self.container(program),
             labels=self._cluster.labels() | {labels.ROLE: _ROLE, labels.SERVER: program},
-            user=f"{os.getuid()}:{os.getgid()}",  # the only one who can read the keys
+            user=f"{os.getuid()}:{os.getgid()}",  # a process shows its files, the keys too, to its own user
             environment=GO_ENVIRONMENT,
             userns_mode="host",
             restart_policy=_RESTART_POLICY,

@@ -36,7 +36,7 @@ def address_of(program: str, cluster: Cluster) -> str:
 def command(program: str, cluster: Cluster) -> list[str]:
     flags = {
         ETCD: _etcd(),
-        API_SERVER: _api_server() | (_with_nodes(cluster) if cluster.subnet else _alone(cluster.api_port)),
+        API_SERVER: _api_server() | (_with_nodes(cluster) if cluster.subnet else _alone()),
         METRICS_SERVER: _metrics_server(),
         "kube-controller-manager": _controller(program) | _controller_manager(),
         "kube-scheduler": _controller(program),
@@ -63,11 +63,10 @@ def _etcd() -> Mapping[str, str]:
     }
 
 
-def _alone(port: int) -> dict[str, str]:
+def _alone() -> dict[str, str]:
     return {
-        "bind-address": LOOPBACK,
         "advertise-address": LOOPBACK,
-        "secure-port": str(port),
+        "secure-port": str(INNER_API_PORT),
         "endpoint-reconciler-type": "none",  # a loopback address cannot be an endpoint
     }
 

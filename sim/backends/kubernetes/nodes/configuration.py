@@ -9,6 +9,8 @@ from sim.topology.plan.cluster import DNS_POD
 from sim.topology.plan.model import LOOPBACK
 
 FOLDER = "/config"
+REGISTRY_FOLDER = "/registry"
+"""Has the registry's socket."""
 ADDRESSES = "/var/lib/cni"
 """The nodes share this folder, and with it the pods' addresses: any of them can have all pods."""
 PODS_GROUP = "pods"
@@ -93,7 +95,7 @@ def dns_pod() -> Object:
         "command": [files["program"], "-conf", files["corefile"]],
         "ports": [{"name": protocol.lower(), "containerPort": 53, "protocol": protocol} for protocol in ("UDP", "TCP")],
         "resources": {"requests": {"cpu": "2"}},  # its weight when the machine is busy
-        "securityContext": {"runAsUser": 0},  # the files belong to the machine's user
+        "securityContext": {"runAsUser": 0},  # only root may read the files
         "volumeMounts": [{"name": name, "mountPath": path, "readOnly": True} for name, path in files.items()],
     }
     return {

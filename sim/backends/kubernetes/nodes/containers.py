@@ -11,13 +11,13 @@ import yaml
 from docker.types import Mount
 
 from sim.backends.containers import labels
+from sim.backends.containers.copying import copy_into
 from sim.backends.containers.log_excerpt import log_excerpt
 from sim.backends.containers.ulimits import ulimits
-from sim.backends.kubernetes.cluster import MACHINE_HOST, SERVICE_SUBNET, Cluster
-from sim.backends.kubernetes.control_plane.certificates import node_credentials, write_private
+from sim.backends.kubernetes.cluster import SERVICE_SUBNET, Cluster
+from sim.backends.kubernetes.control_plane.certificates import node_credentials
 from sim.backends.kubernetes.control_plane.settings import GO_ENVIRONMENT
 from sim.backends.kubernetes.nodes import configuration
-from sim.backends.kubernetes.nodes.registry import socket_folder
 from sim.errors import RigError
 from sim.support.open_files import NODE_OPEN_FILES
 
@@ -46,7 +46,6 @@ class Nodes:
         return full_name
 
     def create(self) -> None:
-        socket_folder(self._cluster).mkdir(exist_ok=True)
         with ThreadPoolExecutor() as pool:
             list(pool.map(self._create, self._cluster.nodes))
 
@@ -82,7 +81,7 @@ class Nodes:
         return bytes(api.exec_start(api.exec_create(self.container(node), list(argv), stderr=False)))
 
     def _create(self, node: str) -> None:
-        cluster, folder = self._cluster, self._cluster.folder / "nodes" / node
+        cluster = self._cluster
         files = node_credentials(cluster, node) | {
             "kubelet.yaml": yaml.safe_dump(configuration.kubelet()).encode(),
             "cni/pods.conflist": json.dumps(configuration.pod_network(cluster)).encode(),
@@ -90,9 +89,7 @@ class Nodes:
             "Corefile": configuration.COREFILE.encode(),
             "pods/coredns.yaml": yaml.safe_dump(configuration.dns_pod()).encode(),
         }
-        for name, content in files.items():
-            (folder / name).parent.mkdir(parents=True, exist_ok=True)
-            write_private(folder / name, content)
+        machine = ", ".join(cluster.machine_addresses)
         endpoint = self._client.api.create_endpoint_config(ipv4_address=cluster.node_address(node))
         self._client.containers.create(
             cluster.node_image,
@@ -102,7 +99,7 @@ class Nodes:
             environment={
                 **GO_ENVIRONMENT,
                 "ADDRESS": cluster.node_address(node),
-                "MACHINE": cluster.address(MACHINE_HOST),
+                "MACHINE": f"{{ {machine} }}",  # a set of nftables
                 "SERVICES": SERVICE_SUBNET,
                 "ZONE": cluster.nodes[node],
                 "CORES": str(_CORES),
@@ -111,8 +108,7 @@ class Nodes:
             network=cluster.network,
             networking_config={cluster.network: endpoint},
             mounts=[
-                Mount(configuration.FOLDER, str(folder), type="bind", read_only=True),
-                Mount("/registry", str(socket_folder(cluster)), type="bind", read_only=True),
+                Mount(configuration.REGISTRY_FOLDER, self.volume("registry"), read_only=True),
                 Mount(configuration.IMAGES, self.volume(f"{node}-images")),
                 *(
                     Mount(f"{configuration.ALL_IMAGES}/{each}", self.volume(f"{each}-images"), read_only=True)
@@ -125,8 +121,10 @@ class Nodes:
             tmpfs={"/run": "exec"},
             cap_add=["SYS_ADMIN", "NET_ADMIN", "SYS_PTRACE", "IPC_LOCK"],
             security_opt=["seccomp=unconfined", "apparmor=unconfined", "label=disable"],
-            ulimits=ulimits(NODE_OPEN_FILES),
+            ulimits=ulimits(self._client, NODE_OPEN_FILES),
             cgroupns="private",
             userns_mode="host",
             log_config=docker.types.LogConfig(type="json-file", config={"max-size": "10m", "max-file": "2"}),
         )
+        placed = {f".{configuration.FOLDER}/{name}": content for name, content in files.items()}
+        copy_into(self._client, self.container(node), "/", placed, 0o600)

@@ -53,7 +53,10 @@ def migrate(client: docker.DockerClient, old: Cluster, say: Callable[[str], None
     images = cluster_images(client, say)
     say(f"cluster {old.id} gets real nodes; its pods start again with their data")
     cluster = replace(
-        old, node_image=images[NODE_COMPONENT].reference, metrics_image=images[METRICS_COMPONENT].reference
+        old,
+        node_image=images[NODE_COMPONENT].reference,
+        metrics_image=images[METRICS_COMPONENT].reference,
+        publishes_ports=True,
     )
     own = {"label": f"{labels.STACK}={cluster.id}"}
     cluster_state.stop_agent(cluster.id)

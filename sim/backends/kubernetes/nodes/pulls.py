@@ -10,7 +10,12 @@ from sim.backends.kubernetes.drilled import STAND_IN
 from sim.backends.kubernetes.events import Events
 from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.images import NodeImages
-from sim.backends.kubernetes.nodes.registry import DIGEST_TAG, socket_folder, start_registry
+from sim.backends.kubernetes.nodes.registry import (
+    DIGEST_TAG,
+    registry_handler,
+    serve_in_folder,
+)
+from sim.backends.kubernetes.nodes.registry_tunnel import serve_through_tunnel
 from sim.backends.kubernetes.nodes.shared_layers import SharedLayers
 from sim.backends.kubernetes.resources import PODS, Object
 from sim.errors import SimError
@@ -41,7 +46,11 @@ def serve_pulls(context: AgentContext, events: Events) -> None:
         return found.manifest if found else None
 
     layers = SharedLayers(Nodes(context.engine, context.cluster).run, context.cluster.nodes)
-    start_registry(socket_folder(context.cluster), manifest_of, layers.before_pull)
+    handler = registry_handler(manifest_of, layers.before_pull)
+    if context.cluster.publishes_ports:
+        serve_through_tunnel(context.engine, context.cluster, handler)
+    else:
+        serve_in_folder(context.cluster.folder / "registry", handler)
 
 
 def _images_of(pod: Object) -> set[str]:

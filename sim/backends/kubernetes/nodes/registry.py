@@ -1,16 +1,15 @@
 """The registry from which nodes pull every image: it answers with what the local engine has under that name.
 
-It listens on a Unix socket that only the nodes have, so no pod can read the engine's images.
+It is behind a Unix socket that only the nodes have, so no pod can read the engine's images.
 """
 
 from __future__ import annotations
 
 import logging
-import os
 import re
 import threading
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import chdir, suppress
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
@@ -19,7 +18,6 @@ from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 from sim.backends.images.layers import MANIFEST_TYPE, blob_path
-from sim.backends.kubernetes.cluster import Cluster
 from sim.backends.kubernetes.nodes.configuration import NODE_HEADER
 from sim.errors import SimError
 
@@ -34,23 +32,21 @@ _PATH = re.compile(r"/v2/(?P<repository>.+)/(?:manifests|blobs)/(?P<name>[^/]+)"
 _log = logging.getLogger(__name__)
 
 
-def socket_folder(cluster: Cluster) -> Path:
-    return cluster.folder / "registry"
-
-
-def start_registry(
-    folder: Path, manifest_of: Manifest, before_pull: BeforePull = lambda _node, _manifest: None
-) -> ThreadingUnixStreamServer:
+def registry_handler(
+    manifest_of: Manifest, before_pull: BeforePull = lambda _node, _manifest: None
+) -> type[BaseHTTPRequestHandler]:
     class Handler(_Handler):
         find = staticmethod(manifest_of)
         announce = staticmethod(before_pull)
 
+    return Handler
+
+
+def serve_in_folder(folder: Path, handler: type[BaseHTTPRequestHandler]) -> ThreadingUnixStreamServer:
+    """For a cluster of 0.5 or earlier, whose nodes mount that folder."""
     (folder / "socket").unlink(missing_ok=True)
-    opened = os.open(folder, os.O_RDONLY)
-    try:
-        server = _Server(f"/proc/self/fd/{opened}/socket", Handler)  # a socket's path has at most 107 bytes
-    finally:
-        os.close(opened)
+    with chdir(folder):  # a socket's path has at most 107 bytes
+        server = _Server("socket", handler)
     threading.Thread(target=server.serve_forever, name="registry", daemon=True).start()
     return server
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from sim.backends.kubernetes.agent_context import AgentContext
-from sim.backends.kubernetes.cluster import MACHINE_HOST
 from sim.backends.kubernetes.controller import Controller
 from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, INGRESS_ROUTES, MIDDLEWARES, STAND_IN, TLS_OPTIONS
 from sim.backends.kubernetes.operators.objects import documented_image, ready_replicas, secret
@@ -48,7 +47,7 @@ _START = f'traefik --help | grep -qi aliasHeadersStrategy && set -- "$@" {_ALIAS
 
 def traefik_controller(context: AgentContext, topology: Topology) -> Controller:
     reconciler, store = Reconciler(context.api, context.cache), context.cache.store
-    (name, namespace), machine = traefik_location(topology), context.cluster.address(MACHINE_HOST)
+    (name, namespace), machine = traefik_location(topology), ",".join(context.cluster.machine_addresses)
 
     def reconcile() -> None:
         if not reconciler.stands_in(INGRESS_ROUTES):
@@ -103,9 +102,10 @@ def traefik_server(
 ) -> list[Object]:
     """The Namespace comes first. The Deployment comes last, and names no number of replicas, so that it can be scaled.
 
-    From the address ``load_balancer``, if there is one, it takes a client's address in a PROXY header.
+    From the addresses in ``load_balancer``, separated by commas, it takes a client's address in a PROXY header.
     """
-    trusting = [f"--entryPoints.{each}.proxyProtocol.trustedIPs={load_balancer}/32" for each in _SERVICE_PORTS]
+    trusted = ",".join(f"{address}/32" for address in load_balancer.split(","))
+    trusting = [f"--entryPoints.{each}.proxyProtocol.trustedIPs={trusted}" for each in _SERVICE_PORTS]
     labels, selector = operator_labels(name, "ingress"), {NAME: name}
     ping = {"httpGet": {"path": PING_PATH, "port": "metrics"}, "timeoutSeconds": 5}
     container = {

@@ -6,9 +6,9 @@ from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from datetime import datetime
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
+from sim.backends.containers.host_channels import Channel, open_socket
 from sim.backends.containers.pod_containers import PodSettings
 from sim.backends.containers.pod_network import EnginePodNetwork
 from sim.backends.containers.pod_termination import LONGEST_WAIT_S
@@ -17,6 +17,7 @@ from sim.backends.control import ServerState, Usage
 from sim.backends.kubernetes.nodes.pods import NodePods, container_id
 from sim.backends.kubernetes.platform.network import probed_network
 from sim.backends.kubernetes.platform.view import PodView, main_container, main_status
+from sim.backends.kubernetes.ports.published import published_endpoints
 from sim.backends.kubernetes.resources import Object
 from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
@@ -83,15 +84,17 @@ class ClusterControl(PodView, PodEngine):
         except RigError:  # the pod has no node that runs
             return super()._stamped(server, since=since, tail=tail)
 
-    def files(self, server: str) -> Path | None:
-        return self._nodes.files(*self._main(server))
+    def local_socket(self, server: str, path: str) -> Channel | None:
+        pod, status = self._main(server)
+        return open_socket(self._client, container_id(status), self._nodes.group(pod, status).pid(), path)
 
     def endpoints(self, server: str) -> Mapping[int, Endpoint]:
-        """Nothing is published: this machine reaches the pod's own address."""
         address = self.pods.of(server)["status"].get("podIP")
         if not address:
             raise Unreachable(f"The pod of {server} has no address yet.")
-        return {port.number: Endpoint(address, port.number) for port in self._plan.server(server).ports}
+        targets = [Endpoint(address, port.number) for port in self._plan.server(server).ports]
+        published = published_endpoints(self._client, self._running.cluster, targets)
+        return {target.port: local for target, local in zip(targets, published, strict=True)}
 
     def kill(self, server: str, signal: str = "SIGKILL") -> None:
         pod, status = self._main(server)

@@ -87,13 +87,17 @@ class ClusterStack(LiveStack):
             self.saved = replace(self.saved, plan=plan)
             engine = self.engine
             self.servers = LiveServers(
-                plan, engine.endpoint, self.secrets, engine.execute, engine.stream, files=engine.files
+                plan, engine.endpoint, self.secrets, engine.execute, engine.stream, local_socket=engine.local_socket
             )
 
     def rows(self) -> tuple[ServerRow, ...]:
         """Their ports are those of the pods' addresses."""
         self.follow_pods()
-        return super().rows()
+        rows = []
+        for row in super().rows():
+            server = self.plan.server(row.name)
+            rows.append(replace(row, ports={name: server.port(name).number for name in row.ports}))
+        return tuple(rows)
 
     def reset(self) -> Reset:
         """The cluster's network keeps the policies' rules, so they are not compared."""

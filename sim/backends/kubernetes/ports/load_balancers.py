@@ -7,17 +7,19 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from sim.backends.kubernetes.agent_context import AgentContext
 from sim.backends.kubernetes.api import NOT_FOUND
 from sim.backends.kubernetes.controller import Controller
 from sim.backends.kubernetes.events import Events
-from sim.backends.kubernetes.ports.endpoints import service_key, service_ports
+from sim.backends.kubernetes.ports.endpoints import Endpoint, service_key, service_ports
 from sim.backends.kubernetes.ports.forwarder import Forwarder
 from sim.backends.kubernetes.ports.local_ports import ANNOTATION_PREFIX, local_port
+from sim.backends.kubernetes.ports.published import published_endpoints
 from sim.backends.kubernetes.resources import ENDPOINT_SLICES, SERVICES, Object
 from sim.errors import Refused
+from sim.servers.endpoint import Endpoint as HostPort
 from sim.topology.plan.model import LOOPBACK
 
 _LOAD_BALANCER = "LoadBalancer"
@@ -58,13 +60,18 @@ class LoadBalancers:
         for key, service in wanted.items():
             port = ports[service_key(service), key[1]]
             forwarder = self._forwarders.get(key) or Forwarder(self._loop)
-            forwarder.lead_to(port.usable(), sticky=port.sticky)
+            forwarder.lead_to(self._reachable(port.usable()), sticky=port.sticky)
             if key not in self._forwarders:
                 self._listen(forwarder, service, key)
                 self._forwarders[key] = forwarder
         self._adopting = False
         for service in services:
             self._publish(service, {key[1]: self._forwarders[key].port for key in _exposed(service)})
+
+    def _reachable(self, endpoints: Sequence[Endpoint]) -> list[Endpoint]:
+        targets = [HostPort(endpoint.address, endpoint.port) for endpoint in endpoints]
+        published = published_endpoints(self._context.engine, self._context.cluster, targets)
+        return [Endpoint(local.host, local.port) for local in published]
 
     def _listen(self, forwarder: Forwarder, service: Object, key: _Key) -> None:
         _, port, node_port = key

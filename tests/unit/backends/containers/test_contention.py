@@ -10,7 +10,7 @@ from dataclasses import replace
 import pytest
 
 from sim.backends.containers.contention.attribution import Attribution, Sample
-from sim.backends.containers.contention.sampler import OUTSIDE, RUN, SHARED, Accounts, machine_counters, timed_sync_s
+from sim.backends.containers.on_host.sampler import OUTSIDE, RUN, SHARED, Accounts, machine_counters, timed_sync_s
 from sim.support.contention import Period
 
 _MIB = 2**20

@@ -42,7 +42,6 @@ def test_suitable_machine_passes_every_check_without_advice() -> None:
     [
         ({"api_version": "1.40"}, "API version", Level.PROBLEM),
         ({"api_version": "1.9"}, "API version", Level.PROBLEM),
-        ({"local": False}, "place", Level.WARNING),
         ({"cpus": 1}, "CPUs", Level.WARNING),
         ({"available_memory_bytes": 4 * GIB}, "memory", Level.WARNING),
         ({"available_memory_bytes": GIB}, "memory", Level.PROBLEM),

@@ -50,8 +50,8 @@ def test_a_limit_that_will_bite_is_named_with_its_command_also_before_a_cluster_
     assert (check.name, check.level) == (name, Level.WARNING)
     assert command in check.advice
     said: list[str] = []
-    monkeypatch.setattr(host_limits, "read_limits", lambda: limits)
-    host_limits.warn_of_limits(said.append)
+    monkeypatch.setattr(host_limits, "read_limits", lambda _: limits)
+    host_limits.warn_of_limits(None, said.append)
     assert said == [f"warning: {name}: {check.found}. Fix: {check.advice}"]
 
 

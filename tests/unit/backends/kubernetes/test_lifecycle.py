@@ -9,17 +9,20 @@ from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from click.testing import CliRunner
 
 from sim.backends.containers import cluster_state, state
+from sim.backends.containers.engine import Address
 from sim.backends.containers.stack import find_or_reclaim_stack
 from sim.backends.containers.sweeping import orphans
 from sim.backends.images.lock import load_lock
 from sim.backends.kubernetes.cluster import Cluster, load_cluster, resolve_cluster_id, save_cluster
 from sim.backends.kubernetes.control_plane import prerequisites, programs, settings
 from sim.backends.kubernetes.control_plane.certificates import write_credentials
+from sim.backends.kubernetes.control_plane.containers import ControlPlane
 from sim.backends.kubernetes.lifecycle import ClusterSpec
 from sim.backends.kubernetes.nodes.configuration import kubelet
 from sim.backends.kubernetes.nodes.system_objects import system_objects
@@ -113,14 +116,13 @@ def test_agent_is_known_by_its_lock_and_not_by_a_process_id_that_outlived_it() -
 @pytest.mark.parametrize(
     ("engine", "reason"),
     [
-        (_engine("https://127.0.0.1:2376"), "over the network"),
-        (_engine("http+docker://ssh"), "over the network"),
+        (_engine("ssh://build.invalid"), "another machine"),
         (_engine(SecurityOptions=["name=rootless"]), "rootless"),
-        (_engine(Name="docker-desktop"), "runs on 'docker-desktop'"),
     ],
 )
-def test_engine_without_this_machines_network_is_refused(engine: Any, reason: str) -> None:
-    prerequisites.require_local_engine(_engine())
+def test_an_engine_that_cannot_run_nodes_is_refused(engine: Any, reason: str, monkeypatch) -> None:
+    monkeypatch.setattr(prerequisites, "address_of", lambda client: Address(client.api.base_url, "a test"))
+    prerequisites.require_local_engine(_engine(Name="docker-desktop"))
     with pytest.raises(RigError, match=reason):
         prerequisites.require_local_engine(engine)
 
@@ -148,11 +150,15 @@ def test_new_credentials_keep_the_authority_and_the_users_kubeconfig() -> None:
     assert cluster.context.kubeconfig == cluster.pki / "admin.conf"
 
 
-def test_an_api_server_on_the_machines_network_listens_on_loopback_and_etcd_on_no_port() -> None:
+def test_an_api_server_alone_is_published_on_loopback_and_etcd_has_no_port() -> None:
     alone = replace(_saved("one"), subnet="")
     flags = {name: dict(f[2:].split("=", 1) for f in programs.command(name, alone)[1:]) for name in programs.PROGRAMS}
     assert {value.partition(":")[0] for name, value in flags["etcd"].items() if name.endswith("-urls")} == {"unix"}
-    assert flags["kube-apiserver"]["bind-address"] == "127.0.0.1"
+    engine = Mock()
+    write_credentials(alone)
+    ControlPlane(engine, alone).create([programs.API_SERVER])
+    options = engine.containers.create.call_args.kwargs
+    assert (options["ports"], options.get("network_mode")) == ({"6443/tcp": ("127.0.0.1", alone.api_port)}, None)
 
 
 @pytest.mark.parametrize(("image", "expected"), [("sim/metrics-server:1", True), (None, True), ("", False)])

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from sim.backends.images.layers import blob_path, exported
-from sim.backends.kubernetes.nodes.registry import reference_of, start_registry
+from sim.backends.kubernetes.nodes.registry import reference_of, registry_handler, serve_in_folder
 from sim.errors import RigError
 
 _LAYER, _ID = b"a layer" * 1000, "sha256:" + "1" * 64
@@ -55,7 +55,7 @@ def _registry(tmp_path: Path) -> Iterator[None]:
             raise RigError("It could not be built.")
         return exported(_engine(_ID), _ID) if reference == "registry.invalid/library/shop:1" else None
 
-    server = start_registry(tmp_path, manifest_of)
+    server = serve_in_folder(tmp_path, registry_handler(manifest_of))
     yield
     server.shutdown()
     server.server_close()

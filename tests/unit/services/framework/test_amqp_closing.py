@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, closing
 
 import pika
 import pytest
@@ -57,7 +57,7 @@ async def _broker(
         writer.close()
 
     server = await asyncio.start_server(serve, "127.0.0.1", 0)
-    async with server:
+    with closing(server):  # from Python 3.12 on, its own block would wait for the client to leave
         yield server.sockets[0].getsockname()[1]
 
 

@@ -23,7 +23,7 @@ from sim.backends.images.lock import Lock, load_lock
 from sim.backends.images.resolution import ImageUnavailableError, find_present
 from sim.backends.images.store import LocalImages, local_images
 from sim.backends.kubernetes.applying import in_order
-from sim.backends.kubernetes.cluster import MACHINE_HOST, Cluster
+from sim.backends.kubernetes.cluster import Cluster
 from sim.backends.kubernetes.documented_images import component_of, resolve_documented
 from sim.backends.kubernetes.operators.real.operator import Platform, RealOperator
 from sim.backends.kubernetes.resources import DEPLOYMENTS, Object
@@ -96,7 +96,7 @@ def for_cluster(prepared: Prepared, cluster: Cluster) -> Prepared:
     adapt = prepared.operator.on_platform
     if adapt is None:
         return prepared
-    platform = Platform(parse_topology(cluster.topology, "the cluster's topology"), cluster.address(MACHINE_HOST))
+    platform = Platform(parse_topology(cluster.topology, "the cluster's topology"), ",".join(cluster.machine_addresses))
     return replace(prepared, objects=in_order(adapt(list(prepared.objects), platform)))
 
 

@@ -28,6 +28,7 @@ def kernel(monkeypatch, tmp_path):
         return state.asked.append(request)
 
     own_os = SimpleNamespace(**{**vars(os), "fstat": lambda each: known.get(each) or os.fstat(each)})
+    own_os.pidfd_open = lambda _pid: os.open(os.devnull, os.O_RDONLY)  # some builds of Python lack it
     monkeypatch.setattr(program, "os", own_os)
     monkeypatch.setattr(program, "fcntl", SimpleNamespace(ioctl=ioctl))
     monkeypatch.setattr(

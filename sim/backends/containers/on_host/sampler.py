@@ -1,18 +1,12 @@
-"""A program that prints the kernel's counters once a second, as a line of JSON, until its input is closed.
-
-It is a process of its own, because a thread that reads hundreds of files would compete with the load generators for
-the interpreter. It imports nothing of sim. Arguments: the id of the run's process, and the name of its stack.
+"""Reads the kernel's counters, and books the CPU time and the writes of all processes to their owners.
 
 Sources: Linux, Documentation/accounting/psi.rst and filesystems/proc.rst.
 """
 
 from __future__ import annotations
 
-import json
 import os
 import re
-import select
-import sys
 import tempfile
 import time
 from collections import Counter
@@ -20,7 +14,6 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-PERIOD_S = 1.0
 RUN, SHARED, OUTSIDE = "run", "shared", "outside"
 """The owners of processes, beside the ids of containers. ``SHARED``: the engine and the kernel, which work for all."""
 
@@ -29,7 +22,6 @@ _KERNEL_THREAD_FLAG = 0x00200000
 _CONTAINER_GROUP = re.compile(rb"^\d+:[^:]*:([^\n]*?([0-9a-f]{64})[^/\n]*)", re.MULTILINE)
 _SERVES_A_STACK = re.compile(rb"\0-m\0sim\.backends\.\w+\.(?:watchdog|agent)\0([^\0]+)")
 _WRITTEN_BY_PROCESS = re.compile(rb"^write_bytes: (\d+)", re.MULTILINE)
-_WRITTEN_BY_GROUP = re.compile(rb"wbytes=(\d+)")
 _ON_DISK = "/var/tmp"  # noqa: S108 - unlike /tmp it is never in memory; the file has no name
 _TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 
@@ -86,7 +78,6 @@ class Accounts:
         self._run_pid = run_pid
         self._processes: Mapping[int, Process] = {}
         self._owners: dict[int, str] = {}
-        self._groups: dict[str, str] = {}
         self._written: dict[str, int] = {}
 
     def since_last_reading(self) -> tuple[dict[str, float], dict[str, int]]:
@@ -105,7 +96,7 @@ class Accounts:
             used = process.ticks - earlier.ticks if earlier else process.ticks
             ticks[owner] += used
             if used and owner != OUTSIDE:
-                written[owner] += self._newly_written(pid, owner)
+                written[owner] += self._newly_written(pid)
         self._processes = now
         cpu_s = {owner: used / _TICKS_PER_S for owner, used in ticks.items() if used}
         return cpu_s, {owner: count for owner, count in written.items() if count}
@@ -135,21 +126,16 @@ class Accounts:
             self.stacks.update(filter(None, [stack_served_by(pid)]))
             return RUN
         group = _CONTAINER_GROUP.search(read(f"/proc/{pid}/cgroup"))
-        if group and group[2] not in read("/proc/self/cgroup"):
-            self._groups[group[2].decode()] = group[1].decode()
+        if group and group[2] not in read(f"/proc/{self._run_pid}/cgroup"):
             return group[2].decode()
         if of_parent == SHARED or process.name.startswith(_ENGINE_PROGRAMS):
             return SHARED
         # The agent of a cluster that was kept is no child of this run.
         return RUN if stack_served_by(pid) in self.stacks else OUTSIDE
 
-    def _newly_written(self, pid: int, owner: str) -> int:
-        """Only root may read the counter of another user's process. cgroup v2 has one for the whole container."""
+    def _newly_written(self, pid: int) -> int:
         path = f"/proc/{pid}/io"
         counts = _WRITTEN_BY_PROCESS.findall(read(path))
-        if not counts and owner in self._groups:
-            path = f"/sys/fs/cgroup{self._groups[owner]}/io.stat"
-            counts = _WRITTEN_BY_GROUP.findall(read(path))
         total, earlier = sum(map(int, counts)), self._written.get(path)
         self._written[path] = total
         if earlier is None and pid in self._processes:  # its earlier writes are of an unknown time
@@ -183,7 +169,7 @@ def timed_sync_s() -> float | None:
     """The control operation: how long it takes to write and sync a block, without the wait for a core."""
 
     def queued_s() -> float:
-        fields = read("/proc/self/schedstat").split()
+        fields = read("/proc/thread-self/schedstat").split()
         return int(fields[1]) / 1e9 if fields else 0.0
 
     with suppress(OSError), tempfile.TemporaryFile(dir=_ON_DISK, buffering=0) as file:
@@ -194,21 +180,22 @@ def timed_sync_s() -> float | None:
     return None
 
 
-def main(run_pid: str, stack: str) -> None:
-    accounts = Accounts(int(run_pid), stack)
-    while True:
-        due_s = time.monotonic() + PERIOD_S
-        sync_s = timed_sync_s()
-        cpu_s, written_bytes = accounts.since_last_reading()
-        by_owner = {"cpu_s_of": cpu_s, "written_bytes_of": written_bytes, "stacks": sorted(accounts.stacks)}
-        sample = {**machine_counters(), "sync_s": sync_s, **by_owner}
-        sys.stdout.write(json.dumps(sample) + "\n")
-        sys.stdout.flush()
-        is_closed, _, _ = select.select([sys.stdin], [], [], max(PERIOD_S / 2, due_s - time.monotonic()))
-        if is_closed:
-            return
+def find_process(own_pid: int, program: str) -> int:
+    """Returns the host's number for a process, which may be in a container; 0 if it is outside the engine's VM."""
+    for pid in read_processes():
+        has_number = re.search(rb"^NSpid:.*\s%d$" % own_pid, read(f"/proc/{pid}/status"), re.MULTILINE)
+        if has_number and read(f"/proc/{pid}/cmdline").startswith(os.fsencode(program)):
+            return pid
+    return 0
 
 
-if __name__ == "__main__":
-    with suppress(BrokenPipeError):
-        main(*sys.argv[1:])
+_accounts: dict[str, Accounts] = {}
+
+
+def sample(meter: str, run_pid: int, stack: str) -> dict[str, Any]:
+    """Returns the fields of a ``Sample``, since that meter's last."""
+    accounts = _accounts.setdefault(meter, Accounts(run_pid, stack))
+    sync_s = timed_sync_s()
+    cpu_s, written_bytes = accounts.since_last_reading()
+    by_owner = {"cpu_s_of": cpu_s, "written_bytes_of": written_bytes, "stacks": sorted(accounts.stacks)}
+    return {**machine_counters(), "sync_s": sync_s, **by_owner}
