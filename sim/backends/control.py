@@ -149,8 +149,9 @@ class Faults(Protocol):
 
 class PacketFaults(Protocol):
     def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
-        """Run a program in the network namespace of the server's pod, as root and with the host's files.
+        """Run a program in the network namespace of the server's pod, as root.
 
+        It has the files of the image ``network-tools``; a program that is not among them, those of the engine's host.
         Returns (exit code, standard output and error). The namespace belongs to the pod: changes there survive restarts
         of the server, and can be made while it is down. Raises RigError when the namespace cannot be entered.
         """

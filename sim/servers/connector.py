@@ -22,7 +22,6 @@ class Connector:
     stream: ExecStream
     clock: Clock
     local_socket: LocalSocket
-    """The root file system of a server's container as a local path; None where it is not accessible."""
 
     def port(self, server: ServerSpec, port: str) -> Callable[[], Endpoint]:
         """Looks the address up for each connection."""

@@ -145,7 +145,8 @@ def laptop():
         _in_background(made.follow, client, undo.enter_context(closing(events)))
         yield made
         assert made.addresses == {"127.0.0.1"}
-        assert made.mounted <= {"/sys/fs/cgroup", f"{client.info()['DockerRootDir']}/containers"}
+        of_the_engine = ("/sys/fs/cgroup/", f"{client.info()['DockerRootDir']}/containers")
+        assert [folder for folder in made.mounted if not folder.startswith(of_the_engine)] == []
 
 
 def _sweep(client, filters):

@@ -9,8 +9,9 @@ from pathlib import Path
 import pytest
 from docker.errors import DockerException
 
-from sim.backends.containers.cgroups import ROOT
 from sim.backends.containers.engine import connect
+from sim.backends.containers.host_helper import host_helper
+from sim.backends.containers.on_host.cgroups import ROOT, parent_folders
 from sim.backends.images.ensure import ensure_images
 from sim.clock import SystemClock
 from sim.support.waiting import poll
@@ -19,7 +20,6 @@ from tests.docker.throwaway_engine import DEBIAN_13, MIRROR, needs_a_second_engi
 
 pytestmark = needs_a_second_engine
 
-_USAGE = "import sys; from sim.backends.containers.cgroups import read_usage; sys.exit(not read_usage(sys.argv[1]))"
 _HOLDING = """\
 import sys
 from tests.docker.throwaway_engine import throwaway_engine
@@ -50,7 +50,9 @@ def test_it_pulls_from_its_mirror_and_nothing_of_it_remains(debian: str) -> None
         container.pause()
         with pytest.raises(DockerException):
             engine.client.images.pull("absent:1")
-        assert engine.run(sys.executable, "-c", _USAGE, str(container.id)).returncode == 0
+        engine.copy_images(shared, ensure_images(["network-tools"], say=print)["network-tools"].reference)
+        parents = host_helper(engine.client).call(parent_folders)
+        assert {Path(parent, container.id).is_dir() for parent in parents} == {True}
         assert f"{engine.folder}/docker" in engine.sim("doctor").stdout
         assert ("io.containerd.snapshotter.v1" in str(api.info()["DriverStatus"])) == bool(debian)
         assert len(_left_of(engine.folder, engine.pid)) > 2

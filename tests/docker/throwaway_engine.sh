@@ -7,15 +7,10 @@ name=${folder##*/}
 hierarchies=$(findmnt --raw --noheadings --types cgroup,cgroup2 --output TARGET | grep '^/sys/fs/cgroup')
 
 if [ "${2:-}" != inside ]; then
-    made=
-    for hierarchy in $hierarchies; do
-        mkdir "$hierarchy/$name"
-        [ -d "$hierarchy/docker" ] || { mkdir "$hierarchy/docker" && made="$made $hierarchy/docker"; }
-    done
+    for hierarchy in $hierarchies; do mkdir "$hierarchy/$name"; done
     set +e
     unshare --mount --net --pid --fork --kill-child sh "$0" "$folder" inside
     for hierarchy in $hierarchies; do find "$hierarchy/$name" -depth -type d -delete; done
-    for empty in $made; do rmdir "$empty"; done
     exec rm -rf --one-file-system "$folder"
 fi
 
@@ -40,8 +35,6 @@ mount --rbind /sys/fs/cgroup "$folder/cgroups"
 umount --lazy /sys
 mount -t sysfs sysfs /sys
 mount --move "$folder/cgroups" /sys/fs/cgroup
-# sim reads a container's usage where Docker puts its cgroup by default.
-for hierarchy in $hierarchies; do mount --bind "$hierarchy/$name" "$hierarchy/docker"; done
 
 # These parts of sim's cache describe one engine. The downloads and compiled programs beside them stay shared.
 for part in layers registries-asked; do

@@ -10,7 +10,9 @@ from typing import Any
 import docker
 
 from sim.backends.containers import labels
+from sim.backends.containers.host_helper import ask_host
 from sim.backends.containers.local_container import DockerContainer, container_of
+from sim.backends.containers.on_host import cgroups
 from sim.backends.containers.state import state_root
 from sim.backends.containers.ulimits import ulimits
 from sim.services.alert_sink import restarts
@@ -110,7 +112,8 @@ class PodContainers:
         if server.capabilities:
             options["cap_add"] = list(server.capabilities)
         if server.reads_control_groups:
-            container.volumes |= {"/sys/fs/cgroup": {"bind": str(restarts.GROUPS), "mode": "ro"}}
+            for folder, usual in (ask_host(self._client, cgroups.parent_folders) or {str(cgroups.ROOT): ""}).items():
+                container.volumes[folder] = {"bind": str(restarts.GROUPS / usual), "mode": "ro"}
         if server.container_logs:
             options["mounts"] = [self._engine_logs()]
         return container.with_kwargs(**options, **further or {})

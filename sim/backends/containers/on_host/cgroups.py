@@ -6,6 +6,7 @@ Sources: Linux, Documentation/admin-guide/cgroup-v1 and cgroup-v2.
 
 from __future__ import annotations
 
+import os
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,6 +18,7 @@ Counters = tuple[int, int, int, float]
 """Throttled periods, bytes of memory, all periods, and CPU seconds."""
 _NANO, _MICRO = 1_000_000_000, 1_000_000
 _PAUSE_ARGUMENT = b"2147483647"
+ROOT = Path("/sys/fs/cgroup")
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,3 +93,21 @@ def pause_container(container_id: str, pid: int, below: str) -> tuple[str, int] 
                 if _PAUSE_ARGUMENT in Path(f"/proc/{first}/cmdline").read_bytes():
                     return folder.name, first
     return None
+
+
+def parent_folders() -> dict[str, str]:
+    """Returns the folders with all containers' cgroups, each with its path below the root without ``cgroup-parent``."""
+    own_groups = {}
+    for line in Path("/proc/self/cgroup").read_text().splitlines():
+        _, controllers, path = line.split(":", 2)
+        own_groups |= dict.fromkeys(controllers.split(","), Path(path))
+    folders = {}
+    for controller in ("cpu", "freezer", "memory") if "memory" in own_groups else ("",):
+        own = own_groups[controller]
+        usual = Path(controller, "system.slice" if own.suffix == ".scope" else "docker")
+        for hidden in range(1, len(own.parts)):  # an engine in a container sees only a branch
+            group = ROOT.joinpath(controller, *own.parts[hidden:])
+            if Path(f"/proc/{os.getppid()}/root{group}").is_dir():
+                folders[str(group.parent)] = str(usual)
+                break
+    return folders
