@@ -105,7 +105,7 @@ _starting: dict[int, threading.Lock] = {}
 
 def host_helper(client: docker.DockerClient) -> HostHelper:
     """Returns this process's helper, which is started if need be. Raises RigError."""
-    key = os.getpid(), address_of(client)
+    key = os.getpid(), address_of(client) or client
     with _starting.setdefault(os.getpid(), threading.Lock()):
         if key not in _helpers or _helpers[key].has_ended:
             try:
