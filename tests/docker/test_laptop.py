@@ -9,7 +9,12 @@ from tests.docker.laptop import laptop
 from tests.docker.shared_cluster import skip_without_cluster
 
 _TEST = """
-    import pymysql, pytest
+    import pymysql, pytest, redis, sim
+
+    def test_latency_without_another_pod():
+        with sim.platform(["redis"]) as platform, platform.faults.latency("redis", delay_s=0.3):
+            with pytest.raises(redis.TimeoutError):
+                redis.from_url(platform.redis().url, socket_timeout=0.1).ping()
 
     @pytest.mark.sim("orders")
     def test_it(sim_service):
@@ -62,7 +67,7 @@ def test_the_doctor_is_content_and_a_test_gets_its_server(machine):
     assert (checks["containers"]["level"], "Kubernetes nodes" in checks) == ("ok", False)
 
     (machine.home / "test_it.py").write_text(textwrap.dedent(_TEST))
-    assert "1 passed" in machine.run("pytest test_it.py")
+    assert "2 passed" in machine.run("pytest test_it.py")
 
 
 @pytest.mark.gate

@@ -1,11 +1,8 @@
-"""Measures a round trip to a pod as the time that a TCP handshake takes, from another pod or from the host."""
+"""Measures a round trip to a pod as the time that a TCP handshake takes, from another pod or the engine's host."""
 
 from __future__ import annotations
 
-import socket
-import time
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 
 from sim.backends.control import Control
@@ -15,7 +12,14 @@ from sim.topology.plan.model import Plan, ServerSpec
 from sim.topology.policy.objects import Protocol
 from sim.topology.policy.verdict import oracle_of
 
-_DISCARD_PORT = 9
+# Measures how long the pod's discard port takes to refuse.
+_KNOCK = """
+import contextlib, socket, sys, time
+began_s = time.monotonic()
+with contextlib.suppress(ConnectionRefusedError):
+    socket.create_connection((sys.argv[2], 9), float(sys.argv[3]), (sys.argv[1], 0))
+print(time.monotonic() - began_s)
+"""
 
 # Measures how long a connection to the pod takes to open, in seconds, on the first port that accepts: network policies
 # may block the others for this peer. Prints a message when no port accepts.
@@ -64,7 +68,11 @@ def measure(control: Control, plan: Plan, server: str, peers: Sequence[str], tim
     for source, target in attempts:
         route = f"from {source.name if source else 'the host'} to {target.name}"
         try:
-            took_s = _from_pod(control, source, target, timeout_s) if source else _from_host(plan, target, timeout_s)
+            took_s = (
+                _from_pod(control, source, target, timeout_s)
+                if source
+                else _from_host(control, plan, target, timeout_s)
+            )
         except Unreachable as error:
             failures.append(f"{route}: {error.what}")
         else:
@@ -84,29 +92,21 @@ def _first_allowed(plan: Plan, routes: Sequence[tuple[ServerSpec, ServerSpec]]) 
 
 def _from_pod(control: Control, source: ServerSpec, target: ServerSpec, timeout_s: float) -> float:
     ports = ",".join(str(port.number) for port in target.ports)
-    _, output = control.in_network(source.name, ("python3", "-c", _CONNECT, target.address, ports, str(timeout_s)))
-    try:
-        return float(output)
-    except ValueError:
-        raise Unreachable(output.strip()[-80:]) from None
+    return _time_s(control, source, ("python3", "-c", _CONNECT, target.address, ports, str(timeout_s)))
 
 
-def _from_host(plan: Plan, target: ServerSpec, timeout_s: float) -> float:
+def _from_host(control: Control, plan: Plan, target: ServerSpec, timeout_s: float) -> float:
     """Connects to the pod's own address, because the engine's proxy accepts on a published port at once.
 
     Policies admit the node on every port, and a refusal takes a round trip too, so no server has to listen.
     """
-    with socket.socket() as connection:
-        try:
-            # Where the engine has a network of its own, the pod's address could be another machine's.
-            connection.bind((node_address(plan.subnet), 0))
-        except OSError:
-            raise Unreachable("the engine's network is not on this machine") from None
-        connection.settimeout(timeout_s)
-        began_s = time.monotonic()
-        try:
-            with suppress(ConnectionRefusedError):
-                connection.connect((target.address, _DISCARD_PORT))
-        except OSError as error:
-            raise Unreachable(error.strerror or str(error)) from error
-        return time.monotonic() - began_s
+    knocking = ("python3", "-c", _KNOCK, node_address(plan.subnet), target.address, str(timeout_s))
+    return _time_s(control, target, ("sh", "-c", 'exec nsenter --net="$ENGINE_NETWORK" "$@"', "sh", *knocking))
+
+
+def _time_s(control: Control, pod: ServerSpec, argv: Sequence[str]) -> float:
+    _, output = control.in_network(pod.name, argv)
+    try:
+        return float(output)
+    except ValueError:
+        raise Unreachable(output.strip()[-80:]) from None

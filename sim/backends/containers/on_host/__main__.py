@@ -35,6 +35,7 @@ def main() -> None:
     most_files = min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], _OPEN_FILES)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
     os.environ["ENGINE_MOUNTS"] = f"/proc/{os.getppid()}/ns/mnt"
+    os.environ["ENGINE_NETWORK"] = f"/proc/{os.getpid()}/ns/net"
     for line in sys.stdin:
         with suppress(ValueError):  # Ctrl-C has cut it short
             threading.Thread(target=_answer, args=json.loads(line), daemon=True).start()
