@@ -153,9 +153,9 @@ def test_policies_follow_the_labels_of_a_namespace(pods: _Namespace) -> None:
         api.delete(NETWORK_POLICIES, _NAMESPACE, "trusted")
 
 
-def test_a_pods_network_is_entered_through_a_container_for_a_user_who_is_not_root(pods: _Namespace) -> None:
+def test_a_pods_network_is_entered(pods: _Namespace) -> None:
     namespaces = NodePods(pods.engine, pods.running.cluster).namespaces(lambda name: pods.get(PODS, name))
-    code, addresses = namespaces.start_container("server", ("ip", "-4", "address"))
+    code, addresses = namespaces.run("server", ("ip", "-4", "address"))
     assert (code, pods.get(PODS, "server")["status"]["podIP"] in addresses) == (0, True), addresses
 
 

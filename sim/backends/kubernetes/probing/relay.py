@@ -137,6 +137,8 @@ def relay_in(cluster: DrilledCluster) -> Iterator[Relay]:
     program = source_of("sim.backends.kubernetes.probing.in_pod.relay")
     spec = own_pods.python_spec(cluster.probe_image, program, str(_PORT))
     cluster.create(DEPLOYMENTS, own_pods.deployment(_ROLE, cluster.home, spec))
+    if cluster.kept:
+        poll(lambda: not _has_other_program(cluster, spec), SystemClock(), deadline_s=_READY_S, poll_s=0.2)
     relay = Relay(cluster)
 
     def silence() -> str | None:
@@ -155,6 +157,13 @@ def relay_in(cluster: DrilledCluster) -> Iterator[Relay]:
         yield relay
     finally:
         relay.close()
+
+
+def _has_other_program(cluster: DrilledCluster, spec: Object) -> bool:
+    """Whether the relay of another release is still there. It answers until its rollout ends it, in mid-run."""
+    pods = cluster.api.items(PODS, cluster.home, labelSelector=f"{own_pods.ROLE}={_ROLE}")
+    lasting = (pod["spec"]["containers"][0] for pod in pods if "deletionTimestamp" not in pod["metadata"])
+    return any(container["command"] != spec["containers"][0]["command"] for container in lasting)
 
 
 def admit_clients(cluster: DrilledCluster, namespace: str) -> None:
