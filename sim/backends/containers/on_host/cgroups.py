@@ -97,7 +97,7 @@ def pause_container(container_id: str, pid: int, below: str) -> tuple[str, int] 
 
 def parent_folders() -> dict[str, str]:
     """Returns the folders with all containers' cgroups, each with its path below the root without ``cgroup-parent``."""
-    own_groups = {}
+    own_groups: dict[str, Path] = {}
     for line in Path("/proc/self/cgroup").read_text().splitlines():
         _, controllers, path = line.split(":", 2)
         own_groups |= dict.fromkeys(controllers.split(","), Path(path))
