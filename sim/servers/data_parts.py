@@ -36,6 +36,10 @@ class RecordedContents:
     objects: Objects | None
     settings: dict[str, Settings] | None = None
     stored_objects: dict[str, StoredObjects] = field(default_factory=dict)
+    own_servers: dict[str, RecordedContents] = field(default_factory=dict)
+    """For a stack of the user's manifests, each server's."""
+    other: dict[str, Any] = field(default_factory=dict)
+    """Of such a server, what no field above is for. Only what JSON has."""
 
 
 @dataclass

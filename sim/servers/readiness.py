@@ -63,10 +63,10 @@ def _own_probe(server: str, check: ReadinessCheck, endpoint: PortLookup, execute
         return _exec_probe(server, ExecReadiness(check.command), execute)
     if check.path:
         return answers
-    return lambda: _listens(endpoint(check.port)) if check.port else None
+    return lambda: why_not_listening(endpoint(check.port)) if check.port else None
 
 
-def _listens(endpoint: Endpoint) -> str | None:
+def why_not_listening(endpoint: Endpoint) -> str | None:
     """A published port always accepts a connection, and closes it at once when nothing listens behind it."""
     try:
         with socket.create_connection((endpoint.host, endpoint.port), timeout=_STAYS_OPEN_S) as line:

@@ -28,7 +28,7 @@ from sim.servers.mysql.ledger_store import MySqlLedgerStore, faulty_migration
 from sim.servers.mysql.stored_objects import StoredObjects
 from sim.servers.protocol import Account, Answer
 
-_SYSTEM_SCHEMAS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
+SYSTEM_SCHEMAS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
 
 
 @also_called(STORE)
@@ -73,7 +73,7 @@ class MySqlServer:
     def schemas(self) -> tuple[str, ...]:
         """Every schema except the server's own four, sorted."""
         rows = self._admin.rows("SHOW DATABASES")
-        return tuple(sorted(row[0] for row in rows if row[0] not in _SYSTEM_SCHEMAS))
+        return tuple(sorted(row[0] for row in rows if row[0] not in SYSTEM_SCHEMAS))
 
     def accounts(self) -> tuple[Account, ...]:
         rows = self._admin.rows("SELECT user, host, plugin FROM mysql.user ORDER BY user, host")

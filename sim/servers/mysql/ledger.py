@@ -116,7 +116,7 @@ def _settings(login: Login) -> SettingValues:
         return {str(name): str(value) for name, value in driver.fetch(login.server, connection, statement, REPORTED)}
 
 
-def _connect_as_root_if_possible(login: Login) -> driver.Connection:
+def connect_as_root_if_possible(login: Login) -> driver.Connection:
     """Root sees the tables of every schema, and the application's user only its own."""
     account = login.account
     if account.root_from_anywhere and account.root_password and account.root_password.text is not None:
@@ -126,7 +126,7 @@ def _connect_as_root_if_possible(login: Login) -> driver.Connection:
 
 
 def _persistence(login: Login, _pod: RunningPod) -> Persistence:
-    with closing(_connect_as_root_if_possible(login)) as connection:
+    with closing(connect_as_root_if_possible(login)) as connection:
         return read_persistence(partial(driver.fetch, login.server, connection))
 
 
@@ -136,6 +136,6 @@ LEDGER = LedgerAccess(
     is_replica=_is_replica,
     settings=_settings,
     persistence=_persistence,
-    usage=usage_over(_connect_as_root_if_possible),
+    usage=usage_over(connect_as_root_if_possible),
     demote_sessions=partial(demoted_sessions, _connect),
 )

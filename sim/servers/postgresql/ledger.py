@@ -132,7 +132,7 @@ def _settings(login: Login) -> SettingValues:
 
 
 @contextmanager
-def _session(login: Login, database: str) -> Iterator[Fetch]:
+def open_session(login: Login, database: str) -> Iterator[Fetch]:
     """As the superuser, if sim has its password: other accounts see neither ``data_directory`` nor all tables."""
     account = login.account
     if text_of(account.root_password):
@@ -145,7 +145,7 @@ def _session(login: Login, database: str) -> Iterator[Fetch]:
 
 def _persistence(login: Login, pod: RunningPod) -> Persistence:
     def query(statement: str, database: str) -> Sequence[Sequence[Any]]:
-        with _session(login, database) as fetch:
+        with open_session(login, database) as fetch:
             return fetch(statement)
 
     return read_persistence(query, pod)
@@ -157,6 +157,6 @@ LEDGER = LedgerAccess(
     is_replica=_is_replica,
     settings=_settings,
     persistence=_persistence,
-    usage=usage_over(_session),
-    demote_sessions=partial(demoted_sessions, _session),
+    usage=usage_over(open_session),
+    demote_sessions=partial(demoted_sessions, open_session),
 )

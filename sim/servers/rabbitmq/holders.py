@@ -21,16 +21,20 @@ Busy = [C || P <- rabbit_channel:list(),
 Owners = [C || Q <- rabbit_amqqueue:list(), C <- [amqqueue:get_exclusive_owner(Q)], is_pid(C)],
 [begin catch rabbit_reader:shutdown(C, "REASON"), {closed, Port} end || C <- lists:usort(Busy ++ Owners),
   [{peer_host, Host}, {peer_port, Port}] <- [catch rabbit_reader:info(C, [peer_host, peer_port])],
-  not lists:member(rabbit_misc:ntoa(Host), SPARED)].
+  not lists:member(rabbit_misc:ntoa(Host), SPARED)]
 """
 _REASON = "sim reset: this connection held a consumer, a message or an exclusive queue"
 _CLOSED = re.compile(r"\{closed,\s*(\d+)\}")
 
 
+def closing_expression(spared: Collection[str]) -> str:
+    """Its value is a list with an entry for each connection that it has closed."""
+    return " ".join(_CLOSE.replace("REASON", _REASON).replace("SPARED", json.dumps(sorted(spared))).split())
+
+
 def release(execute: Exec, node: str, spared: Collection[str]) -> list[str]:
     """Returns what was held. Connections from the addresses in ``spared`` stay."""
-    expression = _CLOSE.replace("REASON", _REASON).replace("SPARED", json.dumps(sorted(spared)))
-    said = evaluate(execute, node, " ".join(expression.split()))
+    said = evaluate(execute, node, f"{closing_expression(spared)}.")
     return [
         f"the connection from port {port} holds a consumer, a message or an exclusive queue"
         for port in _CLOSED.findall(said)

@@ -28,7 +28,7 @@ _API_TIMEOUT_S = 30.0
 # Each row has the names of the management API. A quorum queue's statistics are as old as there, so its leader is asked.
 # The position is that in its Raft log, or a classic queue's next sequence number. A message that goes straight to a
 # consumer without acknowledgements gets no number.
-_QUEUES = """
+QUEUE_ROWS = """
 [begin
    {resource, Vhost, queue, Name} = amqqueue:get_name(Q),
    Counts = try
@@ -68,7 +68,7 @@ _CONSUMERS = """
     [{_, Pid}] <- [catch rabbit_channel:info(Channel, [connection])],
     [{_, Host}, {_, Port}] <- [catch rabbit_reader:info(Pid, [peer_host, peer_port])], is_tuple(Host)]
 """
-_EXPRESSIONS = {"queues": _QUEUES, "connections": _CONNECTIONS, "consumers": _CONSUMERS}
+_EXPRESSIONS = {"queues": QUEUE_ROWS, "connections": _CONNECTIONS, "consumers": _CONSUMERS}
 _LOGGED_IN = frozenset({"running", "flow", "blocking", "blocked"})
 _FAILED_CONNECTION = re.compile(r"Error on AMQP connection \S+ \(\[?(\S+?)\]?:\d+ ->")
 _WHY_REJECTED = re.compile(r"login refused|access to vhost .* refused|vhost \S+ not found|only connect via localhost")

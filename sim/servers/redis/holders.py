@@ -15,6 +15,11 @@ def release(client: Any, spared: Container[str]) -> list[str]:
     for command in (("CLIENT", "UNPAUSE"), ("REPLICAOF", "NO", "ONE"), ("SCRIPT", "FLUSH")):
         asked.execute_command(*command)
     asked.execute(raise_on_error=False)  # where a command is disabled, no test has used it either
+    return close_waiting(client, spared)
+
+
+def close_waiting(client: Any, spared: Container[str]) -> list[str]:
+    """Closes the connections that wait, and returns what each was doing."""
     held: list[str] = []
     for one in client.client_list():
         why = [words for flag, words in _HOLDING.items() if flag in one["flags"]]

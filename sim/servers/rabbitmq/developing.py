@@ -1,0 +1,79 @@
+"""A user's RabbitMQ: its variables, and the reset of its queues. It need not have the management API."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+from sim.servers.container import text_of
+from sim.servers.developing import Developing, OwnData, url_of
+from sim.servers.endpoint import Endpoint
+from sim.servers.ledger_store import SCRATCH
+from sim.servers.login import Credentials
+from sim.servers.rabbitmq.holders import closing_expression
+from sim.servers.rabbitmq.inspecting import value_of
+from sim.servers.rabbitmq.usage import QUEUE_ROWS
+from sim.support.waiting import poll
+
+_PURGE = f"""
+lists:sum([Count || Queue <- rabbit_amqqueue:list(), {{ok, Count}} <- [case amqqueue:get_name(Queue) of
+  {{_, _, _, <<"{SCRATCH}_", _/binary>>}} -> rabbit_amqqueue:delete(Queue, false, false, <<"sim">>);
+  _ -> catch rabbit_amqqueue:purge(Queue)
+end]])
+"""
+_WORKERS_TIMEOUT_S = 5.0
+
+
+def _variables(endpoint: Endpoint, account: Credentials) -> dict[str, str]:
+    vhost = text_of(account.database) or "/"
+    return {
+        "RABBITMQ_HOSTS": endpoint.host,
+        "RABBITMQ_PORT": str(endpoint.port),
+        "RABBITMQ_VHOST": vhost,
+        "RABBITMQ_USER": text_of(account.user),
+        "RABBITMQ_PASSWORD": text_of(account.password),
+        "RABBITMQ_URL": url_of("amqp", endpoint, account, vhost),
+    }
+
+
+def _filled(queues: Sequence[Mapping[str, Any]]) -> list[str]:
+    counts = ((row["name"], row.get("messages_ready", 0) + row.get("messages_unacknowledged", 0)) for row in queues)
+    return [f"{name} holds {count}" for name, count in counts if count]
+
+
+class _Queues(OwnData):
+    """They are emptied, and stay: an application may declare one at its first use, and never again."""
+
+    kind = "broker"
+
+    def record(self) -> None:
+        """Only tries whether the node can be asked."""
+        self.differences()
+
+    def differences(self) -> Sequence[str]:
+        return _filled(self._value_of(QUEUE_ROWS))
+
+    def restore(self) -> tuple[int, int]:
+        """Lets workers finish what they hold, and then takes it from them."""
+        removed = 0
+
+        def purge() -> bool:
+            nonlocal removed
+            count, queues = self._value_of(f"[{_PURGE}, {QUEUE_ROWS}]")
+            removed += count
+            return not _filled(queues)
+
+        if not poll(purge, self.client.login.clock, deadline_s=_WORKERS_TIMEOUT_S):
+            self.release(())
+            purge()
+        return removed, 0
+
+    def release(self, spared: Collection[str]) -> Sequence[str]:
+        closed = self._value_of(f"length(begin {closing_expression(spared)} end)")
+        return ["a connection holds a consumer, a message or an exclusive queue"] * int(closed)
+
+    def _value_of(self, expression: str) -> Any:
+        return value_of(lambda argv: self.client.execute(self.name, argv, {}), expression)
+
+
+DEVELOPING = Developing(variables=_variables, data=_Queues)
