@@ -83,3 +83,7 @@ class Refused(SimError):  # noqa: N818 - more an observation than an error
     def __init__(self, what: str, code: str, *, evidence: str = "", next_step: str = "") -> None:
         super().__init__(what, evidence=evidence, next_step=next_step)
         self.code = code
+
+
+class NeedsDocumentedPlatform(BadInput):
+    """The stack runs the user's own manifests. The command line adds the nearest alternative."""

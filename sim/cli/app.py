@@ -21,10 +21,10 @@ import click
 
 from sim import __version__
 from sim.cli.bytecode import keep_bytecode
-from sim.cli.commands import COMMANDS, GROUPS
+from sim.cli.commands import COMMANDS, GROUPS, WITH_OWN_MANIFESTS
 from sim.cli.fitting import fitted
 from sim.cli.spinner import heartbeat, spinner
-from sim.errors import EXIT_BAD_INPUT, EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, SimError
+from sim.errors import EXIT_BAD_INPUT, EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, NeedsDocumentedPlatform, SimError
 from sim.support.open_files import raise_own_limit
 
 _QUERIES = frozenset({"status", "env", "ls"})
@@ -52,6 +52,8 @@ class _Commands(click.Group):
         except SimError as error:
             from sim.cli.options import hint  # noqa: PLC0415 - not for --help
 
+            if isinstance(error, NeedsDocumentedPlatform):
+                error.next_step = WITH_OWN_MANIFESTS.get(ctx.invoked_subcommand or "", "sim verify PATH --only 6")
             error.next_step = hint(error.next_step)
             raise
 

@@ -17,7 +17,7 @@ GROUPS = {
         "policy": ("sim.cli.policy", "policy", "Show what NetworkPolicies allow, from manifests alone."),
     },
     "Run a stack": {
-        "up": ("sim.cli.up", "up", "Start the documented servers and leave them running."),
+        "up": ("sim.cli.up", "up", "Start your manifests, or the documented servers."),
         "down": ("sim.cli.stacks", "down", "Remove a stack: containers, network, volumes, credentials."),
         "status": ("sim.cli.status", "status", "Show each server's state, ports and fidelity."),
         "ls": ("sim.cli.stacks", "list_stacks", "List the stacks that are up."),
@@ -31,7 +31,7 @@ GROUPS = {
     "Inspect a stack": {
         "dashboard": ("sim.cli.dashboard.command", "dashboard", "Open a live web dashboard for a stack."),
         "logs": ("sim.cli.logs", "logs", "Print or follow the logs of one or more servers."),
-        "shell": ("sim.cli.shell", "shell", "Open mysql, redis-cli or a shell in a server's pod."),
+        "shell": ("sim.cli.shell", "shell", "Open mysql, psql, redis-cli or a shell in a pod."),
         "trace": ("sim.cli.trace", "trace", "Show a request's trace through all services."),
         "alerts": ("sim.cli.alerts", "alerts", "Show firing alerts and the notifications that were sent."),
     },
@@ -57,3 +57,17 @@ GROUPS = {
     },
 }
 COMMANDS = {name: row for group in GROUPS.values() for name, row in group.items()}
+
+WITH_OWN_MANIFESTS = {
+    "alerts": "sim status, for the address of your own Prometheus",
+    "backup": "sim env DATABASE, for mysqldump or pg_dump",
+    "dev": "sim env WORKLOAD, and start your program with those variables",
+    "load": "sim verify PATH --only 6 --url URL",
+    "policy": "sim verify PATH --only 4",
+    "restore": "sim shell DATABASE < dump.sql",
+    "run": "sim drill, or sim verify PATH",
+    "seed": "sim shell DATABASE < data.sql",
+    "snapshot": "sim env DATABASE, for mysqldump or pg_dump",
+    "trace": "sim logs --grep ID",
+}
+"""The nearest alternative to each command that needs the documented platform."""

@@ -49,8 +49,10 @@ _HEADINGS = {
 
 @click.command()
 @click.argument("name", required=False, metavar="[NAME]")
+@click.argument("workloads", nargs=-1, metavar="[WORKLOAD]…")
 @click.option(
     "--on",
+    "--stack",
     "stack",
     metavar="STACK",
     callback=options.note_stack,
@@ -78,6 +80,7 @@ def drill(
     /,
     *,
     name: str | None,
+    workloads: tuple[str, ...],
     stack: str | None,
     yes: bool,
     seed: int | None,
@@ -85,10 +88,25 @@ def drill(
     reports: Path,
     topology_path: Path | None,
 ) -> None:
-    """Inject a fault and watch its effect on clients. Without NAME: list the drills."""
+    """Inject a fault and watch its effect on clients. Without NAME: list the drills.
+
+    On a stack of sim up PATH the drills are those of sim verify: sim drill kill rabbitmq.
+    """
+    from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415 - slow to load
+
     if stack and (runtime == "fake" or options.names_topology()):
         what = "--runtime fake" if runtime == "fake" else "--topology"
         raise BadInput(f"{what} would change nothing on a stack that is up.", next_step=f"omit {what} or --on")
+    if runtime != "fake" and (own := meant_manifests(stack)):
+        from sim.cli.manifests.drill import is_drill, list_drills, run_drill  # noqa: PLC0415
+
+        if name is None:
+            list_drills(own)
+            return
+        if stack or workloads or is_drill(name):
+            context.exit(run_drill(own, name, workloads, seed=seed, reports=reports / "verify", yes=yes))
+    if workloads:
+        raise BadInput("Only a stack of your own manifests has workloads.", next_step="sim up PATH, or --stack ID")
     if name is None:
         _list(reports, _drills(topology_path, stack))
         return

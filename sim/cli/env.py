@@ -18,12 +18,18 @@ def _dotenv(variables: Mapping[str, str]) -> str:
 
 
 def _quoted(value: str) -> str:
+    if "'" in value:
+        return json.dumps(value, ensure_ascii=False)
     plain = value.replace("_", "").replace("-", "").replace(".", "").replace(":", "").replace("/", "").isalnum()
     return value if plain or not value else f"'{value}'"
 
 
 def _shell(variables: Mapping[str, str]) -> str:
-    return "\n".join(f"export {name}={shlex.quote(value)}" for name, value in variables.items())
+    """A pod's variable may have a name that no shell takes."""
+    return "\n".join(
+        f"export {name}={shlex.quote(value)}" if name.isidentifier() else f"# no shell variable: {name!a}"
+        for name, value in variables.items()
+    )
 
 
 def _json(variables: Mapping[str, str]) -> str:
@@ -53,6 +59,24 @@ def env(*, name: str | None, stack: str | None, output_format: str) -> None:
     sim env                       all servers, with admin accounts
     eval "$(sim env orders --format shell)"
     """  # noqa: D301 - the control character makes click keep the line breaks below it
+    from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415 - slow to load
+
+    own = meant_manifests(stack)
+    click.echo(_FORMATS[output_format](_of_manifests(own, name) if own else _of_documented(stack, name)))
+
+
+def _of_manifests(stack_id: str, name: str | None) -> Mapping[str, str]:
+    from sim.manifest_stack.opening import open_manifests  # noqa: PLC0415
+
+    stack = open_manifests(stack_id)
+    local = stack.variables()
+    variables = local.of_all() if name is None else local.of(stack.workload_called(name))
+    for warning in dict.fromkeys(local.warnings):
+        click.echo(f"warning: {warning}", err=True)
+    return variables
+
+
+def _of_documented(stack: str | None, name: str | None) -> Mapping[str, str]:
     from sim.backends.containers import state  # noqa: PLC0415
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.inventory import published_ports, resolve_stack_id  # noqa: PLC0415
@@ -89,4 +113,4 @@ def env(*, name: str | None, stack: str | None, output_format: str) -> None:
             if server.kind == "service" or not server.keeps_contract
             else server_variables(server, published, found.secrets)
         )
-    click.echo(_FORMATS[output_format](variables))
+    return variables

@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from sim.actions.faults.by_hand import context_on
-from sim.actions.faults.table import FAULTS, FaultRequest, kind_of, make_fault, servers_hit
+from sim.actions.faults.table import ALL_FAULTS, FAULTS, FaultRequest, kind_of, make_fault, servers_hit
 from sim.checks.operations import FAULT
 from sim.cli import options
+from sim.cli.consent import require_consent, yes_option
 from sim.cli.spinner import say
 from sim.clock import SystemClock
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
@@ -44,20 +45,22 @@ def fault() -> None:
 @options.json_option
 def list_faults(*, stack: str | None, as_json: bool) -> None:
     """List the kinds of fault, and the active faults of one stack or of all."""
-    from sim.backends.containers import active_faults, state  # noqa: PLC0415
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers import active_faults, cluster_state, state  # noqa: PLC0415
+    from sim.backends.containers.inventory import meant_manifests, resolve_stack_id  # noqa: PLC0415
 
-    stacks = (resolve_stack_id(stack),) if stack else state.remembered()
+    every = (*state.remembered(), *filter(cluster_state.has_manifests, cluster_state.remembered()))
+    stacks = (meant_manifests(stack) or resolve_stack_id(stack),) if stack else every
+    kinds = ALL_FAULTS if any(map(cluster_state.has_manifests, stacks)) else FAULTS
     active = [(name, one) for name in stacks for one in active_faults.load(name)]
     if as_json:
         document = {
-            "faults": [{"name": name, "summary": kind.summary} for name, kind in FAULTS.items()],
+            "faults": [{"name": name, "summary": kind.summary} for name, kind in kinds.items()],
             "in_force": [_row(name, one) for name, one in active],
         }
         click.echo(json.dumps(document, indent=2))
         return
-    width = max(map(len, FAULTS))
-    for name, kind in FAULTS.items():
+    width = max(map(len, kinds))
+    for name, kind in kinds.items():
         flags = " ".join(_option(option) for option in kind.options) + (" --against" if kind.takes_peers else "")
         click.echo(f"{name:<{width}}  {kind.summary}" + (f"  [{flags.strip()}]" if flags.strip() else ""))
     click.echo("")
@@ -138,6 +141,7 @@ def _quantity(parameter: click.Parameter, value: str | None, parse: Callable[[ob
     help="Heal it after this time. Default: sim fault heal.",
 )
 @options.stack_option
+@yes_option
 @click.pass_context
 def inject(
     context: click.Context,
@@ -149,25 +153,31 @@ def inject(
     stack: str | None,
     lasting_s: float | None,
     one_way: bool,
+    yes: bool,
     **measures: float | None,
 ) -> None:
     """Inject a fault, and print its observed effect. A TARGET is a pod, application, service, kind or zone."""
     from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.backends.containers.stack import open_and_heal_stack  # noqa: PLC0415
     from sim.backends.containers.watchdog import start_watchdog  # noqa: PLC0415
+    from sim.manifest_stack.opening import data_at_risk, faults_of, open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
     given = {_key(key): value for key, value in measures.items() if value is not None}
     if one_way:
         given["one_way"] = 1.0
-    if not kind_of(name).stays and lasting_s is None and name == "crash-loop":
+    if not kind_of(name).stays and lasting_s is None and name in {"crash-loop", "read-only"}:
         raise BadInput(f"{name} lasts only while this command runs.", next_step="add --for 30s")
     if lasting_s is not None and lasting_s > threading.TIMEOUT_MAX / 2:
         raise BadInput("--for is longer than this machine can wait.", next_step="omit it, and use sim fault heal")
-    found = open_and_heal_stack(connect(), resolve_stack_id(stack))
+    found = open_meant(stack)
+    if found.is_documented:
+        found = open_and_heal_stack(connect(), found.id)
     topology = parse_topology(found.saved.topology, f"the topology of stack {found.id}")
-    chosen = make_fault(FaultRequest(name, targets, against, given), found.plan, topology, _ready(found))
+    chosen = make_fault(
+        FaultRequest(name, targets, against, given), found.plan, topology, _ready(found), faults_of(found)
+    )
+    require_consent(f"The fault {name}", data_at_risk(found, name, chosen.target.split(",")), yes=yes)
     scenario_context = context_on(found, topology, SystemClock())
     with state.ownership(found.id), ExitStack() as watched:
         handle = chosen.inject(scenario_context)
@@ -217,13 +227,11 @@ def _ready(stack: LiveStack) -> Callable[[str], bool]:
 def heal(*, targets: tuple[str, ...], everything: bool, stack: str | None) -> None:
     """Heal the active faults of the TARGETs, named as for inject, and wait until the servers are ready."""
     from sim.backends.containers import active_faults, state  # noqa: PLC0415
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.manifest_stack.opening import open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
     if bool(targets) == everything:
         raise BadInput("Which faults?", next_step="sim fault heal TARGET, or --all; sim fault list shows them")
-    found = open_stack(connect(), resolve_stack_id(stack))
+    found = open_meant(stack)
     topology = parse_topology(found.saved.topology, f"the topology of stack {found.id}")
     # A scenario's fault may have a target that the plan lacks, such as an added replica.
     listed = set(chain.from_iterable(active.targets for active in active_faults.load(found.id)))

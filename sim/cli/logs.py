@@ -50,18 +50,16 @@ def logs(
     The trace ID is in the traceparent header and in the body of every error; sim trace ID shows how long each part
     of that request took.
     """
-    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.backends.containers.local_output import output_file  # noqa: PLC0415
     from sim.backends.containers.log_streams import follow_logs, merge_logs, now_s  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.manifest_stack.opening import open_meant  # noqa: PLC0415 - drivers are imported only when needed
     from sim.servers.kinds import trace_stores  # noqa: PLC0415
 
     if trace is not None and not trace.strip():
         raise BadInput("--trace was given an empty id.", next_step="sim trace, which lists the newest traces")
     since_s = None if since is None else _age_s(since)
-    found = open_stack(connect(), resolve_stack_id(stack))
-    servers = _chosen(names, found.plan, shop_only=trace is not None)
+    found = open_meant(stack)
+    servers = _chosen(names, found.plan_with_jobs, shop_only=trace is not None and found.is_documented)
     plain = not (follow or since or grep or trace or level or collected)
     if len(servers) == 1 and plain and not output_file(found.id, servers[0]).exists():
         click.echo(found.engine.logs(servers[0], tail=tail or "all"), nl=False)

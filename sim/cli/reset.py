@@ -50,12 +50,15 @@ def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
     A stopped stack is resumed first. Exit 3 when the reset is incomplete.
     """
     from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import has_stopped_balancer, is_stopped, resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers.inventory import has_stopped_balancer, is_stopped, meant_manifests  # noqa: PLC0415
     from sim.cli.resuming import resume_stack  # noqa: PLC0415
+    from sim.manifest_stack.opening import has_stopped, open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
-    found = open_stack(connect(), resolve_stack_id(stack))
+    if (own := meant_manifests(stack)) and has_stopped(own):
+        from sim.cli.manifests.up import resume_manifests  # noqa: PLC0415
+
+        resume_manifests(own)
+    found = open_meant(stack, only_started=True)
     if not found.saved.ready:
         raise BadInput(
             f"Stack {found.id!r} did not start completely: nothing to restore.",
@@ -69,7 +72,7 @@ def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
     if as_json:
         click.echo(json.dumps(_document(found.id, done), indent=2))
     else:
-        _print(found.id, done)
+        _print(found.id, done, is_documented=found.is_documented)
     context.exit(EXIT_UNKNOWN if done.problem else EXIT_PASS)
 
 
@@ -86,7 +89,7 @@ def _document(stack: str, done: Reset) -> dict[str, Any]:
     }
 
 
-def _print(stack: str, done: Reset) -> None:
+def _print(stack: str, done: Reset, *, is_documented: bool = True) -> None:
     """Prints the result for people, within 80 columns."""
     for kind, words in _WORDS.items():
         parts = done.of(kind)
@@ -95,7 +98,8 @@ def _print(stack: str, done: Reset) -> None:
             if kind in {POLICIES, LIMITS, SETTINGS}:
                 _list(f"{one.part} {what}" if kind == SETTINGS else what for one in parts for what in one.found)
     if done.unknown:
-        click.echo(f"? {'Settings':<10} unknown: an earlier sim started this stack and kept no record")
+        unrecorded = f"? {'Settings':<10} unknown: an earlier sim started this stack and kept no record"
+        click.echo(unrecorded if is_documented else "? Not reset")
         _list(done.unknown)
     click.echo(f"{'✗' if done.unseen else '✓'} {'Canaries':<10} {done.canaries} added, {_described(done)}")
     left = [f"{one.part}: {what}" for one in done.parts for what in one.left]

@@ -30,14 +30,14 @@ def client_command(
 
 @click.command(context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False})
 @options.stack_option
-@click.option("--administrator", is_flag=True, help="Log in to MySQL as root instead of the service's user.")
+@click.option("--administrator", is_flag=True, help="Log in to a database as its superuser.")
 @click.argument("name", metavar="NAME")
 @click.argument("arguments", nargs=-1, metavar="[ARGUMENT]…", type=click.UNPROCESSED)
 @click.pass_context
 def shell(
     context: click.Context, *, stack: str | None, administrator: bool, name: str, arguments: tuple[str, ...]
 ) -> None:
-    """Open mysql, redis-cli, or a shell in a server's pod, logged in; ARGUMENTs go to that program.
+    """Open mysql, psql, redis-cli, or a shell in a server's pod, logged in; ARGUMENTs go to that program.
 
     \b
     sim shell orders-service-mysql -e 'SHOW TABLES'
@@ -48,14 +48,17 @@ def shell(
     The exit code is the program's own.
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.backends.containers.labels import container_name  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.backends.containers.terminal import attach_terminal  # noqa: PLC0415
+    from sim.manifest_stack.opening import open_meant, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
     from sim.topology.plan.resolver import server_called  # noqa: PLC0415 - drivers are imported only when needed
 
     client = connect()
-    found = open_stack(client, resolve_stack_id(stack))
+    found = open_meant(stack)
+    if runs_manifests(found):
+        from sim.manifest_stack.shell import run_shell  # noqa: PLC0415
+
+        context.exit(run_shell(found, name, arguments, administrator=administrator))
     server = server_called(name, found.plan)
     command, environment = client_command(server, found.secrets, administrator=administrator)
     context.exit(attach_terminal(client, container_name(found.id, server.name), (*command, *arguments), environment))

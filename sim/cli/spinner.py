@@ -121,6 +121,14 @@ def spinner(text: str) -> Iterator[Spinner]:
         shown.stop()
 
 
+@contextmanager
+def pausing_spinner() -> Iterator[None]:
+    """For a question. Inside it, do not use :func:`say`."""
+    with _lock:
+        _erase()
+        yield
+
+
 def _erase() -> None:
     if _drawn.is_set():
         _drawn.clear()

@@ -30,8 +30,10 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
 
     Shows every stack that is up; --json and --secrets need --stack when there are several.
     """
-    from sim.backends.containers.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415 - only for this command
+    from sim.backends.containers.inventory import meant_cluster, meant_manifests, resolve_stack_id  # noqa: PLC0415
 
+    if own := meant_manifests(stack):
+        context.exit(_status_of_manifests(own, as_json=as_json, secrets=secrets))
     if cluster := meant_cluster(stack):
         from sim.cli.up_on_kubernetes import status_on_kubernetes  # noqa: PLC0415
 
@@ -65,6 +67,18 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
         print_status(found, rows, hints=hints, stopped=found.id in stopped)
     ready = all(row.state == "ready" for _, rows in probed for row in rows)
     context.exit(EXIT_PASS if ready and not stopped else EXIT_UNKNOWN)
+
+
+def _status_of_manifests(stack_id: str, *, as_json: bool, secrets: bool) -> int:
+    from sim.cli.manifests.status import print_workloads  # noqa: PLC0415 - slow to load
+    from sim.manifest_stack.opening import open_manifests  # noqa: PLC0415
+
+    stack = open_manifests(stack_id)
+    if not secrets:
+        return print_workloads(stack, as_json=as_json)
+    values = stack.variables().of_all()
+    click.echo(json.dumps(values, indent=2) if as_json else "\n".join(f"{k}={v}" for k, v in values.items()))
+    return EXIT_PASS
 
 
 def _needs_resume(client: docker.DockerClient, stack: StackState, rows: tuple[ServerRow, ...]) -> bool:

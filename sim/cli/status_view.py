@@ -14,7 +14,7 @@ from sim.support.wrapping import wrapped
 if TYPE_CHECKING:
     from sim.backends.containers.state import StackState
 
-_FIDELITY_MARKS = {"documented": " ", "same-software": "◐", "stand-in": "○"}
+FIDELITY_MARKS = {"documented": " ", "same-software": "◐", "stand-in": "○"}
 
 
 def status_document(stack: StackState, rows: tuple[ServerRow, ...], *, stopped: bool = False) -> dict[str, Any]:
@@ -44,7 +44,7 @@ def server_lines(stack: StackState, rows: tuple[ServerRow, ...], *, addresses: b
         mark = {"ready": "✓", "starting": "…"}.get(row.state, "✗")
         state = "" if row.state == "ready" else f"{row.state} "
         place = f"{row.address} {ports}" if addresses else ports
-        line = f"{mark} {_FIDELITY_MARKS[row.fidelity]} {row.name:<{width}}  {state}{place}"
+        line = f"{mark} {FIDELITY_MARKS[row.fidelity]} {row.name:<{width}}  {state}{place}"
         lines.append(wrapped(line, "", " " * (width + 6)))
     count = len(stack.plan.departures)
     ways = "1 way" if count == 1 else f"{count} ways"

@@ -1,18 +1,22 @@
-"""``sim up``: starts the documented servers and leaves them running until ``sim down``."""
+"""``sim up``: starts the documented servers or the user's manifests, and leaves them running until ``sim down``."""
 
 from __future__ import annotations
 
 import json
+import shlex
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
 
 from sim.backends.preparing import StackOptions, check_names, complete_plan, prepare, read_topology_file
 from sim.cli import options
+from sim.cli.consent import yes_option
+from sim.cli.manifests.options import deployment_options
 from sim.cli.progress import startup_progress
 from sim.cli.spinner import say, spinner
 from sim.cli.status_view import fault_warnings, print_status, status_document
@@ -22,7 +26,7 @@ from sim.run.policy_options import check_policies, given_policies
 from sim.servers.kinds import KINDS
 from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
 from sim.servers.rabbitmq.balanced import balancer_ports
-from sim.support.project import Project, find_project
+from sim.support.project import Project, find_project, other_manifests
 from sim.support.waiting import poll
 from sim.topology.load import describe_same_servers
 from sim.topology.model import EnvironmentName
@@ -38,7 +42,9 @@ if TYPE_CHECKING:
     from sim.backends.containers.state import StackState
 
 _READY_AGAIN_S = 10.0
-_NOT_CONFIGURATION = frozenset({"on", "name", "keep_on_failure", "as_json"})
+_NOT_CONFIGURATION = frozenset({"on", "name", "keep_on_failure", "as_json", "paths", "yes"})
+_OF_MANIFESTS = ("paths", "values", "release", "namespace", "settings", "units", "pull", "build")
+_OF_DOCUMENTED = ("on", "topology_path", "environment", "limits", "policies", "no_policies", "audit", "only", "also")
 _COMPARED_BY_PLAN = frozenset(
     {"topology_path", "environment", "limits", "no_policies", "audit", "only", "also", "ports"}
 )
@@ -46,6 +52,7 @@ _COMPARED_BY_PLAN = frozenset(
 
 
 @click.command()
+@deployment_options
 @options.on_option
 @options.topology_option
 @options.environment_option
@@ -71,9 +78,48 @@ _COMPARED_BY_PLAN = frozenset(
 @options.new_stack_option
 @options.port_option
 @click.option("--keep-on-failure", is_flag=True, help="Keep a stack that failed to start, for inspection.")
+@yes_option
 @options.json_option
 @click.pass_context
-def up(
+def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
+    """Start your own manifests, or without PATH the documented servers, and leave them running.
+
+    With PATH, sim starts what step 3 of sim verify does. Run it again to apply changes. See 'sim docs develop'.
+
+    A stack that has stopped, after a reboot or a server's crash, is resumed with its data, ports and NetworkPolicies.
+    """
+    from sim.backends.containers import cluster_state  # noqa: PLC0415 - slow to load
+
+    manifests = {option: arguments.pop(option) for option in _OF_MANIFESTS}
+    name, as_json = arguments["name"], arguments["as_json"]
+    options.check_stack_name(name)
+    if manifests["paths"]:
+        _refuse_given(_OF_DOCUMENTED, "is for the documented platform", "omit it, or omit PATH")
+        from sim.cli.manifests.up import up_manifests  # noqa: PLC0415
+
+        manifests["images"] = arguments["images"]
+        context.exit(up_manifests(manifests, name, arguments["ports"], yes=yes, as_json=as_json))
+    _refuse_given(_OF_MANIFESTS, "is for your own manifests", "sim up PATH")
+    if name and cluster_state.has_manifests(name):
+        _refuse_given(arguments.keys() - {"name", "as_json"}, f"would change nothing on {name}", "sim up PATH")
+        from sim.cli.manifests.status import print_workloads  # noqa: PLC0415
+        from sim.cli.manifests.up import resume_manifests  # noqa: PLC0415
+
+        context.exit(print_workloads(resume_manifests(name), as_json=as_json))
+    if not arguments["topology_path"] and (own := other_manifests(Path())):
+        say(f"This starts the documented platform. For your manifests: sim up {shlex.quote(str(own))}")
+    _up_documented(context, **arguments)
+
+
+def _refuse_given(names: Collection[str], why: str, next_step: str) -> None:
+    context = click.get_current_context()
+    for option in context.command.params:
+        is_typed = context.get_parameter_source(option.name or "") is ParameterSource.COMMANDLINE
+        if option.name in names and is_typed and isinstance(option, click.Option):
+            raise BadInput(f"{option.opts[-1]} {why}.", next_step=next_step)
+
+
+def _up_documented(
     context: click.Context,
     *,
     on: str,
@@ -91,17 +137,12 @@ def up(
     keep_on_failure: bool,
     as_json: bool,
 ) -> None:
-    """Start the documented servers, or your project's (sim.toml), and leave them running.
-
-    A stack that has stopped, after a reboot or a server's crash, is resumed with its data, ports and NetworkPolicies.
-    """
     with spinner("loading"):
         from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
         from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
         from sim.backends.containers.taken_ports import require_free  # noqa: PLC0415
         from sim.cli.resuming import resume_stack  # noqa: PLC0415
 
-    options.check_stack_name(name)
     if audit and no_policies:
         raise BadInput(
             "--audit counts what policies deny, and --no-policies disables them.", next_step="omit one of them"

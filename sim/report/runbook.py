@@ -48,7 +48,7 @@ def runbook(record: Record, result: ScenarioResult, seen: Sequence[Observation],
                 f"Seed {record.seed}: the same seed makes the same choices.",
             ),
         ),
-        Section("What happened", tuple(_events(seen))),
+        Section("What happened", tuple(events_of(seen))),
         Section("What users would have seen", tuple(_effect_on_users(result, seen))),
         Section("Recovery", tuple(_recovery(seen)) or ("No recovery was recorded.",)),
         Section("What to do in production", *advice(seen, record.servers, topology.broker)),
@@ -103,7 +103,7 @@ def since_start_s(t_s: float, began_s: float) -> float:
     return max(0.0, t_s - began_s)
 
 
-def _events(seen: Sequence[Observation]) -> Iterable[str]:
+def events_of(seen: Sequence[Observation]) -> Iterable[str]:
     """Faults, leader changes and outages in chronological order, in seconds since the first observation."""
     if not seen:
         return ["Nothing was observed."]

@@ -154,6 +154,13 @@ def find_project(start: Path | None = None) -> Project:
     return Project()
 
 
+def other_manifests(folder: Path) -> Path | None:
+    """Returns those that the project's settings name, or that are in a usual place; None if it has a topology."""
+    project = find_project(folder)
+    usual = (folder / name for name in ("k8s", "kubernetes", "manifests", "helm", "chart", "charts", "overlays"))
+    return None if project.topology else next(iter((*project.verify, *filter(os.path.isdir, usual))), None)
+
+
 def default_stack() -> str:
     """The stack that is meant without ``--stack``; empty when nothing names one."""
     return os.environ.get(STACK_VARIABLE, "").strip() or find_project().stack

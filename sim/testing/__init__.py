@@ -5,3 +5,5 @@ Nothing is imported here: pytest loads this package in every test run of an envi
 
 before_tests: list[tuple[str, dict[str, str]]] = []
 """The interpreter and the environment of each pytest session in this process, before its first test."""
+CAVEAT = "sim caveat"
+"""The title of a report's section that the summary repeats. That way it also leaves a worker of xdist."""

@@ -3,12 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import astuple, dataclass, field
 
 
 @dataclass(frozen=True, slots=True)
 class MySql:
     """``url`` is ``mysql://user:password@host:port/database``."""
+
+    host: str
+    port: int
+    database: str
+    user: str
+    password: str = field(repr=False)
+    url: str = field(repr=False)
+
+
+@dataclass(frozen=True, slots=True)
+class PostgreSql:
+    """``url`` is ``postgresql://user:password@host:port/database``."""
 
     host: str
     port: int
@@ -63,6 +75,10 @@ def mysql(variables: Mapping[str, str]) -> MySql:
         variables["DB_PASSWORD"],
         variables["DATABASE_URL"],
     )
+
+
+def postgresql(variables: Mapping[str, str]) -> PostgreSql:
+    return PostgreSql(*astuple(mysql(variables)))
 
 
 def rabbitmq(variables: Mapping[str, str]) -> RabbitMq:

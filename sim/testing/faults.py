@@ -71,20 +71,26 @@ class Faults:
     def inject(self, name: str, *targets: str, against: tuple[str, ...] = (), **options: float) -> ActiveFault:
         """Any fault that ``sim fault list`` names and that stays active. Raises RigError when no effect was seen."""
         from sim.actions.faults.by_hand import context_on
-        from sim.actions.faults.table import FaultRequest, kind_of, make_fault
+        from sim.actions.faults.table import DRILL_FAULTS, FaultRequest, kind_of, make_fault
         from sim.checks.operations import FAULT
         from sim.clock import SystemClock
+        from sim.manifest_stack.opening import faults_of
         from sim.topology.plan.resolver import fault_targets
 
-        if not kind_of(name).stays:
+        if not kind_of(name).stays and name not in DRILL_FAULTS:
             raise BadInput(f"{name} heals by itself.", next_step="one that stays active, such as kill or pause")
         if not targets:
             known = ", ".join(server.name for server in self._stack.plan.servers)
             raise BadInput(f"{name} of which server?", next_step=f"one of {known}")
+        kinds = faults_of(self._stack)
         plan = self._stack.plan
-        servers = targets if kind_of(name).of_zone else fault_targets(targets, plan, kind_first=True)
-        request = FaultRequest(name, servers, fault_targets(against, plan, kind_first=True), options)
-        fault = make_fault(request, plan, self._topology, self._ready)
+        servers = (
+            targets if kind_of(name).of_zone else fault_targets(targets, plan, kind_first=self._stack.is_documented)
+        )
+        request = FaultRequest(
+            name, servers, fault_targets(against, plan, kind_first=self._stack.is_documented), options
+        )
+        fault = make_fault(request, plan, self._topology, self._ready, kinds)
         context = context_on(self._stack, self._topology, SystemClock())
         handle = fault.inject(context)
         if not handle.__enter__():

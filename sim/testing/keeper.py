@@ -8,19 +8,34 @@ killed, the stack's watchdog removes the stack.
 from __future__ import annotations
 
 import json
+import os
 import shutil
 import signal
 import sys
 import time
+from contextlib import AbstractContextManager
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any, TextIO
+from typing import TYPE_CHECKING, Any, TextIO, TypedDict
 
 from sim.testing.locks import lock, try_lock
+
+if TYPE_CHECKING:
+    from sim.testing.platform import Platform
 
 REQUEST, RESULT, USERS, KEEPER = "request.json", "result.json", "users", "keeper"
 _POLL_S = 0.1
 _LOCK_DEADLINE_S = 5.0
+
+
+class OwnManifests(TypedDict):
+    """``paths`` are below ``root``. ``stack``: a developer's, to use instead. ``run`` tells test runs apart."""
+
+    root: str
+    paths: list[str]
+    images: dict[str, str]
+    stack: str
+    run: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +46,7 @@ class Request:
     topology: str = ""
     broker_cluster: bool = False
     idle_s: float = 0.0
+    manifests: OwnManifests | None = None
 
 
 def save(folder: Path, request: Request) -> None:
@@ -70,17 +86,26 @@ def _exit_on_signal(_signal: int, _frame: object) -> None:
 
 def _run_stack(folder: Path) -> TextIO:
     from sim.errors import SimError  # noqa: PLC0415 - the signals are handled before anything slow is loaded
-    from sim.testing.starting import started  # noqa: PLC0415
 
-    wanted = load(folder)
-    topology = wanted.topology or None
+    unused = None
     try:
-        with started(wanted.services, topology=topology, broker_cluster=wanted.broker_cluster) as found:
+        with _started(load(folder)) as found:
             write(folder / RESULT, {"stack": found.name})
-            return _until_unused(folder)
+            unused = _until_unused(folder)
     except SimError as error:
         write(folder / RESULT, {"error": str(error)})
-        return _until_unused(folder)
+    return unused or _until_unused(folder)
+
+
+def _started(wanted: Request) -> AbstractContextManager[Platform]:
+    if own := wanted.manifests:
+        from sim.testing.manifests import borrowed_stack, started_manifests  # noqa: PLC0415
+
+        os.chdir(own["root"])
+        return borrowed_stack(own["stack"]) if own["stack"] else started_manifests(own["paths"], own["images"], print)
+    from sim.testing.starting import started  # noqa: PLC0415
+
+    return started(wanted.services, topology=wanted.topology or None, broker_cluster=wanted.broker_cluster)
 
 
 def _until_unused(folder: Path) -> TextIO:

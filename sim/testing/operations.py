@@ -4,22 +4,22 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from sim.backends.containers.engine import connect
 from sim.backends.preparing import Say
 from sim.errors import RigError, SimError
-from sim.support.project import find_project
+from sim.support.project import find_project, other_manifests
 from sim.support.redaction import redact
 from sim.testing import shared
 from sim.testing.faults import ActiveFault
+from sim.testing.keeper import OwnManifests, Request
 from sim.testing.marks import Mark, names_of, request_for
 from sim.testing.platform import Platform
 from sim.testing.server_logs import logs_since
-from sim.testing.starting import started
+from sim.testing.starting import open_platform, started
 from sim.topology.plan.model import ServerKind
 
 if TYPE_CHECKING:
@@ -50,6 +50,32 @@ class Operations:
         os.chdir("/")  # the test may remove the folder that it was in
         return self._platform.name, self._platform.servers
 
+    def start_manifests(self, paths: Sequence[str], images: Mapping[str, str]) -> _Stack:
+        from sim.testing.manifests import started_manifests  # noqa: PLC0415 - slow to load
+
+        self._platform = self._held.enter_context(started_manifests(paths, images, self._say))
+        for caveat in self.caveats(self._platform.name):
+            self._say(caveat)
+        return self._platform.name, self._platform.servers
+
+    def join_manifests(self, mark: Any, all_marks: Sequence[Any], manifests: OwnManifests) -> _Stack:
+        """As :meth:`join`. All workloads start, so a mark need not name any."""
+        names = sorted({str(name) for arguments, _ in all_marks for name in arguments})
+        self._shared = self._shared or self._joined(lambda: Request(tuple(names), manifests=manifests))
+        self._platform = self._shared.platform
+        for name in mark[0] if mark else ():
+            self._platform.service(str(name))
+        return self._platform.name, self._platform.servers
+
+    def hint_at_manifests(self, settings: Sequence[str]) -> list[str]:
+        _, root, topology, _ = settings
+        if topology or not (own := other_manifests(Path(root))):
+            return []
+        return [f"this is the documented platform. For yours: sim_manifests = {os.path.relpath(own, root)}"]
+
+    def caveats(self, stack_id: str) -> list[str]:
+        return self._opened(stack_id)._caveats()  # noqa: SLF001 - no part of the users' API
+
     def join(self, mark: Any, all_marks: Sequence[Any], settings: Sequence[str]) -> _Stack:
         """Checks one test's mark, then uses the stack that has what all tests need, until :meth:`close`."""
         folder, root, given, keep = settings
@@ -60,16 +86,18 @@ class Operations:
             topology = found and found.resolve()
             names_of(mark and Mark(*mark), topology)
             self._valid_marks.add(repr(mark))
-            self._shared = self._shared or self._joined([Mark(*each) for each in all_marks], topology, keep)
+            self._shared = self._shared or self._joined(
+                lambda: request_for([Mark(*each) for each in all_marks], topology, keep)
+            )
         self._platform = self._shared.platform
         return self._platform.name, self._platform.servers
 
-    def _joined(self, marks: Sequence[Mark], topology: Path | None, keep: str) -> shared.SharedStack:
+    def _joined(self, make_request: Callable[[], Request]) -> shared.SharedStack:
         """A stack that did not come up is not tried again for every test."""
         if self._refusal is not None:
             raise self._refusal
         try:
-            request = request_for(marks, topology, keep)
+            request = make_request()
             stack = shared.join(request)
         except SimError as error:
             self._refusal = error
@@ -108,9 +136,9 @@ class Operations:
         with self._turn:
             self.heal_all()
 
-    def service(self, stack_id: str, name: str) -> tuple[str, Mapping[str, str], tuple[str, ...]]:
+    def service(self, stack_id: str, name: str) -> tuple[object, ...]:
         found = self._opened(stack_id).service(name)
-        return found.name, dict(found.environment), found.queues
+        return found.name, dict(found.environment), found.queues, found.url, found.servers
 
     def operator(self, stack_id: str, kind: ServerKind) -> Mapping[str, str]:
         return dict(self._opened(stack_id)._operator(kind))  # noqa: SLF001 - no part of the users' API
@@ -147,7 +175,5 @@ class Operations:
     def _opened(self, stack_id: str) -> Platform:
         """The agent of a forked child has not seen the stack yet."""
         if self._platform is None or self._platform.name != stack_id:
-            from sim.backends.containers.stack import open_stack  # noqa: PLC0415 - a wrong name needs no driver
-
-            self._platform = Platform(open_stack(connect(), stack_id))
+            self._platform = open_platform(stack_id)
         return self._platform

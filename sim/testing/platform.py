@@ -36,28 +36,33 @@ class Service:
     """Every variable of the service's contract, with published ports; a program started with them is connected."""
     queues: tuple[str, ...] = ()
     """The ``queues`` that the topology gives it, beside those of the contract."""
+    url: str = ""
+    """For an application of your manifests, that of its main port."""
+    servers: Mapping[str, Sequence[Mapping[str, str]]] | None = None
+    """For a workload of your manifests, the variables of the servers that it uses or is, by their kind."""
 
     def __repr__(self) -> str:
         return f"Service({self.name!r})"
 
     @property
     def mysql(self) -> accounts.MySql:
-        self._has("DB_HOST", "database")
-        return accounts.mysql(self.environment)
+        return accounts.mysql(self._account("mysql", "DB_HOST", "database"))
+
+    @property
+    def postgresql(self) -> accounts.PostgreSql:
+        return accounts.postgresql(self._account("postgresql", "PGHOST", "PostgreSQL"))
 
     @property
     def rabbitmq(self) -> accounts.RabbitMq:
-        return accounts.rabbitmq(self.environment)
+        return accounts.rabbitmq(self._account("rabbitmq", "RABBITMQ_HOSTS", "broker"))
 
     @property
     def redis(self) -> accounts.Redis:
-        self._has("REDIS_HOST", "cache")
-        return accounts.redis(self.environment)
+        return accounts.redis(self._account("redis", "REDIS_HOST", "cache"))
 
     @property
     def bucket(self) -> accounts.Bucket:
-        self._has("AWS_BUCKET", "bucket")
-        return accounts.bucket(self.environment)
+        return accounts.bucket(self._account("object-store", "AWS_BUCKET", "bucket"))
 
     @property
     def queue(self) -> str:
@@ -69,9 +74,15 @@ class Service:
         """Where events that the service subscribes to arrive."""
         return events_queue(self.name)
 
-    def _has(self, variable: str, what: str) -> None:
+    def _account(self, kind: str, variable: str, what: str) -> Mapping[str, str]:
+        if self.servers is not None:
+            if len(used := self.servers.get(kind, ())) != 1:
+                problem = f"By the manifests, {self.name} uses {len(used) or 'no'} servers of the kind {kind}."
+                raise BadInput(problem, next_step="sim_platform.service(NAME), with the name of the server's workload")
+            return used[0]
         if variable not in self.environment:
             raise BadInput(f"{self.name} has no {what} in the document.", next_step="sim docs topology")
+        return self.environment
 
 
 class Platform:
@@ -122,6 +133,15 @@ class Platform:
     def mysql(self, service: str) -> accounts.MySql:
         return self.service(service).mysql
 
+    def postgresql(self, service: str) -> accounts.PostgreSql:
+        return self.service(service).postgresql
+
+    def url(self, application: str) -> str:
+        """That of an application of your manifests."""
+        if not (url := self.service(application).url):
+            raise BadInput(f"{application} has no URL.", next_step="name a workload of your manifests that has a port")
+        return url
+
     def rabbitmq(self, service: str = "") -> accounts.RabbitMq:
         """The service's own account; without a name the operator's, who may use every queue and exchange."""
         return self.service(service).rabbitmq if service else accounts.rabbitmq(self._operator("rabbitmq"))
@@ -139,6 +159,10 @@ class Platform:
         Raises RigError when something is left.
         """
         self._reset_to("")
+
+    def _caveats(self) -> list[str]:
+        """Says in a line each how this stack differs from what was asked for."""
+        return []
 
     def _reset_to(self, baseline: str) -> None:
         from sim.testing.resetting import reset_contents
@@ -218,6 +242,8 @@ def platform(
     broker_cluster: bool = False,
     say: Say | None = None,
     migrate: Callable[[Platform], object] | None = None,
+    manifests: Path | str | Sequence[Path | str] = (),
+    images: Mapping[str, str] | None = None,
 ) -> Iterator[Platform]:
     """Start documented servers, and remove them at the end of the ``with`` block, whichever way it is left.
 
@@ -225,18 +251,25 @@ def platform(
     their stand-ins, too. It may also name servers. Without names the whole platform is started. ``topology`` is a file
     of your own. ``broker_cluster`` starts every documented RabbitMQ node instead of one. ``say`` receives progress
     messages. ``migrate`` is called with the platform before the block, and ``reset`` restores what it leaves.
+    With ``manifests``, all of those start instead, as with ``sim up PATH``; ``images`` is then its ``--image``.
+
     Raises BadInput for a name that the document does not have, before anything is started.
     """
     if isinstance(only, str):
         raise BadInput(f"only={only!r} is one name.", next_step=f"only=[{only!r}]")
     if migrate is not None and not callable(migrate):
         raise BadInput(f"migrate={migrate!r} is not a function.", next_step="a function that takes the platform")
+    paths = [str(manifests)] if isinstance(manifests, str | os.PathLike) else list(map(str, manifests))
+    if (only or topology or services or broker_cluster) if paths else images:
+        raise BadInput("manifests and images do not go with the documented platform's arguments.")
     link = outside_of_tests(os.environ)
     try:
         path = None if topology is None else str(topology)
-        started = LinkedPlatform(
-            link, *link.call("start", tuple(only), path, bool(services), bool(broker_cluster), say=say)
-        )
+        if paths:
+            stack = link.call("start_manifests", paths, dict(images or {}), say=say)
+        else:
+            stack = link.call("start", tuple(only), path, bool(services), bool(broker_cluster), say=say)
+        started = LinkedPlatform(link, *stack)
         if migrate is not None:
             try:
                 migrate(started)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from sim.testing import before_tests
+from sim.testing import CAVEAT, before_tests
 
 if TYPE_CHECKING:
     from sim.testing.faults import Faults
@@ -37,12 +37,19 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         default="0s",
         help="How long the servers keep running for the next test run, such as 10m. Default: remove them at once.",
     )
+    parser.getgroup("sim").addoption(
+        "--sim-stack", metavar="ID", default="", help="Use that stack of sim up PATH, and restore its data afterwards."
+    )
+    parser.addini("sim_manifests", "The manifests to start instead of the documented platform.", type="args")
+    parser.addini("sim_images", "With sim_manifests: lines of NAME=REF, as for --image.", type="linelist")
     parser.addini(
         "sim_topology", "The topology file that the test servers are started from.", type="string", default=""
     )
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    if config.getini("sim_manifests") and config.getoption("--sim-keep") != "0s":
+        raise pytest.UsageError("--sim-keep would test outdated images. Try: sim up PATH, then --sim-stack ID")
     config.addinivalue_line(
         "markers",
         f"{_MARK}(*services, broker_cluster=False): start what these services use; see sim_service and sim_platform",
@@ -72,6 +79,13 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     report = (yield).get_result()
     if report.failed and (turns := _TURNS.get(item.session)):
         report.sections.extend(turns.log_sections())
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    reports = (report for some in terminalreporter.stats.values() for report in some)
+    caveats = (text for report in reports for title, text in getattr(report, "sections", ()) if CAVEAT in title)
+    for caveat in dict.fromkeys(caveats):
+        terminalreporter.write_line(f"sim: {caveat}", yellow=True)
 
 
 @pytest.hookimpl(trylast=True)

@@ -12,7 +12,7 @@ from contextlib import nullcontext
 from functools import partial
 
 from sim.backends.containers import active_faults, freshness
-from sim.backends.containers.configured import ConfiguredServer, settings_of
+from sim.backends.containers.configured import ConfiguredServer
 from sim.backends.containers.inventory import has_stopped_balancer, is_stopped
 from sim.backends.containers.lifecycle import record_baseline
 from sim.backends.containers.resuming import resume
@@ -20,7 +20,6 @@ from sim.backends.containers.stack import LiveStack
 from sim.backends.containers.startup import NoProgress
 from sim.errors import Refused, RigError, SimError, Unreachable
 from sim.servers.data_parts import Part
-from sim.servers.stack_data import parts_of
 from sim.support.waiting import poll
 
 _THREADS = 6
@@ -34,7 +33,7 @@ def adopt_contents(stack: LiveStack, baseline: str) -> None:
 
     A reset follows, so that the first test finds the same as all others: queues and the cache are empty.
     """
-    for part in parts_of(stack.servers, freshness.load(stack.id), stack.set_up):
+    for part in stack.data_parts(freshness.load(stack.id)):
         if part.kind == "database":  # a lock that the migration still holds would block the reading
             _release(stack, part)
     record_baseline(stack, baseline)
@@ -45,12 +44,10 @@ def reset_contents(stack: LiveStack, baseline: str = "") -> None:
     """Raises RigError, which names what is left, when something cannot be restored."""
     _heal(stack)
     fresh = freshness.load(stack.id, baseline)
-    parts = {part.name: part for part in parts_of(stack.servers, fresh, stack.set_up)}
+    parts = {part.name: part for part in stack.data_parts(fresh)}
     known = fresh.settings or {}
     settings = {
-        name: ConfiguredServer(name, one, known[name])
-        for name, one in settings_of(stack.servers, stack.plan).items()
-        if name in known
+        name: ConfiguredServer(name, one, known[name]) for name, one in stack.settings().items() if name in known
     }
     names = list({**parts, **settings})
     with ThreadPoolExecutor(_THREADS) as pool:
@@ -112,7 +109,7 @@ def _restore(stack: LiveStack, part: Part | None, settings: ConfiguredServer | N
 
 def _release(stack: LiveStack, part: Part) -> None:
     """Returns when no client outside the stack holds anything on that server."""
-    release = partial(part.release, frozenset(pod.address for pod in stack.plan.pods))
+    release = partial(part.release, stack.pod_addresses())
     try:
         held = release()
     except (Refused, Unreachable):

@@ -40,13 +40,11 @@ class SharedStack:
     """This process's use of a shared stack, from :func:`join` until ``leave``."""
 
     def __init__(self, folder: Path, users_lock: TextIO, stack_id: str) -> None:
-        from sim.backends.containers.engine import connect  # noqa: PLC0415 - see above
-        from sim.backends.containers.stack import open_stack  # noqa: PLC0415
-        from sim.testing.platform import Platform  # noqa: PLC0415
+        from sim.testing.starting import open_platform  # noqa: PLC0415 - see above
 
         self._folder = folder
         self._share = users_lock
-        self.platform = Platform(open_stack(connect(), stack_id))
+        self.platform = open_platform(stack_id)
 
     @contextmanager
     def exclusive_use(self, baseline: str = "") -> Iterator[Platform]:
@@ -83,7 +81,7 @@ class SharedStack:
     def needs_migration(self, baseline: str) -> bool:
         from sim.backends.containers.freshness import is_recorded  # noqa: PLC0415 - see above
 
-        return not is_recorded(self.platform.name, baseline)
+        return bool(baseline) and not is_recorded(self.platform.name, baseline)
 
     def fail_migration(self, baseline: str, reason: str) -> None:
         """Make the run's other tests fail at once, also in other processes."""
@@ -101,6 +99,7 @@ def folder_for(request: Request) -> Path:
     """The same for every process that needs the same servers."""
     topology = Path(request.topology).read_bytes() if request.topology else b""
     key = json.dumps([_HERE, sorted(request.services), request.broker_cluster, hashlib.sha256(topology).hexdigest()])
+    key += json.dumps(request.manifests) if request.manifests else ""
     return state_root().parent / "tests" / hashlib.sha256(key.encode()).hexdigest()[:16]
 
 
@@ -159,7 +158,8 @@ def _stack_id(folder: Path, request: Request) -> str:
     with starting:
         save(folder, replace(request, topology=str(Path(request.topology).resolve()) if request.topology else ""))
         if not (folder / KEEPER).exists() or _keeper_died(folder):
-            _remove_abandoned_stack(folder)
+            if not (request.manifests and request.manifests["stack"]):
+                _remove_abandoned_stack(folder)
             for stale in (RESULT, _USED):
                 (folder / stale).unlink(missing_ok=True)
             _start_keeper(folder)

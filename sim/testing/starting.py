@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from sim.backends.containers import cluster_state
 from sim.backends.containers.engine import connect
 from sim.backends.preparing import Say, StackOptions, check_names, prepare, read_topology_file
 from sim.testing.platform import Platform
@@ -44,3 +45,14 @@ def started(
             yield opened
         finally:
             opened.faults.heal_all()
+
+
+def open_platform(stack_id: str) -> Platform:
+    """Opens one that is up, of either kind."""
+    if cluster_state.has_manifests(stack_id):
+        from sim.testing.manifests import ManifestPlatform  # noqa: PLC0415 - slow to load
+
+        return ManifestPlatform(stack_id)
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415 - a wrong name needs no driver
+
+    return Platform(open_stack(connect(), stack_id))

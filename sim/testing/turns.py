@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from sim.errors import SimError
+from sim.testing import CAVEAT
 from sim.testing.link import outside_of_tests
 from sim.testing.platform import LinkedPlatform, Platform
 
@@ -30,6 +31,8 @@ class Turns:
         # The next run on a kept stack migrates again, because the migration may have changed.
         run_id = getattr(config, "workerinput", {}).get("testrunuid", "").encode() or os.urandom(16)
         self._baseline = run_id.hex() if config.hook.pytest_sim_migrate.get_hookimpls() else ""
+        self._manifests = _own_manifests(config, run_id.hex())
+        self._has_warned = False
 
     @contextmanager
     def turn(self, item: pytest.Item) -> Iterator[Platform]:
@@ -82,7 +85,28 @@ class Turns:
             self._marks = list({repr(mark): (mark.args, dict(mark.kwargs)) for mark in marks}.values())
         own = item.get_closest_marker(self._mark_name)
         self._link.replace_ended()
-        return self._link.call("join", own and (own.args, dict(own.kwargs)), self._marks, self._settings)
+        mark = own and (own.args, dict(own.kwargs))
+        if self._manifests is None:
+            self._warn_once(item, "hint_at_manifests", self._settings)
+            return self._link.call("join", mark, self._marks, self._settings)
+        name, servers = self._link.call("join_manifests", mark, self._marks, self._manifests)
+        self._warn_once(item, "caveats", name)
+        return name, servers
+
+    def _warn_once(self, item: pytest.Item, operation: str, argument: object) -> None:
+        for caveat in () if self._has_warned else self._link.call(operation, argument):
+            item.add_report_section("setup", CAVEAT, caveat)
+        self._has_warned = True
+
+
+def _own_manifests(config: pytest.Config, run: str) -> dict[str, object] | None:
+    """Returns the keeper's ``OwnManifests``; None for the documented platform."""
+    paths, stack = config.getini("sim_manifests"), config.getoption("--sim-stack")
+    images = {
+        name.strip(): image.strip() for name, _, image in (line.partition("=") for line in config.getini("sim_images"))
+    }
+    own = {"root": str(config.rootpath), "paths": paths, "images": images, "stack": stack, "run": run}
+    return own if paths or stack else None
 
 
 def _users_traceback(error: BaseException) -> str:

@@ -23,7 +23,10 @@ from sim.verify.stopwatch import Stopwatch
 from sim.verify.supplied.model import Supplies
 
 if TYPE_CHECKING:
+    from sim.history import Observation
     from sim.verify.checks.judge import Evidence
+    from sim.verify.cluster.deployed import Deployed
+    from sim.verify.deployment.reuse import Earlier
 
 T = TypeVar("T")
 
@@ -41,6 +44,13 @@ class Hooks:
     """What step 1 foresees of a unit's upgrade, where there is an old side."""
     after_last_step: Callable[[], None] = lambda: None
     """Is called while the cluster is still there."""
+    before_update: Callable[[Earlier], None] = lambda _earlier: None
+    """Is called before anything is applied to a cluster that stays. It may raise SimError."""
+    on_deployed: Callable[[Verification, Deployed], None] = lambda _context, _platform: None
+    """Is called once the workloads have started on such a cluster."""
+    attach: Callable[[Deployed], None] | None = None
+    """Says what already runs there. Then nothing is applied."""
+    on_observation: Callable[[Observation], None] | None = None
 
 
 @dataclass(slots=True, kw_only=True)

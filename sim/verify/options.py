@@ -48,6 +48,8 @@ class LiveOptions:
     """The user's cluster, if the manifests are deployed there."""
     keep: bool = False
     reuse: bool = False
+    stack: str = ""
+    """The name of sim's own cluster, if it is a stack's."""
     purpose: str = ""
     """Tells a cluster that was kept for these manifests from others."""
 
@@ -108,4 +110,4 @@ class LiveOptions:
 
     def copy_for_another_side(self) -> LiveOptions:
         """The options for the old side or a patched copy. Neither runs on a kept cluster or on the user's workloads."""
-        return replace(self, keep=False, reuse=False, shared=None)
+        return replace(self, keep=False, reuse=False, stack="", shared=None)

@@ -215,11 +215,12 @@ def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, to
         yield from unit.manifests.notes
     yield from context.supplies.unused.values()
     yield from context.state.notes
-    has_all_drills = not context.options.drills and not context.options.shard
+    has_all_drills = not (context.options.drills or context.options.shard or context.options.workloads)
     ran_everything = len(context.steps) == len(Step) and not outcome.interrupted and has_all_drills
     runs = saved.joined(outcome.runs, evidence)
     cause_of = cause_keys(replace(saved.heading, steps=tuple(settled(runs))))
-    yield from notes_on(saved.acceptances, _results(runs), today, all_steps=ran_everything, cause_of=cause_of)
+    results = [] if context.options.workloads else _results(runs)  # an entry may be for one of the others
+    yield from notes_on(saved.acceptances, results, today, all_steps=ran_everything, cause_of=cause_of)
     if prepared.comparison and not outcome.interrupted:
         yield from prepared.comparison.notes()
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import partial
 from types import TracebackType
@@ -125,6 +125,12 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
         traceback: TracebackType | None,
     ) -> None:
         self._heal()
+
+    def add_undo_steps(self, steps: Iterable[UndoStep]) -> None:
+        """For those that only the injection reveals."""
+        self._context.control.clear_fault(self._fault)
+        self._fault = replace(self._fault, undo_steps=(*self._fault.undo_steps, *steps))
+        self._context.control.record_fault(self._fault)
 
     def leave(self, options: str = "") -> None:
         control = self._context.control

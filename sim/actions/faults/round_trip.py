@@ -54,7 +54,7 @@ def measure(control: Control, plan: Plan, server: str, peers: Sequence[str], tim
     """
     pod = plan.server(plan.server(server).pod)
     candidates = [plan.server(plan.server(name).pod) for name in peers] or plan.pods
-    others = [other for other in candidates if other.name != pod.name]
+    others = [other for other in candidates if other.name != pod.name and other.address]
     # A pod that only calls the others gets their answers, so both directions serve.
     routes = [(other, pod) for other in others] + [(pod, other) for other in others]
     routes = [(source, target) for source, target in routes if target.ports]

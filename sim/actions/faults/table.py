@@ -81,7 +81,7 @@ def _each(make: Callable[[str, Callable[[], bool]], Fault]) -> Callable[[FaultRe
 
 
 def _partition(ask: FaultRequest, plan: Plan, _topology: Topology, _ready: Ready) -> Fault:
-    others = ask.against or tuple(s.name for s in plan.pods if s.name not in ask.targets)
+    others = ask.against or tuple(s.name for s in plan.pods if s.name not in ask.targets and s.address)
     if not others:
         raise BadInput(
             "No pod is left on the other side of the partition.",
@@ -158,13 +158,35 @@ FAULTS: Mapping[str, FaultKind] = {
 }
 
 
+def _needs_manifests(ask: FaultRequest, *_: object) -> Fault:
+    raise BadInput(
+        f"{ask.fault} needs a stack of your own manifests.", next_step="sim up PATH; here, stop or partition"
+    )
+
+
+DRILL_FAULTS: Mapping[str, FaultKind] = {
+    "outage": FaultKind("refuse and reset its clients' connections", _needs_manifests),
+    "failover": FaultKind("silence its clients' open connections", _needs_manifests),
+    "read-only": FaultKind("make a supplied server's open connections read-only", _needs_manifests, stays=False),
+    "delete": FaultKind("delete one of its pods", _needs_manifests, stays=False),
+    "rollout": FaultKind("replace its pods by its update strategy", _needs_manifests, stays=False),
+    "full-stop": FaultKind("stop all pods of a StatefulSet at once", _needs_manifests, stays=False),
+    "cold-start": FaultKind("stop them, and start the applications first", _needs_manifests, stays=False),
+    "power-loss": FaultKind("kill it, and drop what it has not synced", _needs_manifests, stays=False),
+}
+"""Those that only the drills of ``sim verify`` have. A stack of manifests gives each its ``make``."""
+ALL_FAULTS = {**FAULTS, **DRILL_FAULTS}
+
+
 def _together(ask: FaultRequest, faults: Sequence[Fault]) -> Fault:
     return faults[0] if len(faults) == 1 else Together(tuple(faults), ask.fault)
 
 
-def make_fault(ask: FaultRequest, plan: Plan, topology: Topology, ready: Ready) -> Fault:
+def make_fault(
+    ask: FaultRequest, plan: Plan, topology: Topology, ready: Ready, kinds: Mapping[str, FaultKind] = ALL_FAULTS
+) -> Fault:
     """Create the requested fault. Raises BadInput for an unknown name, or an option that the fault does not use."""
-    kind = kind_of(ask.fault)
+    kind = kind_of(ask.fault, kinds)
     for name, value in ask.options.items():
         if name not in kind.options:
             raise BadInput(f"{_spelt(name)} would change nothing about {ask.fault}.", next_step=f"omit {_spelt(name)}")
@@ -189,12 +211,13 @@ def _check_range(option: str, value: float) -> None:
             raise BadInput(f"{_spelt(option)} {value:g} is out of range.", next_step=wording)
 
 
-def kind_of(name: str) -> FaultKind:
+def kind_of(name: str, kinds: Mapping[str, FaultKind] = ALL_FAULTS) -> FaultKind:
     """Raises BadInput that suggests similar names."""
-    if name not in FAULTS:
-        near = difflib.get_close_matches(name, FAULTS, n=3) or FAULTS
+    name = "pause" if name == "hang" else name
+    if name not in kinds:
+        near = difflib.get_close_matches(name, kinds, n=3) or kinds
         raise BadInput(f"No fault is called {name!r}.", next_step=f"one of {', '.join(near)}")
-    return FAULTS[name]
+    return kinds[name]
 
 
 def servers_hit(names: Sequence[str], plan: Plan, topology: Topology) -> frozenset[str]:

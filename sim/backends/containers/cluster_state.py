@@ -18,6 +18,9 @@ from sim.clock import SystemClock
 from sim.errors import BadInput
 from sim.support.waiting import poll
 
+APPLIED_FILE = "applied.json"
+"""What has been applied of the user's manifests."""
+_PROJECT_FILE = "developed-in"
 _AGENT_LOCK = "agent.lock"
 _LOCK_DEADLINE_S = 2.0
 _STOP_DEADLINE_S = 30.0
@@ -45,6 +48,21 @@ def mark_kept(cluster_id: str) -> None:
 
 def is_kept(cluster_id: str, root: Path | None = None) -> bool:
     return (state.folder(cluster_id, root) / "kept").is_file()
+
+
+def has_manifests(cluster_id: str) -> bool:
+    return (state.folder(cluster_id) / APPLIED_FILE).is_file()
+
+
+def mark_developed(cluster_id: str, project: Path) -> None:
+    (state.folder(cluster_id) / _PROJECT_FILE).write_bytes(bytes(project.resolve()))
+
+
+def developed_in(cluster_id: str) -> Path | None:
+    """Returns the project's folder, if ``sim up PATH`` has started the cluster. Its data is then a developer's."""
+    with suppress(FileNotFoundError):
+        return Path(os.fsdecode((state.folder(cluster_id) / _PROJECT_FILE).read_bytes()))
+    return None
 
 
 def lock_as_agent(cluster_id: str) -> TextIO | None:

@@ -7,11 +7,12 @@ from __future__ import annotations
 
 import difflib
 import shlex
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from sim.backends.containers import cluster_state, labels, state
 from sim.backends.containers.engine import no_answer
-from sim.errors import BadInput, RigError
+from sim.errors import BadInput, NeedsDocumentedPlatform, RigError
 from sim.support.project import default_stack
 from sim.topology.plan.model import Plan
 
@@ -20,16 +21,30 @@ if TYPE_CHECKING:
 
 
 def meant_cluster(stack: str | None) -> str | None:
-    """The cluster of that name; without a name, the only one while no stack is up."""
+    """The cluster of that name; without a name, this project's or the only one, while no stack is up."""
     clusters, stack = cluster_state.remembered(), stack or default_stack()
     if stack:
         return stack if stack in clusters else None
+    clusters = _developed_here() or clusters
     return clusters[0] if len(clusters) == 1 and not state.remembered() else None
+
+
+def meant_manifests(stack: str | None) -> str | None:
+    """As :func:`meant_cluster`, but only one that runs the user's own manifests."""
+    cluster = meant_cluster(stack)
+    return cluster if cluster and cluster_state.has_manifests(cluster) else None
+
+
+def _developed_here() -> tuple[str, ...]:
+    projects = {name: cluster_state.developed_in(name) for name in cluster_state.remembered()}
+    return tuple(name for name, project in projects.items() if project and Path.cwd().is_relative_to(project))
 
 
 def resolve_stack_id(stack: str | None) -> str:
     """The named stack, the project's, or the only one. Raises BadInput when there is none, or several."""
     known, named, stack = state.remembered(), stack, stack or default_stack()
+    if own := meant_manifests(stack):
+        raise NeedsDocumentedPlatform(f"This command needs the documented platform, and {own} runs your own manifests.")
     if cluster := meant_cluster(stack):
         raise BadInput(
             f"{cluster!r} is a Kubernetes cluster, and this command is for stacks of plain containers.",
@@ -43,9 +58,10 @@ def resolve_stack_id(stack: str | None) -> str:
                 start = f"did you mean {near[0]}? For a new one: {start}"
             raise BadInput(f"No stack {stack!r}.", evidence=f"known: {', '.join(known) or 'none'}", next_step=start)
         return stack
+    known += _developed_here() if known else tuple(filter(cluster_state.has_manifests, cluster_state.remembered()))
     if not known:
         raise BadInput("No stack is up.", next_step="sim up")
-    if len(known) > 1:
+    if len(known) > 1 or not state.remembered():
         raise BadInput(f"Several stacks are up: {', '.join(known)}.", next_step=f"--stack {known[-1]}")
     return known[0]
 

@@ -16,7 +16,6 @@ from sim.backends.containers import cluster_state, freshness, secrets, state
 from sim.backends.containers.balancer import start_balancer, wait_for_balancer
 from sim.backends.containers.owning import watched_ownership
 from sim.backends.containers.pods import PodEngine
-from sim.backends.containers.resetting import record_contents
 from sim.backends.containers.stack import LiveStack, pod_settings
 from sim.backends.containers.startup import Progress, Starter
 from sim.backends.containers.state import StackState
@@ -154,7 +153,7 @@ def record_baseline(stack: LiveStack, baseline: str = "") -> None:
     """Record what the servers hold now as the state that a reset restores."""
     # On a busy machine one read can time out although its server is ready.
     contents = poll(
-        lambda: record_contents(stack.servers, stack.plan, stack.set_up),
+        stack.record_contents,
         stack.clock,
         deadline_s=_RECORDING_DEADLINE_S,
         retry=Unreachable,

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
 
-from sim.backends.containers import state
+from sim.backends.containers import cluster_state, state
 from sim.backends.containers.local_output import follow_output, is_written, kept_output, output_file
 from sim.backends.containers.pods import PodEngine
 from sim.backends.control import ServerState
@@ -79,7 +79,7 @@ def follow_logs(engine: PodEngine, servers: Sequence[str], *, since_s: float) ->
 def stack_remains(stack_id: str) -> bool:
     """Waits for a follower's next attempt; False when the stack has been removed."""
     time.sleep(_POLL_S)
-    return stack_id in state.remembered()
+    return stack_id in (*state.remembered(), *cluster_state.remembered())
 
 
 class _Position:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import json
 import secrets
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from typing import Any
@@ -32,6 +32,7 @@ from sim.errors import SimError
 from sim.servers.clients import LiveServers
 from sim.servers.data_parts import Part, RecordedContents
 from sim.servers.endpoint import Probe
+from sim.servers.settings import ServerSettings
 from sim.servers.stack_data import parts_of
 from sim.support.waiting import poll, wait_until
 from sim.topology.plan.model import Plan, ServerSpec
@@ -69,7 +70,7 @@ def _compared_again(settings: Configured, first: Restored) -> Restored:
 class Resetter:
     """Resets one stack.
 
-    ``probe`` returns a server's readiness probe; ``set_up`` repeats its set-up, such as the object store's Job.
+    ``probe`` returns a server's readiness probe.
     """
 
     stack_id: str
@@ -78,7 +79,8 @@ class Resetter:
     servers: LiveServers
     clock: Clock
     probe: Callable[[ServerSpec], Probe]
-    set_up: Callable[[ServerSpec], None]
+    parts: Callable[[RecordedContents], Sequence[Part]]
+    settings: Mapping[str, ServerSettings]
     enforce_limits: bool = True
     compare_policies: bool = True
 
@@ -93,7 +95,7 @@ class Resetter:
             healed = self._await_servers(pool, healed)
             settings = self._settings(fresh)
             configured = list(pool.map(reconcile, settings))
-            parts = parts_of(self.servers, fresh, self.set_up)
+            parts = self.parts(fresh)
             mark = f"sim_canary_{secrets.token_hex(4)}"
             planted = list(pool.map(lambda part: part.add_canary(mark), parts))
             found = list(pool.map(lambda part: tuple(part.differences()), parts))
@@ -141,13 +143,12 @@ class Resetter:
         return (ConfiguredPolicies(self.engine.networking), limits) if self.compare_policies else (limits,)
 
     def _settings(self, fresh: RecordedContents) -> list[Configured]:
-        found = settings_of(self.servers, self.plan)
         known = fresh.settings or {}
-        return [ConfiguredServer(name, one, known[name]) for name, one in found.items() if name in known]
+        return [ConfiguredServer(name, one, known[name]) for name, one in self.settings.items() if name in known]
 
     def _unknown(self, fresh: RecordedContents) -> tuple[str, ...]:
         """Servers whose settings were not recorded when the stack came up."""
-        return tuple(name for name in settings_of(self.servers, self.plan) if name not in (fresh.settings or {}))
+        return tuple(name for name in self.settings if name not in (fresh.settings or {}))
 
     def _heal(self, pool: ThreadPoolExecutor) -> Restored:
         """Heal every fault, start every stopped server, and remove every fault's firewall rules."""

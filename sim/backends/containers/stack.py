@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Mapping
+from collections.abc import Container, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, ClassVar
 
 from sim.backends.containers import active_faults, cluster_state, state
+from sim.backends.containers.configured import settings_of
 from sim.backends.containers.host import describe
 from sim.backends.containers.inventory import is_stopped, refuse_stopped
 from sim.backends.containers.pod_containers import PodSettings
 from sim.backends.containers.pods import PodEngine
-from sim.backends.containers.resetting import Resetter
+from sim.backends.containers.resetting import Resetter, record_contents
 from sim.backends.containers.rows import PROBED_AT_ONCE, server_row
 from sim.backends.containers.state import Span, StackState
 from sim.backends.containers.sweeping import orphans, stacks_present, sweep
@@ -23,10 +24,13 @@ from sim.clock import Clock, SystemClock
 from sim.errors import RigError
 from sim.record import Host, ServerRow, StartupSpan
 from sim.servers.clients import LiveServers
+from sim.servers.data_parts import Part, RecordedContents
 from sim.servers.endpoint import Probe
 from sim.servers.kinds import KINDS, kinds_in
 from sim.servers.live import live_of
 from sim.servers.readiness import ready_probe
+from sim.servers.settings import ServerSettings
+from sim.servers.stack_data import parts_of
 from sim.support.waiting import wait_until
 from sim.topology.load import parse_topology
 from sim.topology.plan.model import Plan, ServerSpec
@@ -44,6 +48,8 @@ class LiveStack:
     clock: Clock = field(default_factory=SystemClock)
     keep: bool = False
     servers: LiveServers = field(init=False)
+    is_documented: ClassVar[bool] = True
+    """False for a stack of the user's own manifests, which has no topology."""
 
     def __post_init__(self) -> None:
         self.servers = LiveServers(
@@ -117,9 +123,28 @@ class LiveStack:
             self.servers,
             self.clock,
             self.probe,
-            self.set_up,
+            self.data_parts,
+            self.settings(),
             enforce_limits=self.saved.enforce_limits,
         ).run()
+
+    def data_parts(self, fresh: RecordedContents) -> Sequence[Part]:
+        return parts_of(self.servers, fresh, self.set_up)
+
+    def settings(self) -> Mapping[str, ServerSettings]:
+        """Those that a reset restores."""
+        return settings_of(self.servers, self.plan)
+
+    def pod_addresses(self) -> frozenset[str]:
+        return frozenset(pod.address for pod in self.plan.pods)
+
+    def record_contents(self) -> RecordedContents:
+        return record_contents(self.servers, self.plan, self.set_up)
+
+    @property
+    def plan_with_jobs(self) -> Plan:
+        """All that has a log."""
+        return self.plan
 
     def set_up(self, server: ServerSpec) -> None:
         """Run the set-up of the server's kind, such as creating buckets. The server must be ready."""

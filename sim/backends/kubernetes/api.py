@@ -172,12 +172,16 @@ class KubernetesApi:
     def watch(self, resource: Resource, version: str, namespace: str = "") -> Iterator[tuple[str, Object]]:
         """The kind of each change after ``version`` and its object, for some minutes."""
         parameters = {"watch": "true", "resourceVersion": version, "timeoutSeconds": str(_WATCH_S)}
-        path, rest = resource.path(namespace), b""
+        for event in map(json.loads, self.follow(resource.path(namespace), parameters)):
+            yield event["type"], event["object"]
+
+    def follow(self, path: str, parameters: Mapping[str, str]) -> Iterator[bytes]:
+        """Yields the lines of an answer as they come. Raises Unreachable after some minutes without any."""
+        rest = b""
         with self._answering(), closing(self._send("GET", path, None, parameters, {}, _WATCH_S + _TIMEOUT_S)) as answer:
             for chunk in answer.stream(None):
                 *lines, rest = (rest + chunk).split(b"\n")
-                for event in map(json.loads, filter(None, lines)):
-                    yield event["type"], event["object"]
+                yield from filter(None, lines)
 
     def request(
         self,

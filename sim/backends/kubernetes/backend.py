@@ -115,7 +115,8 @@ class Kubernetes(Backend):
         states = list(program_states(connect(), load_cluster(name)).values())
         created_at = datetime.fromtimestamp(cluster_state.saved_file(name).stat().st_mtime, UTC)
         kept, since = cluster_state.is_kept(name), created_at.isoformat(timespec="seconds")
-        return StackSummary(name, "(cluster)", len(states), states.count("running"), kept, since)
+        kind = "(manifests)" if cluster_state.developed_in(name) else "(cluster)"
+        return StackSummary(name, kind, len(states), states.count("running"), kept, since)
 
     def remove(self, name: str) -> str:
         from sim.backends.containers.sweeping import remove_owned

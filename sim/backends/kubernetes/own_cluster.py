@@ -51,20 +51,31 @@ def own_cluster(
     purpose: str = "",
     reuse: bool = False,
     yields_cpu: bool = False,
+    name: str = "",
 ) -> Iterator[OwnCluster]:
     """``topology`` is the topology file's text. If this process is killed, the watchdog removes a new cluster.
 
     ``reuse`` takes the one that was kept for the same ``purpose``, if there is one, and keeps it. It has no
-    metrics-server: a verification applies no autoscaler.
+    metrics-server: a verification applies no autoscaler. With a ``name`` it is that one, new or kept, and no
+    ``reuse`` will take it.
     """
     client = connect()
     with ExitStack() as held:
-        running = _kept(client, purpose, progress, held) if reuse else None
+        running = None
+        if name and cluster_state.is_kept(name):
+            held.enter_context(state.ownership(name))
+            running = open_cluster(name)
+            resume_cluster(client, running, progress)
+        elif reuse and not name:
+            running = _kept(client, purpose, progress, held)
         if running is None:
-            spec = ClusterSpec(f"verify-{secrets.token_hex(3)}", topology, metrics=False, yields_cpu=yields_cpu)
+            spec = ClusterSpec(name or f"verify-{secrets.token_hex(3)}", topology, metrics=False, yields_cpu=yields_cpu)
             running = held.enter_context(start_cluster(client, spec, progress))
         running.api.apply(NAMESPACES, {"metadata": {"name": _HOME}})
-        folder, cluster = running.cluster.folder, OwnCluster(client, running, progress, stays=keep or running.keep)
+        folder, cluster = (
+            running.cluster.folder,
+            OwnCluster(client, running, progress, stays=keep or running.keep or bool(name)),
+        )
         (folder / _IN_USE).touch()
         cluster.guard()
         yield cluster
@@ -72,9 +83,15 @@ def own_cluster(
             for pod in running.api.items(PODS, _HOME):
                 if not pod["metadata"].get("ownerReferences"):  # the relay stays, for the next run
                     running.api.delete(PODS, _HOME, name_of(pod), {"gracePeriodSeconds": 0})
-            (folder / _PURPOSE).write_text(purpose, encoding="utf-8")
+            if not name:
+                (folder / _PURPOSE).write_text(purpose, encoding="utf-8")
             (folder / _IN_USE).unlink()
-            running.keep = True
+            running.keep |= keep
+
+
+def was_left_in_use(cluster_id: str) -> bool:
+    """Whether its last run did not get to its end, if none is under way. A drill's fault may then be left."""
+    return (state.folder(cluster_id) / _IN_USE).exists()
 
 
 def _kept(client: docker.DockerClient, purpose: str, progress: Progress, held: ExitStack) -> RunningCluster | None:
@@ -85,7 +102,7 @@ def _kept(client: docker.DockerClient, purpose: str, progress: Progress, held: E
         return None
     folder = max(own, key=lambda each: each.stat().st_mtime).parent
     held.enter_context(state.ownership(folder.name))
-    if (folder / _IN_USE).exists():
+    if was_left_in_use(folder.name):
         progress(f"removing the cluster {folder.name}, whose last run was killed")
         sweep(client, folder.name)
         return None

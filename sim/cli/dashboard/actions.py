@@ -24,14 +24,18 @@ def _target(plan: Plan, sent: Mapping[str, str], others: Sequence[str] = ()) -> 
     return name
 
 
+def _consent(sent: Mapping[str, str]) -> Sequence[str]:
+    return ("--yes",) if sent.get("yes") else ()
+
+
 def _restart(plan: Plan, sent: Mapping[str, str]) -> Sequence[str]:
-    return ("restart", _target(plan, sent))
+    return ("restart", _target(plan, sent), *_consent(sent))
 
 
 def _inject(plan: Plan, sent: Mapping[str, str]) -> Sequence[str]:
     fault = sent.get("fault", "")
     lasting = () if kind_of(fault).stays else ("--for", _LASTS)
-    return ("fault", "inject", fault, _target(plan, sent, ZONES), *lasting)
+    return ("fault", "inject", fault, _target(plan, sent, ZONES), *lasting, *_consent(sent))
 
 
 def _heal(_plan: Plan, _sent: Mapping[str, str]) -> Sequence[str]:

@@ -26,13 +26,11 @@ def dashboard(*, stack: str | None, port: int | None, reports: Path) -> None:
     Its buttons restart servers, inject and heal faults, run scenarios and reset the stack, by the commands of the same
     names. It listens on 127.0.0.1, under a random secret path.
     """
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.cli.dashboard.serving import dashboard as opened  # noqa: PLC0415 - drivers are imported only when needed
     from sim.cli.dashboard.serving import listen, serve  # noqa: PLC0415
+    from sim.manifest_stack.opening import open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
-    found = open_stack(connect(), resolve_stack_id(stack))
+    found = open_meant(stack)
     with listen(port or 0) as listener, opened(found, reports) as shown:
         click.echo(f"Dashboard  http://127.0.0.1:{listener.getsockname()[1]}{shown.path}/")
         click.echo("Ctrl-C stops it; the stack stays up.")

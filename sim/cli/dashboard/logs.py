@@ -41,8 +41,8 @@ def trace_store(stack: LiveStack) -> TraceServer | None:
 def log_view(stack: LiveStack, chosen: Mapping[str, str]) -> Mapping[str, Any]:
     """``chosen`` may have ``server``, ``trace``, ``level`` and ``text``. A trace is shown above its lines."""
     server, trace_id, level, text = (chosen.get(name, "") for name in ("server", "trace", "level", "text"))
-    pods = pods_called([server], stack.plan) if server else stack.plan.servers
-    servers = [pod.name for pod in pods if not trace_id or pod.kind in TRACED_KINDS]
+    pods = pods_called([server], stack.plan_with_jobs) if server else stack.plan.servers
+    servers = [pod.name for pod in pods if not trace_id or pod.kind in TRACED_KINDS or not stack.is_documented]
     store = trace_store(stack) if trace_id else None
     trace = store.trace(trace_id) if store else None
     filtered = bool(trace_id or level or text)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from sim.actions.faults.table import FAULTS
+from sim.actions.faults.table import ALL_FAULTS, FAULTS
 from sim.backends.containers import active_faults
 from sim.backends.containers.stack import LiveStack
 from sim.cli.dashboard.boards import any_prometheus, drawn, values
@@ -16,6 +16,7 @@ from sim.cli.dashboard.logs import log_view, trace_store
 from sim.cli.dashboard.problems import alert_sources, broken_servers, queues_of, worst_first
 from sim.cli.dashboard.runs import last_runs
 from sim.cli.dashboard.servers import ServerWatch, restarts
+from sim.manifest_stack.opening import data_at_risk
 from sim.record import ServerRow
 from sim.report.failed_requests import traced_view
 from sim.report.summary import FIDELITY_MARKS, FIDELITY_WORDS
@@ -62,7 +63,9 @@ def page(view: View) -> Mapping[str, Any]:
         "boards": {name: board["title"] for name, board in board_documents(view.topology).items()},
         "periods": _PERIODS,
         "levels": tuple(LEVELS)[1:],
-        "faults": {name: kind.summary for name, kind in FAULTS.items()},
+        "is_documented": view.stack.is_documented,
+        "logs": [server.name for server in view.stack.plan_with_jobs.servers],
+        "faults": {name: kind.summary for name, kind in (FAULTS if view.stack.is_documented else ALL_FAULTS).items()},
         "targets": {"Servers": [server.name for server in plan.servers], "Zones": ZONES},
     }
 
@@ -70,7 +73,12 @@ def page(view: View) -> Mapping[str, Any]:
 def _broken(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     rows = view.servers.rows()
     unchecked = sum(row.state == "checking" for row in rows)
-    return {"broken": broken_servers(rows, view.stack.plan), "count": len(rows), "unchecked": unchecked}
+    return {
+        "broken": broken_servers(rows, view.stack.plan),
+        "count": len(rows),
+        "unchecked": unchecked,
+        "of_pods": not view.stack.is_documented,
+    }
 
 
 def _log(view: View, _commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
@@ -89,6 +97,7 @@ def _servers(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Map
         "rows": rows,
         "ports": {row.name: _ports(row) for row in rows},
         "restarts": restarts(view.stack),
+        "risks": {row.name: data_at_risk(view.stack, "restart", [row.name]) for row in rows},
         "ready": sum(row.state == "ready" for row in rows),
         "marks": FIDELITY_MARKS,
         "words": FIDELITY_WORDS,
@@ -96,8 +105,10 @@ def _servers(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Map
 
 
 def _ports(row: ServerRow) -> Sequence[Port]:
-    kind = KINDS[row.kind]
-    port, path = kind.web_page or ((kind.console[1], "/") if kind.console else ("", ""))
+    if kind := KINDS.get(row.kind):
+        port, path = kind.web_page or ((kind.console[1], "/") if kind.console else ("", ""))
+    else:
+        port, path = next(iter(row.ports), "") if row.kind == "application" else "", "/"
     return [
         Port(name, number, f"http://127.0.0.1:{number}{path}" if name == port else "")
         for name, number in row.ports.items()
@@ -121,6 +132,15 @@ def _network(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Map
     summary, _, matrix = matrix_text(expected_table(cluster_of(plan))).partition("\n")
     enforced = view.stack.saved.enforce_policies and not plan.audit_policies
     return {"summary": summary, "matrix": matrix.strip("\n"), "enforced": enforced}
+
+
+def _connections(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    plan = view.stack.plan_with_jobs
+    needs = {server.app: sorted({plan.server(pod).app for pod in server.after}) for server in plan.servers}
+    serving = {row.app for row in view.servers.rows() if row.state in {"ready", "checking"}}
+    faults = active_faults.load(view.stack.id)
+    troubles = {server.app: fault.fault for fault in faults for server in plan.servers if server.name in fault.targets}
+    return {"needs": needs, "troubles": dict.fromkeys(needs.keys() - serving, "down") | troubles}
 
 
 def _alerts(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
@@ -166,6 +186,7 @@ PARTS: Mapping[str, Callable[[View, Commands, Mapping[str, str]], Mapping[str, A
     "servers": _servers,
     "queues": _queues,
     "network": _network,
+    "connections": _connections,
     "alerts": _alerts,
     "faults": _faults,
     "command": _command,

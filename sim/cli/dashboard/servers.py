@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 
 from sim.backends.containers.stack import LiveStack
 from sim.errors import SimError
+from sim.manifest_stack.opening import runs_manifests
 from sim.record import ServerRow
 from sim.servers.exposition import samples
 from sim.servers.planning.workloads import owned_pods
@@ -74,6 +75,9 @@ class ServerWatch:
 
 def restarts(stack: LiveStack) -> Mapping[str, int]:
     """Server → how often its container restarted; empty where nothing counts that."""
+    if runs_manifests(stack):
+        statuses = {name: pod["status"].get("containerStatuses", ()) for name, pod in stack.engine.pods.all().items()}
+        return {name: sum(status["restartCount"] for status in own) for name, own in statuses.items()}
     found: dict[tuple[str, str], int] = {}
     with suppress(SimError):
         for sink in stack.plan.of_kind("alert-sink"):

@@ -64,6 +64,10 @@ def verify_manifests(**arguments: Any) -> int:
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     options = with_project_defaults(VerifyOptions(**arguments))
     plan = make_plan(options)
+    if options.stack:
+        from sim.cli.manifests.drill import require_drillable  # noqa: PLC0415 - slow to load
+
+        require_drillable(options.stack, "Applying these manifests and drilling them", yes=options.yes)
     with showing_progress() as progress:
         live = _with_chosen_cluster(options, plan, progress)
         if live is None:
@@ -147,11 +151,21 @@ def _verification(options: VerifyOptions, plan: Plan, folder: Path, progress: Pr
         topology_text=compared.text,
         environment=compared.environment,
         documented=compared.documented,
-        hooks=Hooks(on_progress=progress),
+        hooks=_hooks(options, plan, progress),
         state=RunState(
             secrets=plan.sources.secrets(plan.units), notes=list(_notes_on(plan.live, plan.units[0].inventory))
         ),
     )
+
+
+def _hooks(options: VerifyOptions, plan: Plan, progress: Progress) -> Hooks:
+    """A cluster that stays can be used as a stack afterwards."""
+    hooks = Hooks(on_progress=progress)
+    if not options.keep and not options.reuse:
+        return hooks
+    from sim.manifest_stack.starting import keeping_hooks  # noqa: PLC0415 - slow to load
+
+    return keeping_hooks(hooks, plan.sources, consent=lambda _risks: None, built={})
 
 
 def _notes_on(live: LiveOptions, inventory: Inventory) -> Iterator[str]:

@@ -20,7 +20,9 @@ def refuse_contradictions(options: VerifyOptions, steps: Sequence[Step]) -> None
     _refuse_misuse_of_since(options)
     _refuse_misuse_of_jobs(options)
     _refuse_misuse_of_shard(options, steps)
-    context_options.refuse_misuse(options.context_name, ("keep", "reuse"))
+    context_options.refuse_misuse(options.context_name, ("keep", "reuse", "stack"))
+    if options.stack and options.against:
+        raise BadInput("--against needs clusters of its own.", next_step="omit --stack")
     _refuse_unused_images(options, steps)
     _refuse_load_without_url(options)
     for form, path in options.copies.items():

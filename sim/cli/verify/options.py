@@ -9,7 +9,8 @@ import click
 
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli import context_options, options
-from sim.cli.api_server import settings_option
+from sim.cli.consent import yes_option
+from sim.cli.manifests.options import deployment_options
 from sim.verify.checks import acceptance
 from sim.verify.report import write
 
@@ -56,6 +57,8 @@ class VerifyOptions:
     # On sim's own cluster
     keep: bool
     reuse: bool
+    stack: str = ""
+    yes: bool = False
 
     # On the user's cluster
     context_name: str | None
@@ -95,26 +98,7 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
 _EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
 COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != write.PAGE_FILE}
 _OPTIONS = (
-    click.argument("paths", metavar="[PATH]...", nargs=-1, type=click.Path(path_type=Path)),
-    click.option(
-        "-f", "--values", multiple=True, type=_FILE, metavar="FILE", help="Values for Helm charts; repeatable."
-    ),
-    click.option("--release", default="release-name", metavar="NAME", help="The name of the Helm release."),
-    click.option("-n", "--namespace", default="", metavar="NAME", help="The namespace for objects that have none."),
-    settings_option,
-    click.option(
-        "--unit",
-        "units",
-        multiple=True,
-        metavar="NAME",
-        help="Verify only this unit of the folder; repeatable. The live steps run on the first.",
-    ),
-    click.option(
-        "--pull/--no-pull",
-        default=None,
-        help="Pull all images and chart dependencies, or nothing. Default: only official images.",
-    ),
-    click.option("--build", is_flag=True, help="Build the images that Compose or sim.toml pairs with a Dockerfile."),
+    deployment_options,
     options.topology_option,
     options.server_versions_option,
     click.option(
@@ -224,6 +208,8 @@ _OPTIONS = (
         is_flag=True,
         help="Use the cluster that --keep has left for these manifests, if there is one: only what changed restarts.",
     ),
+    click.option("--stack", default="", metavar="ID", help="Use that stack of sim up PATH, with its data."),
+    yes_option,
     click.option("--all", "everything", is_flag=True, help="Print every finding in full."),
     options.json_option,
     click.option(

@@ -70,7 +70,7 @@ def telling_news(*, is_comparing: bool) -> Callable[[Report], None]:
 def kept_cluster_text(cluster: str, inventory: Inventory, report: Report) -> str:
     """The commands for looking at a kept cluster, and for removing it."""
     kubectl = f"  sim cluster kubectl --stack {cluster} --"
-    lines = [f"The cluster {cluster} is kept.", f"{kubectl} get pods -A"]
+    lines = [f"The cluster {cluster} is kept.", f"  sim status --stack {cluster}", f"{kubectl} get pods -A"]
     if workload := _workload_to_look_at(inventory, report):
         name = f"-n {shlex.quote(workload.namespace)} {shlex.quote(f'{workload.id.kind.lower()}/{workload.name}')}"
         lines += [f"{kubectl} logs {name}", f"{kubectl} exec -it {name} -- sh"]

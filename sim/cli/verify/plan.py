@@ -61,6 +61,7 @@ def with_project_defaults(options: VerifyOptions) -> VerifyOptions:
         options = replace(options, paths=project.verify, units=options.units or project.units)
     if not options.paths:
         raise BadInput("Name the manifests to verify.", next_step='sim verify PATH, or verify = ["PATH"] in sim.toml')
+    options = replace(options, reuse=options.reuse or bool(options.stack))
     if options.pull is None and find_project().pull:
         options = replace(options, pull=True)
     return options
@@ -70,8 +71,8 @@ def make_plan(options: VerifyOptions) -> Plan:
     """Checks the options, reads the manifests, and asks which images may be pulled. Raises BadInput."""
     steps = chosen_steps(options)
     refuse_contradictions(options, steps)
-    project = _project_of(options.paths[0])
-    acceptances = _acceptances(options.accepted, project)
+    project = project_of(options.paths[0])
+    acceptances = acceptances_of(options.accepted, project)
     since = earlier_report(options.since, options.against)
     live = _live_options(options, steps, project)
     if NO_DRILLS in live.drills and not live.journeys:
@@ -113,7 +114,7 @@ def make_plan(options: VerifyOptions) -> Plan:
     )
 
 
-def _project_of(path: Path) -> Project:
+def project_of(path: Path) -> Project:
     """The settings that describe the manifests: those of the current folder, or else those beside ``path``.
 
     Consent, such as ``pull``, comes from the current folder's settings alone.
@@ -142,6 +143,7 @@ def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Projec
         seed=secrets.randbelow(2**31) if options.seed is None else options.seed,
         keep=options.keep,
         reuse=options.reuse,
+        stack=options.stack,
         images=named_images(options.images),
         supply=project.supply,
         shortens_delays=not needs_real_probes,
@@ -174,7 +176,7 @@ def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:
         target_of(url, unit.inventory)  # refused now, not after the drills
 
 
-def _acceptances(named: Path | None, project: Project) -> tuple[acceptance.Acceptance, ...]:
+def acceptances_of(named: Path | None, project: Project) -> tuple[acceptance.Acceptance, ...]:
     """The accepted findings in the named file, in the current folder's, or in that beside the project's settings."""
     file = named or Path(acceptance.FILE)
     if not named and not file.is_file() and project.file:

@@ -50,7 +50,7 @@ def chosen_drills(options: VerifyOptions, steps: Sequence[Step]) -> tuple[str, .
         return ()
     from sim.verify.drills.table import DRILLS  # noqa: PLC0415 - slow to load
 
-    names = tuple(dict.fromkeys(split_names(*options.drills)))
+    names = tuple(dict.fromkeys("hang" if name == "pause" else name for name in split_names(*options.drills)))
     if Step.SURVIVES not in steps:
         raise BadInput("--drills is for step 5, which is skipped.", next_step="add it to --only, or omit --drills")
     if NO_DRILLS in names:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from urllib.parse import unquote, unquote_plus
 
@@ -84,6 +84,41 @@ def plain_addresses(text: str) -> list[Address]:
         if url and (url["password"] or url["hosts"] == part):
             addresses += _of_url(url)
     return [address for address in addresses if address.host]
+
+
+def with_new_address(text: str, host: str, new: Callable[[int], str | None]) -> str:
+    """Points a connection string, or ``host:port``, elsewhere. A bare host stays: it has no place for a port.
+
+    ``new`` returns ``address:port`` for the written port, which may be 0; None leaves it as it is.
+    """
+    name = rf"(?<![\w.-]){re.escape(host)}\.?(?![\w.-])"
+
+    def moved(address: re.Match[str]) -> str:
+        return new(port_of(address[1] or "")) or address[0]
+
+    def in_hosts(url: re.Match[str]) -> str:
+        hosts = re.sub(rf"{name}(?::(\d+))?", moved, url["hosts"])
+        return url.string[url.start() : url.start("hosts")] + hosts + url.string[url.end("hosts") : url.end()]
+
+    if (keywords := _of_keywords(text.strip())) and not re.search(rf"{name}:\d", text):
+        address, _, port = (new(keywords[0].port) or "").partition(":")
+        return _with_new_keywords(text, name, address, port) if address else text
+    if "tcp(" in text or "://" in text:
+        return URL.sub(in_hosts, _GO_DSN.sub(in_hosts, text))
+    if _of_redis_options(text):
+        return re.sub(rf"(?<!=){name}(?::(\d+))?(?=,|$)", moved, text)
+    return re.sub(rf"{name}:(\d+)\b(?!@)", moved, text)
+
+
+def _with_new_keywords(text: str, name: str, address: str, port: str) -> str:
+    key = r"(?i)\b((?:host|server|data ?source|addr(?:ess)?)\s*=\s*['\"]?(?:tcp:)?)"
+    text, with_port = re.subn(rf"{key}{name}, ?\d+", rf"\g<1>{address},{port}", text)
+    text = re.sub(key + name, rf"\g<1>{address}", text)
+    text, ports = re.subn(r"(?i)\b(port\s*=\s*['\"]?)\d+", rf"\g<1>{port}", text)
+    if with_port or ports:
+        return text
+    has_spaces = len(_pairs(text, _LIBPQ_PAIR)) > len(_pairs(text, _ADO_PAIR))
+    return f"{text.rstrip('; ')}{' ' if has_spaces else ';'}port={port}"
 
 
 def port_of(text: str) -> int:

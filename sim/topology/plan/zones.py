@@ -16,7 +16,8 @@ def zones(plan: Plan, spread: Spread) -> Mapping[str, tuple[str, ...]]:
     """Zone → servers, in the plan's order.
 
     The replicas of an application are distributed round-robin. Each application starts at another zone, so that single
-    instances are not all in the first one. Without a documented spread there is one zone.
+    instances are not all in the first one. Without a documented spread there is one zone. On a cluster
+    the pods' own zones count.
     """
     found: dict[str, list[str]] = {zone: [] for zone in (ZONES if spread.over_zones else ZONES[:1])}
     names = tuple(found)
@@ -29,5 +30,5 @@ def zones(plan: Plan, spread: Spread) -> Mapping[str, tuple[str, ...]]:
         ordinal = taken.get(server.app, 0)
         taken[server.app] = ordinal + 1
         containers = [server.name, *(one.name for one in plan.servers if one.sidecar_of == server.name)]
-        found[names[(place + ordinal) % len(names)]].extend(containers)
+        found[server.facts.get("zone") or names[(place + ordinal) % len(names)]].extend(containers)
     return {zone: tuple(servers) for zone, servers in found.items()}

@@ -14,6 +14,7 @@ from sim.verify.events.event import COPY, DRILL_GROUP, FIRST_COPY, FREE_TEXT, Ev
 from sim.verify.events.start import LeftOut
 from sim.verify.redaction import Redactor
 
+FAULT_BEGINS = "fault-begins"
 _MAX_TEXT_LENGTH = 600
 
 
@@ -55,6 +56,10 @@ class Recorder:
         t_s = self._since_origin_s(self.clock.now_s() if at_s is None else at_s)
         detail = self._with_lane(event.to_detail(self._redact))
         self.history.append(Observation(t_s, self.part, actor, event.op, event.target, event.outcome, detail))
+
+    def announce(self, op: str, target: str) -> None:
+        """Tells whoever looks on what is under way. The history gets it later, with its outcome."""
+        self.history.scratch().append(Observation(self.elapsed_s(), self.part, "rig", op, target, Outcome.OK))
 
     def leave_out(self, what: str, why: str, *, on_purpose: bool = True, owed: bool = False) -> None:
         """Records that something was not tried.

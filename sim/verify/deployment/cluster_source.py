@@ -43,8 +43,9 @@ def _chosen_cluster(context: Verification) -> AbstractContextManager[DrilledClus
     if site := options.deploy:
         return _new_namespaces(site, context)
     require_local_engine(connect())  # before anything is built
-    context.once(images_under_way)
-    context.once(operators_under_way)
+    if context.hooks.attach is None:
+        context.once(images_under_way)
+        context.once(operators_under_way)
     # A new cluster reads from its topology only which images sim builds, so the usual one serves.
     topology = read_topology_file(None, context.say).text
     return own_cluster(
@@ -53,6 +54,7 @@ def _chosen_cluster(context: Verification) -> AbstractContextManager[DrilledClus
         keep=options.keep,
         purpose=options.purpose,
         reuse=options.reuse,
+        name=options.stack,
         yields_cpu=context.state.yields_cpu,
     )
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from itertools import chain
 
+from sim.backends.containers.cluster_state import APPLIED_FILE
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.probing.relay import relay_in
 from sim.backends.kubernetes.resources import NETWORK_POLICIES
@@ -45,8 +46,6 @@ from sim.verify.events.event import FIRST_COPY
 from sim.verify.report.time_spent import Phase
 from sim.verify.saved.inventory import Places, reduced
 
-_APPLIED_FILE = "applied.json"
-
 
 @contextmanager
 def deployed(context: Verification) -> Iterator[Deployed]:
@@ -61,7 +60,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
     with ExitStack() as undo:
         # The file gets the lines of further copies when the report is saved.
         file = context.folder / HISTORY_FILE if state.copy == FIRST_COPY else None
-        history = undo.enter_context(closing(History(file)))
+        history = undo.enter_context(closing(History(file, context.hooks.on_observation)))
         state.histories.append(history)
         stopping = threading.Event()
         undo.callback(stopping.set)
@@ -91,7 +90,10 @@ def deployed(context: Verification) -> Iterator[Deployed]:
             chain(*state.histories), reduced(platform.inventory, places), context.topology
         )
         undo.enter_context(platform.symptoms.in_background())
-        if cluster.capabilities.deploys_workloads:
+        if context.hooks.attach:
+            context.hooks.attach(platform)
+            Startup(context, platform, Manifests(platform, objects={})).only_wait()
+        elif cluster.capabilities.deploys_workloads:
             _deploy(context, platform)
         else:
             _find_existing(context, platform)
@@ -100,6 +102,8 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         if cluster.capabilities.deploys_workloads:
             inspect_servers(platform, state.secrets)
         state.is_deployed = True
+        if cluster.kept:
+            context.hooks.on_deployed(context, platform)
         yield platform
         context.say("cleaning up")
 
@@ -138,7 +142,8 @@ def _deploy(context: Verification, platform: Deployed) -> None:
     if cluster.kept:
         held_pods.release_all(cluster.api)
         mark_inputs(adapted, list(context.inventory.workloads))
-        manifests.earlier = Earlier.read(platform, cluster.kept.folder / _APPLIED_FILE)
+        manifests.earlier = Earlier.read(platform, cluster.kept.folder / APPLIED_FILE)
+        context.hooks.before_update(manifests.earlier)
         context.state.resources.callback(manifests.earlier.save)
         manifests.earlier.prune(adapted.objects)
     startup = Startup(context, platform, manifests, operators)
@@ -146,6 +151,8 @@ def _deploy(context: Verification, platform: Deployed) -> None:
         unneeded = adapted.provided.keys() - context.scope.started
         startup.unstarted = {workload_id: adapted.provided.pop(workload_id) for workload_id in unneeded}
     startup.apply_and_wait()
+    if manifests.earlier:
+        manifests.earlier.save()
 
 
 def _block_egress(platform: Deployed, manifests: Manifests, confinement: Confinement) -> None:

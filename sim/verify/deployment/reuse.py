@@ -61,6 +61,8 @@ class Earlier:
     platform: Deployed
     file: Path
     objects: dict[str, Object]
+    is_written: Callable[[ObjectId, str, str], bool] = lambda _secret, _part, _key: False
+    """Whether a Secret's value is the user's own, and is applied when it changes."""
     _changed: dict[ObjectId, Object] = field(default_factory=dict)
     _applier: Applier = field(init=False)
 
@@ -121,13 +123,16 @@ class Earlier:
 
         A chart, or sim, may generate others each time, and the servers have set up their accounts already.
         """
+
+        def value_of(part: str, key: str) -> object:
+            new = wanted[part][key]
+            old = mapping_at(previous, part).get(key, new)
+            return new if old != new and self.is_written(object_id, part, key) else old
+
         parts = [part for part in ("data", "stringData") if isinstance(wanted.get(part), dict)]
-        kept = wanted | {
-            part: {key: mapping_at(previous, part).get(key, value) for key, value in wanted[part].items()}
-            for part in parts
-        }
+        kept = wanted | {part: {key: value_of(part, key) for key in wanted[part]} for part in parts}
         if kept != wanted:
-            self.platform.note(f"{object_id} keeps the values that it had on this cluster; for new ones, omit --reuse")
+            self.platform.note(f"{object_id} keeps the values that it had on this cluster; new ones need a new cluster")
         return kept
 
     def _update(self, object_id: ObjectId, previous: Object, wanted: Object, create: Callable[[], Object]) -> Object:

@@ -18,7 +18,7 @@ from sim.verify.cluster.view import CONTROLLERS, has_ended
 from sim.verify.drills.drill import Target
 from sim.verify.drills.survey import Survey
 
-_TABLE = "sim_away"
+REFUSING_TABLE = "sim_away"
 
 
 class NoOpenPortError(RigError):
@@ -100,6 +100,12 @@ def refusing(platform: Deployed, workload: Workload) -> Iterator[str]:
 
     The kubelet, servers and Sentinels are exempt: it keeps its data and its cluster. Raises SimError.
     """
+    with ExitStack() as undo:
+        yield begin_refusing(platform, workload, undo)
+
+
+def begin_refusing(platform: Deployed, workload: Workload, undo: ExitStack) -> str:
+    """As :func:`refusing`, until ``undo`` is closed. Returns the evidence."""
     ports = tcp_ports(platform, workload)
     peers = _peer_addresses(platform, workload)
     pods = platform.view.ready_pods(workload)
@@ -108,16 +114,15 @@ def refusing(platform: Deployed, workload: Workload) -> Iterator[str]:
     ]
     if not open_ports:
         raise NoOpenPortError("none of its ports accepted a TCP connection before the drill")
-    with ExitStack() as undo:
-        for pod in pods:
-            undo.callback(_remove_rules, platform, workload, pod)
-            run_in_network(
-                platform, pod, ("nft", "-f", "-"), _reset_script(ports, peers | _gateway_addresses(platform, pod))
-            )
-        for pod, port in open_ports:
-            if not platform.relay.refusal(pod["status"]["podIP"], port):
-                raise RigError(f"Port {port} of {name_of(pod)} still accepts connections.")
-        yield f"{', '.join(map(name_of, pods))} refused and reset the applications' connections"
+    for pod in pods:
+        undo.callback(_remove_rules, platform, workload, pod)
+        run_in_network(
+            platform, pod, ("nft", "-f", "-"), _reset_script(ports, peers | _gateway_addresses(platform, pod))
+        )
+    for pod, port in open_ports:
+        if not platform.relay.refusal(pod["status"]["podIP"], port):
+            raise RigError(f"Port {port} of {name_of(pod)} still accepts connections.")
+    return f"{', '.join(map(name_of, pods))} refused and reset the applications' connections"
 
 
 def tcp_ports(platform: Deployed, workload: Workload) -> list[int]:
@@ -154,7 +159,7 @@ def _reset_script(ports: Collection[int], exempt: Collection[str]) -> str:
     reject = "reject with tcp reset"
     new = f"ip saddr != {{ {addresses} }} tcp dport {{ {numbers} }} tcp flags & (syn|ack) == syn {reject}"
     used = f"ip daddr != {{ {addresses} }} tcp sport {{ {numbers} }} tcp flags & rst == 0 {reject}"
-    return creation_script(_TABLE, [Rule("input", (), new), Rule("output", (), used)])
+    return creation_script(REFUSING_TABLE, [Rule("input", (), new), Rule("output", (), used)])
 
 
 def _gateway_addresses(platform: Deployed, pod: Object) -> set[str]:
@@ -165,7 +170,7 @@ def _gateway_addresses(platform: Deployed, pod: Object) -> set[str]:
 def _remove_rules(platform: Deployed, workload: Workload, pod: Object) -> None:
     """Lets the pod accept connections again, if it is still there."""
     if uid_of(pod) in map(uid_of, platform.view.pods(workload)):
-        run_in_network(platform, pod, ("nft", "-f", "-"), deletion_script(_TABLE))
+        run_in_network(platform, pod, ("nft", "-f", "-"), deletion_script(REFUSING_TABLE))
 
 
 def run_in_network(platform: Deployed, pod: Object, argv: Sequence[str], stdin: str = "") -> str:

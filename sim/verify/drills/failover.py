@@ -91,6 +91,7 @@ def _silence(attempt: Attempt, server: Workload, connections: set[Connection], n
     if not connections:
         raise _CannotSilenceError("no application kept a connection to it open")
     silences = _plan_silences(platform, server, connections, table=f"sim_silence_{number}")
+    attempt.held[server.id] = silences
     pods = platform.view.ready_pods(server)
     with ExitStack() as undo:
         for silence in silences:

@@ -98,7 +98,7 @@ class Ledgers:
         pods = [backend.pod for backend in backends_of(self.platform, server)]
         if not pods:
             raise Unreachable(f"{server.workload.name} has no ready pod.")
-        drill_names = [drill.name for drill in chosen_drills(()) if drill.permissions]
+        drill_names = [drill.name for drill in chosen_drills(()) if drill.permissions or self.consent is None]
         for pod in pods:
             for drill in (_CONTROL, *drill_names):
                 with closing(open_ledger(self.platform, server, self.name(server, drill), pod)) as store:
@@ -130,12 +130,18 @@ class Ledgers:
 
 @contextmanager
 def keeping_ledgers(
-    platform: Deployed, consent: Consent | None, servers: Sequence[Server], *, reused: bool = False
+    platform: Deployed,
+    consent: Consent | None,
+    servers: Sequence[Server],
+    *,
+    reused: bool = False,
+    is_a_stack: bool = False,
 ) -> Iterator[Ledgers]:
     """Yields the ledgers, and removes them from the user's servers afterwards.
 
-    A cluster of sim's own is removed as a whole, so there Ctrl-C waits for no server.
+    A cluster of sim's own is removed as a whole, so there Ctrl-C waits for no server, unless it ``is_a_stack``.
     """
+    removes = consent is not None or is_a_stack
     ledgers = Ledgers(
         platform,
         consent,
@@ -147,8 +153,8 @@ def keeping_ledgers(
     finally:
         ledgers.stopping.set()
         with platform.cluster.cleaning_up():
-            ledgers.pool.shutdown(wait=consent is not None, cancel_futures=True)
-            if consent is not None and servers:
+            ledgers.pool.shutdown(wait=removes, cancel_futures=True)
+            if removes and servers:
                 platform.say("removing the test data")
                 with ThreadPoolExecutor(_MAX_PARALLEL_LEDGERS, thread_name_prefix="ledger") as pool:
                     list(pool.map(ledgers.remove_or_note, servers))

@@ -17,7 +17,7 @@ from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.durability import lost_with_its_pod
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
-from sim.verify.cluster.recorder import Recorder
+from sim.verify.cluster.recorder import FAULT_BEGINS, Recorder
 from sim.verify.drills.drill import Attempt, Drill, Target
 from sim.verify.drills.exemptions import effect_on, needs_evidence, reason_to_spare
 from sim.verify.drills.ledgers import Ledgers
@@ -283,6 +283,8 @@ class DrillRunner:
             cores.enter_context(self.restarts.admitted())
         attempt.begin(Phase.FAULT)
         watch.fault_begins()
+        for workload in attempt.workloads:
+            attempt.recorder.announce(FAULT_BEGINS, str(workload.id))
 
     def _wait_for_recovery(self, drill: Drill, attempt: Attempt, recovery: Recovery) -> dict[ObjectId, Cause]:
         """Returns the causes of the workloads that do not recover."""

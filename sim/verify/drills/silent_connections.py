@@ -74,14 +74,17 @@ class Silence:
         """How many of the server's packets have not reached the client. Raises RigError."""
         return counted_packets(name_of(self.pod), run_in_network(self.platform, self.pod, listing_command(self.table)))
 
-    def end(self) -> None:
-        """Removes the rules. First it closes the client's end, where it might wait throughout the later drills."""
+    def ending_commands(self) -> list[tuple[tuple[str, ...], str]]:
+        """Each with its input. The first closes the client's end, where it might wait throughout the later drills."""
         servers = _any_of(f"dst {address}" for address in self.addresses)
         ports = _any_of(f"sport = :{port}" for port in self.ports)
-        cluster = self.platform.cluster
+        return [((*_CLOSE, f"{servers} and {ports}"), ""), (("nft", "-f", "-"), deletion_script(self.table))]
+
+    def end(self) -> None:
+        closing, removal = self.ending_commands()
         try:
-            cluster.in_network(self.pod, (*_CLOSE, f"{servers} and {ports}"))
-            code, output = cluster.in_network(self.pod, ("nft", "-f", "-"), deletion_script(self.table))
+            self.platform.cluster.in_network(self.pod, *closing)
+            code, output = self.platform.cluster.in_network(self.pod, *removal)
         except RigError:  # the pod has been replaced, and its rules went with it
             return
         if code:

@@ -31,7 +31,9 @@ def with_head_start(earlier: Verification, later: Verification) -> Iterator[Veri
 
     def start() -> None:
         with suppress(SimError):  # its own steps get the same error, and report it
-            replace(later, hooks=Hooks(on_progress=unless_cancelled)).once(deployed)
+            replace(later, hooks=Hooks(on_progress=unless_cancelled, on_deployed=later.hooks.on_deployed)).once(
+                deployed
+            )
 
     thread = threading.Thread(target=start, name="head start", daemon=True)
     last_before_drills = earlier.steps[: earlier.steps.index(Step.SURVIVES)][-1:]

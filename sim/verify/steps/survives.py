@@ -120,7 +120,9 @@ def _prepared_for_drills(
 
     # Every shard tries all servers, since a merged report has this from only one of them.
     servers = [] if Activity.LEDGERS in platform.cluster.left_out else servers_hit(whole_plan, survey)
-    with keeping_ledgers(platform, options.consent, servers, reused=options.reuse) as ledgers:
+    with keeping_ledgers(
+        platform, options.consent, servers, reused=options.reuse, is_a_stack=bool(options.stack)
+    ) as ledgers:
         platform.say("testing write access")
         ledgers.try_all(recorder, servers)
         if not _hit_by(planned):

@@ -8,7 +8,6 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from sim.backends.containers import active_faults, freshness, state
-from sim.backends.containers.resetting import record_contents
 from sim.backends.containers.startup import Progress
 from sim.backends.containers.state import StackState
 from sim.backends.kubernetes.applying import Applier, in_order
@@ -65,7 +64,7 @@ def raise_platform(
     state.save_authority(stack.saved)
     if earlier is None or not earlier.state.ready:
         contents = poll(
-            lambda: record_contents(stack.servers, stack.plan, stack.set_up),
+            stack.record_contents,
             stack.clock,
             deadline_s=_RECORDING_DEADLINE_S,
             retry=Unreachable,

@@ -104,7 +104,15 @@ class ClusterStack(LiveStack):
         self.follow_pods()
         self._follow_gateway_queues()
         return Resetter(
-            self.id, self.plan, self.engine, self.servers, self.clock, self.probe, self.set_up, compare_policies=False
+            self.id,
+            self.plan,
+            self.engine,
+            self.servers,
+            self.clock,
+            self.probe,
+            self.data_parts,
+            self.settings(),
+            compare_policies=False,
         ).run()
 
     def _follow_gateway_queues(self) -> None:

@@ -29,6 +29,8 @@ _ESCAPES = str.maketrans({"\\": r"\\", "\n": r"\n"})
 
 def main_container(pod: Object, server: ServerSpec) -> Object:
     """By the server's ports, else by its name, else as kubectl chooses: a mesh may have put its proxy first."""
+    if named := [each for each in pod["spec"]["containers"] if each["name"] == server.facts.get("container")]:
+        return dict(named[0])
     ports = {port.number for port in server.ports}
     default = (pod["metadata"].get("annotations") or {}).get("kubectl.kubernetes.io/default-container")
 

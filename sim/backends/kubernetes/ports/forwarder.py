@@ -6,6 +6,7 @@ import asyncio
 import socket
 import struct
 from collections.abc import Sequence
+from contextlib import suppress
 
 from sim.backends.containers.pod_relay import join
 from sim.backends.kubernetes.ports.endpoints import Endpoint
@@ -24,11 +25,12 @@ class Forwarder:
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
-        self._server: asyncio.Server | None = None
+        self._servers: list[asyncio.Server] = []
         self._endpoints: Sequence[Endpoint] = ()
         self._connections = 0
         self._running: set[asyncio.Task[None]] = set()
         self.port = 0
+        self.alias = ""
 
     def listen(self, wishes: Sequence[int]) -> None:
         """On the first free port of ``wishes``, else on any."""
@@ -40,8 +42,18 @@ class Forwarder:
             self.listen(wishes[1:])
             return
         self.port = listening.getsockname()[1]
+        self._serve(listening)
+
+    def listen_also(self, usual_port: int) -> None:
+        """On a loopback address that is made of its own port, so that no other has it. That may not be possible."""
+        address = "127.77.{}.{}".format(*divmod(self.port, 256))
+        with suppress(OSError):
+            self._serve(socket.create_server((address, usual_port), backlog=_BACKLOG))
+            self.alias = f"{address}:{usual_port}"
+
+    def _serve(self, listening: socket.socket) -> None:
         starting = asyncio.start_server(self._accept, sock=listening, backlog=_BACKLOG)
-        self._server = asyncio.run_coroutine_threadsafe(starting, self._loop).result()
+        self._servers.append(asyncio.run_coroutine_threadsafe(starting, self._loop).result())
 
     def lead_to(self, endpoints: Sequence[Endpoint], *, sticky: bool = False) -> None:
         """All clients have one address, so with ``sticky`` they share one endpoint for as long as it is usable."""
@@ -53,8 +65,8 @@ class Forwarder:
         asyncio.run_coroutine_threadsafe(self._close(), self._loop).result()
 
     async def _close(self) -> None:
-        if self._server is not None:
-            self._server.close()
+        for server in self._servers:
+            server.close()
 
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         task = self._loop.create_task(self._forward(reader, writer))

@@ -15,7 +15,13 @@ from sim.backends.kubernetes.controller import Controller
 from sim.backends.kubernetes.events import Events
 from sim.backends.kubernetes.ports.endpoints import Endpoint, service_key, service_ports
 from sim.backends.kubernetes.ports.forwarder import Forwarder
-from sim.backends.kubernetes.ports.local_ports import ANNOTATION_PREFIX, local_port
+from sim.backends.kubernetes.ports.local_ports import (
+    ALIAS_PREFIX,
+    ANNOTATION_PREFIX,
+    USUAL_PREFIX,
+    WANTED_PREFIX,
+    local_port,
+)
 from sim.backends.kubernetes.ports.published import published_endpoints
 from sim.backends.kubernetes.resources import ENDPOINT_SLICES, SERVICES, Object
 from sim.errors import Refused
@@ -25,7 +31,7 @@ from sim.topology.plan.model import LOOPBACK
 _LOAD_BALANCER = "LoadBalancer"
 
 _Key = tuple[str, int, int]
-"""The Service's uid, its port and its ``nodePort``, which is 0 if it has none."""
+"""The Service's uid, its port, and the wanted port or else its ``nodePort``, which is 0 if it has none."""
 
 
 def start_load_balancers(context: AgentContext, events: Events) -> None:
@@ -66,7 +72,7 @@ class LoadBalancers:
                 self._forwarders[key] = forwarder
         self._adopting = False
         for service in services:
-            self._publish(service, {key[1]: self._forwarders[key].port for key in _exposed(service)})
+            self._publish(service, {key[1]: self._forwarders[key] for key in _exposed(service)})
 
     def _reachable(self, endpoints: Sequence[Endpoint]) -> list[Endpoint]:
         targets = [HostPort(endpoint.address, endpoint.port) for endpoint in endpoints]
@@ -78,14 +84,18 @@ class LoadBalancers:
         published = local_port(service, port)
         adopted = (published,) if published and self._adopting else ()
         forwarder.listen([*adopted, *((node_port,) if node_port else ())])
+        if usual := local_port(service, port, USUAL_PREFIX):
+            forwarder.listen_also(usual)
         if node_port and forwarder.port not in {node_port, published}:
             message = f"{LOOPBACK}:{node_port} is in use, so port {port} is at {LOOPBACK}:{forwarder.port}"
             self._events.record(service, "Warning", "NodePortInUse", message)
 
-    def _publish(self, service: Object, listening: Mapping[int, int]) -> None:
+    def _publish(self, service: Object, forwarders: Mapping[int, Forwarder]) -> None:
+        listening = {port: forwarder.port for port, forwarder in forwarders.items()}
         annotations = service["metadata"].get("annotations") or {}
         old = {name: value for name, value in annotations.items() if name.startswith(ANNOTATION_PREFIX)}
         new = {f"{ANNOTATION_PREFIX}{port}": str(local) for port, local in listening.items()}
+        new |= {f"{ALIAS_PREFIX}{port}": forwarder.alias for port, forwarder in forwarders.items() if forwarder.alias}
         if old != new:
             self._patch(service, {"metadata": {"annotations": dict.fromkeys(old) | new}})
         if service["spec"].get("type") == _LOAD_BALANCER:
@@ -108,4 +118,8 @@ def _exposed(service: Object) -> list[_Key]:
     if spec.get("type") not in {_LOAD_BALANCER, "NodePort"}:
         return []
     uid = service["metadata"]["uid"]
-    return [(uid, port["port"], port.get("nodePort", 0)) for port in spec["ports"] if port["protocol"] == "TCP"]
+    return [
+        (uid, port["port"], local_port(service, port["port"], WANTED_PREFIX) or port.get("nodePort", 0))
+        for port in spec["ports"]
+        if port["protocol"] == "TCP"
+    ]

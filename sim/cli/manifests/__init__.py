@@ -1,0 +1,1 @@
+"""What the stack commands do only for a stack of the user's own manifests."""

@@ -1,0 +1,86 @@
+"""The workloads of a stack of manifests and their addresses, for people and as JSON."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+
+import click
+
+from sim.backends.containers.inventory import meant_manifests
+from sim.cli.status_view import FIDELITY_MARKS, fault_warnings
+from sim.errors import EXIT_PASS, EXIT_UNKNOWN
+from sim.manifest_stack.stack import ManifestStack
+from sim.manifest_stack.workloads import APPLICATION
+from sim.record import ServerRow, plain
+from sim.report.printable import printable
+from sim.support.wrapping import wrapped
+from sim.topology.plan.model import LOOPBACK
+from sim.verdict import Fidelity
+
+_WELL = frozenset({"ready", "completed"})
+
+
+def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
+    """Returns the exit code."""
+    rows = stack.rows()
+    unwell = {row.app for row in rows if row.state not in _WELL}
+    recovered = {str(workload.id) for name, workload in stack.workloads.by_name.items() if name not in unwell}
+    recovered -= {str(stack.workload_called(row.name).id) for row in rows if row.fidelity is Fidelity.STAND_IN}
+    failures = {subject: why for subject, why in stack.deployment.failures.items() if subject not in recovered}
+    condition = "degraded" if unwell or failures else "ready"
+    if as_json:
+        document = {
+            "stack": stack.id,
+            "state": condition,
+            "on": "manifests",
+            "environment": stack.plan.environment,
+            "namespace": stack.plan.namespace,
+            "created_at": stack.saved.created_at,
+            "servers": plain(rows),
+            "failures": failures,
+            "next": {"kubeconfig": str(stack.running.cluster.kubeconfig)},
+        }
+        click.echo(json.dumps(document, indent=2))
+    else:
+        lines = [f"stack {stack.id}: {condition}", *_table(rows)]
+        for subject, why in failures.items():
+            lines += ["", f"{subject} did not start:", *map(wrapped, why.splitlines())]
+        click.echo(printable("\n".join([*lines, "", *fault_warnings(stack.id), *_next_steps(stack.id, rows)])))
+    return EXIT_PASS if condition == "ready" else EXIT_UNKNOWN
+
+
+def _table(rows: Sequence[ServerRow]) -> Iterator[str]:
+    width = max((len(row.app) for row in rows), default=0)
+    for name, group in groupby(rows, key=lambda row: row.app):
+        pods = list(group)
+        problems = [f"{pod.name} {pod.state}".removeprefix(f"{name} ") for pod in pods if pod.state != "ready"]
+        well = sum(pod.state in _WELL for pod in pods)
+        head = f"{'✓' if well == len(pods) else '✗'} {FIDELITY_MARKS[pods[0].fidelity]} {name:<{width}}"
+        details = "  ".join(filter(None, (_addresses(pods[0]), ", ".join(problems))))
+        yield wrapped(f"{head}  {well}/{len(pods)}  {details}".rstrip(), "", " " * (width + 11))
+    fidelities = {row.fidelity for row in rows}
+    if Fidelity.SAME_SOFTWARE in fidelities:
+        yield "◐ the same software, in sim's own build"
+    if Fidelity.STAND_IN in fidelities:
+        yield "○ a stand-in. For your image, add --build, --pull or --image"
+
+
+def _addresses(row: ServerRow) -> str:
+    if not row.ports:
+        return ""
+    (_, main), *others = row.ports.items()
+    scheme = "http://" if row.kind == APPLICATION else ""
+    return " ".join([f"{scheme}{LOOPBACK}:{main}", *(f"{name}={port}" for name, port in others)])
+
+
+def _next_steps(stack_id: str, rows: Sequence[ServerRow]) -> list[str]:
+    named = "" if meant_manifests(None) == stack_id else f" --stack {stack_id}"
+    example = next((row.app for row in rows if row.kind == APPLICATION), "NAME")
+    return [
+        f"Variables  sim env {example}{named}",
+        f"Dashboard  sim dashboard{named}",
+        f"kubectl    sim cluster kubectl --stack {stack_id} -- get pods -A",
+        f"Remove it  sim down{named}",
+    ]

@@ -1,0 +1,103 @@
+"""``sim up PATH``: starts the user's manifests, or applies what has changed in them."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import chain, count
+from pathlib import Path
+from typing import Any
+
+import psutil
+
+from sim.backends.containers import cluster_state, state
+from sim.backends.containers.engine import connect
+from sim.backends.containers.taken_ports import require_free
+from sim.cli.consent import require_consent
+from sim.cli.manifests.status import print_workloads
+from sim.cli.spinner import say
+from sim.cli.verify.command import verify_manifests
+from sim.cli.verify.options import VerifyOptions
+from sim.cli.verify.output import showing_progress
+from sim.cli.verify.plan import make_plan, with_project_defaults
+from sim.errors import BadInput
+from sim.manifest_stack.addresses import Ports
+from sim.manifest_stack.attaching import attached
+from sim.manifest_stack.saved import load_deployment
+from sim.manifest_stack.stack import ManifestStack
+from sim.manifest_stack.starting import resume, started_stack
+from sim.report.printable import one_line
+from sim.servers.planning.fixed_ports import requested_ports, with_fixed_ports
+from sim.support.wrapping import wrapped
+from sim.verify.sources import Sources
+
+_LONGEST_NAME = 24
+
+
+def up_manifests(manifests: Mapping[str, Any], name: str, ports: Sequence[str], *, yes: bool, as_json: bool) -> int:
+    """``manifests``: the options that ``sim verify`` has, too. Returns the exit code."""
+    defaults = verify_manifests.make_context("verify", ["--only=3", "--keep", "--no-topology"]).params
+    plan = make_plan(with_project_defaults(VerifyOptions(**{**defaults, **manifests, "as_json": as_json})))
+    project = plan.live.project
+    folder = project.file.parent if project.file else Path.cwd()
+    name = name or _name_for(plan.sources, folder)
+    if cluster_state.is_kept(name) and not cluster_state.has_manifests(name):
+        raise BadInput(f"Cluster {name!r} is up with something else.", next_step="another --stack name")
+    requested = requested_ports(ports) if ports else project.ports
+    _refuse_taken(name, requested)
+    consent = partial(require_consent, "This change", yes=yes)
+    live = replace(plan.live, stack=name)
+    with showing_progress() as progress, started_stack(plan.sources, plan.units, live, progress, consent) as started:
+        cluster_state.mark_developed(name, folder)
+    for note in started.notes:
+        say(wrapped(one_line(note), "note: ", "  "))
+    started.stack.publish_addresses(_wanted_ports(started.stack, requested, are_typed=bool(ports)))
+    return print_workloads(started.stack, as_json=as_json)
+
+
+def resume_manifests(name: str) -> ManifestStack:
+    """Waits for the workloads, as long as that is of any use."""
+    with showing_progress() as progress:
+        resume(name, progress)
+        stack = ManifestStack(name)
+        with attached(stack.running, stack.deployment) as platform:
+            platform.say = progress
+            lasting = [each for each in platform.workloads if not each.runs_to_completion]
+            started = [each for each in lasting if str(each.id) not in stack.deployment.failures]
+            pods_of = stack.workloads.pod_names
+            platform.wait_for(started, lambda workload: all(map(stack.engine.ready, pods_of(workload))), "starting")
+    return stack
+
+
+def _name_for(sources: Sources, folder: Path) -> str:
+    """That of the stack which has these manifests, or else a free one after the project's folder."""
+
+    def identity(of: Sources) -> tuple[object, ...]:
+        return [(of.base / path).resolve() for path in of.paths], of.units, of.release, of.namespace
+
+    for name in filter(cluster_state.developed_in, cluster_state.remembered()):
+        if (earlier := load_deployment(name).sources) and identity(earlier) == identity(sources):
+            return name
+    stem = re.sub("[^a-z0-9]+", "-", folder.resolve().name.lower())[:_LONGEST_NAME].strip("-") or "manifests"
+    taken = {*state.remembered(), *filter(cluster_state.is_kept, cluster_state.remembered())}
+    return next(name for name in chain([stem], (f"{stem}-{number}" for number in count(2))) if name not in taken)
+
+
+def _refuse_taken(name: str, requested: Mapping[str, int]) -> None:
+    agent = cluster_state.agent_pid(name)
+    own = {connection.laddr.port for connection in psutil.Process(agent).net_connections()} if agent else set()
+    require_free(connect(), {(server, ""): port for server, port in requested.items() if port not in own})
+
+
+def _wanted_ports(stack: ManifestStack, requested: Mapping[str, int], *, are_typed: bool) -> Ports:
+    """The project's settings may also name servers of the documented platform."""
+    own = {
+        key: port for key, port in requested.items() if are_typed or key.partition(":")[0] in stack.workloads.by_name
+    }
+    wanted: dict[str, dict[int, int]] = defaultdict(dict)
+    for server in with_fixed_ports(stack.plan, own).servers:
+        wanted[server.app] |= {port.number: port.host_port for port in server.ports if port.host_port}
+    return wanted

@@ -1,0 +1,71 @@
+"""Opens the stack that a command or a test means, of the documented platform or of the user's manifests."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+# ruff: noqa: PLC0415 - a stack of the documented platform needs nothing of Kubernetes
+from typing import TYPE_CHECKING, TypeGuard
+
+from sim.actions.faults.table import ALL_FAULTS, FaultKind
+from sim.backends.containers import active_faults, cluster_state, state
+from sim.backends.containers.engine import connect
+from sim.backends.containers.inventory import meant_manifests, resolve_stack_id
+from sim.backends.containers.stack import LiveStack, open_stack
+from sim.errors import RigError
+
+if TYPE_CHECKING:
+    from sim.manifest_stack.stack import ManifestStack
+
+
+def meant_stack(stack: str | None) -> str:
+    """Raises BadInput when there is none, or several."""
+    return meant_manifests(stack) or resolve_stack_id(stack)
+
+
+def open_meant(stack: str | None, *, only_started: bool = False) -> LiveStack:
+    client, stack_id = connect(), meant_stack(stack)
+    if cluster_state.has_manifests(stack_id):
+        return open_manifests(stack_id, only_started=only_started)
+    return open_stack(client, stack_id)
+
+
+def open_manifests(stack_id: str, *, only_started: bool = False) -> ManifestStack:
+    """Heals the faults that a killed process has left. Raises RigError for one that is stopped."""
+    from sim.manifest_stack.stack import ManifestStack
+
+    if has_stopped(stack_id):
+        raise RigError(f"Stack {stack_id} is stopped.", next_step=f"sim up --stack {stack_id}, which resumes it")
+    stack = ManifestStack(stack_id, only_started=only_started)
+    if any(map(active_faults.is_orphaned, active_faults.load(stack_id))) and not state.owner_alive(stack_id):
+        with state.ownership(stack_id):
+            active_faults.heal(stack_id, stack.engine, active_faults.is_orphaned)
+    return stack
+
+
+def has_stopped(stack_id: str) -> bool:
+    from sim.backends.kubernetes.cluster import load_cluster
+    from sim.backends.kubernetes.status import program_states
+
+    return set(program_states(connect(), load_cluster(stack_id)).values()) != {"running"}
+
+
+def runs_manifests(stack: LiveStack) -> TypeGuard[ManifestStack]:
+    return not stack.is_documented
+
+
+def faults_of(stack: LiveStack) -> Mapping[str, FaultKind]:
+    if not runs_manifests(stack):
+        return ALL_FAULTS
+    from sim.manifest_stack.faults import fault_kinds
+
+    return fault_kinds(stack)
+
+
+def data_at_risk(stack: LiveStack, fault: str, pods: Iterable[str]) -> list[str]:
+    """Says what the fault may cost a developer. Empty for any other stack than one of ``sim up PATH``."""
+    if not runs_manifests(stack) or not cluster_state.developed_in(stack.id):
+        return []
+    from sim.manifest_stack.risks import risks_of_fault
+
+    return list(dict.fromkeys(risks_of_fault(stack.workloads, fault, map(stack.workload_called, pods))))

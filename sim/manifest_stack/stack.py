@@ -1,0 +1,199 @@
+"""The user's manifests on sim's own cluster, as the stack that commands, faults and tests work on."""
+
+from __future__ import annotations
+
+import ipaddress
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from datetime import UTC, datetime
+from functools import cached_property
+
+from sim.backends.containers import cluster_state, freshness
+from sim.backends.containers.engine import connect
+from sim.backends.containers.resetting import Resetter
+from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.state import StackState
+from sim.backends.kubernetes.lifecycle import open_cluster
+from sim.backends.kubernetes.platform.view import PodView
+from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.resources import Object, name_of
+from sim.backends.reset_report import Reset
+from sim.errors import Unreachable
+from sim.manifest_stack.addresses import Addresses, Ports, publish_addresses, read_addresses
+from sim.manifest_stack.attaching import migrate_again
+from sim.manifest_stack.control import WorkloadControl
+from sim.manifest_stack.data import ServerData
+from sim.manifest_stack.saved import load_deployment
+from sim.manifest_stack.variables import LocalVariables
+from sim.manifest_stack.workloads import JOB, Workloads
+from sim.manifests.discover.model import Workload
+from sim.record import ServerRow
+from sim.servers.data_parts import Part, RecordedContents
+from sim.servers.endpoint import Endpoint, Probe
+from sim.servers.readiness import why_not_listening
+from sim.servers.settings import ServerSettings
+from sim.support.waiting import poll
+from sim.topology.plan.model import LOOPBACK, Limits, Plan, ServerSpec
+from sim.topology.plan.resolver import server_called
+
+_FORWARDING_TIMEOUT_S = 10.0
+
+
+class ManifestStack(LiveStack):
+    """Its plan has the pods as of the last :meth:`follow_pods`. ``only_started`` leaves out those that never ran."""
+
+    engine: WorkloadControl
+    is_documented = False
+
+    def __init__(self, stack_id: str, *, only_started: bool = False) -> None:
+        self.running, self.deployment = open_cluster(stack_id), load_deployment(stack_id)
+        self.workloads = Workloads(self.deployment)
+        self._whole_plan = self.workloads.plan(self.running.cluster.subnet)
+        control = WorkloadControl(connect(), self.running, self._whole_plan, self.workloads)
+        if only_started:
+            failures = self.deployment.failures
+            control.lasting = [pod for pod in control.lasting if str(self.workload_called(pod).id) not in failures]
+        created_at = datetime.fromtimestamp(cluster_state.saved_file(stack_id).stat().st_mtime, UTC)
+        secrets = sorted(self.deployment.secrets | self.workloads.inventory.secrets)
+        saved = StackState(
+            id=stack_id,
+            created_at=created_at.isoformat(timespec="seconds"),
+            kept=True,
+            ready=True,
+            configuration="",
+            topology=self.running.cluster.topology,
+            plan=self._whole_plan,
+            secrets={str(number): secret for number, secret in enumerate(secrets)},
+        )
+        super().__init__(saved, control)
+        self.data = ServerData(self.workloads, control)
+        self.follow_pods()
+
+    @property
+    def plan_with_jobs(self) -> Plan:
+        return self._whole_plan
+
+    def workload_called(self, name: str) -> Workload:
+        """Raises BadInput."""
+        return self.workloads.by_name[server_called(name, self._whole_plan).app]
+
+    def follow_pods(self) -> None:
+        pods = self.engine.pods.all()
+        specs = map(self._whole_plan.server, self.engine.lasting)
+        servers = tuple(self._placed(spec, pods[spec.name]) if spec.name in pods else spec for spec in specs)
+        self.saved = replace(self.saved, plan=replace(self._whole_plan, servers=servers))
+
+    def _placed(self, spec: ServerSpec, pod: Object) -> ServerSpec:
+        zone = self.running.cluster.nodes.get(pod["spec"].get("nodeName", ""))
+        reported = PodView.state(self.engine, spec.name)
+        return replace(
+            spec,
+            address=pod["status"].get("podIP", ""),
+            limits=Limits(reported.memory_limit_bytes, reported.cpu_limit_cores),
+            facts={**spec.facts, "zone": f"zone-{zone}" if zone else ""},
+        )
+
+    def pod_addresses(self) -> frozenset[str]:
+        """With those of sidecars, Jobs and operators."""
+        subnet = map(str, ipaddress.ip_network(self.plan.subnet))
+        return frozenset({LOOPBACK, "::1", "", *subnet}.difference(self.running.cluster.machine_addresses))
+
+    @cached_property
+    def addresses(self) -> Addresses:
+        if not any((addresses := read_addresses(self.running.api, self.workloads)).values()):
+            return self.publish_addresses({})  # sim verify has kept it
+        return addresses
+
+    def publish_addresses(self, wanted: Ports) -> Addresses:
+        primaries = {}
+        for name, workload in self.workloads.by_name.items():
+            server = self.workloads.main_server(workload)
+            if server and workload.replicas > 1 and server.store.ledger and server.store.ledger.access.is_replica:
+                with suppress(Unreachable):
+                    primaries[name] = name_of(self.engine.pods.of(self.data.primary(server)))
+        publish_addresses(self.running.api, self.workloads, primaries, wanted)
+        self.addresses = read_addresses(self.running.api, self.workloads)
+        return self.addresses
+
+    def variables(self) -> LocalVariables:
+        return LocalVariables(self.workloads, self.addresses)
+
+    def probe(self, server: ServerSpec) -> Probe:
+        def why_unready() -> str | None:
+            if not (reason := self.engine.why_unready(server.name)):
+                self.await_address(server.app)
+            return reason
+
+        return why_unready
+
+    def await_address(self, name: str) -> None:
+        """The agent hears of a ready pod a moment later. Whether an application listens at all is its own affair."""
+        if address := next(iter(self.addresses[name].values()), None):
+            endpoint = Endpoint(LOOPBACK, address.port)
+            poll(lambda: not why_not_listening(endpoint), self.clock, deadline_s=_FORWARDING_TIMEOUT_S)
+
+    def rows(self) -> tuple[ServerRow, ...]:
+        """A Job that is done is ``completed``."""
+        return tuple(self.row(server, self.engine.state(server.name).state) for server in self._whole_plan.servers)
+
+    def row(self, server: ServerSpec, state: str) -> ServerRow:
+        pod: Object = {"status": {}}
+        with suppress(Unreachable):
+            pod = self.engine.pods.of(server.name)
+        has_failed = str(self.workloads.by_name[server.app].id) in self.deployment.failures
+        if server.kind == JOB and (pod["status"].get("phase") == "Succeeded" or not has_failed):
+            state = "completed"
+        elif state == "running":
+            state = "ready" if has_condition(pod, "Ready") else "starting"
+        local = self.addresses[server.app]
+        return ServerRow(
+            name=server.name,
+            kind=server.kind,
+            namespace=server.namespace,
+            app=server.app,
+            state=state,
+            address=pod["status"].get("podIP", ""),
+            ports={port.name: local[port.number].port for port in server.ports if port.number in local},
+            fidelity=server.image.fidelity,
+            section="",
+        )
+
+    def wait_for_cluster(self, kinds: object = ()) -> None:
+        """The manifests' own probes decide."""
+
+    def data_parts(self, fresh: RecordedContents) -> Sequence[Part]:
+        return self.data.parts(fresh)
+
+    def settings(self) -> Mapping[str, ServerSettings]:
+        return {}
+
+    def record_contents(self) -> RecordedContents:
+        fresh = RecordedContents({}, None, None, other={"version": self.deployment.version})
+        self.data.record(fresh)
+        return fresh
+
+    def reset(self) -> Reset:
+        """If the workloads have changed since the first start, their migrations then run again."""
+        self.follow_pods()
+        fresh = freshness.load(self.id)
+        done = Resetter(
+            self.id,
+            self.plan,
+            self.engine,
+            self.servers,
+            self.clock,
+            self.probe,
+            self.data_parts,
+            {},
+            compare_policies=False,
+        ).run()
+        if not done.problem and fresh.other["version"] != self.deployment.version:
+            began_s = self.clock.now_s()
+            freshness.begin(self.id)
+            migrate_again(self.running, self.deployment, self.workloads)
+            freshness.save(self.id, self.record_contents())
+            freshness.end(self.id)
+            done = replace(done, took_s=done.took_s + self.clock.now_s() - began_s)
+        parts = tuple(part for part in done.parts if part.kind != "services")
+        return replace(done, parts=parts, unknown=tuple(fresh.other["left_out"]))

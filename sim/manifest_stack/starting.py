@@ -1,0 +1,185 @@
+"""Starts or updates a stack of manifests as step 3 does, and resumes one that has stopped."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from functools import cache
+from pathlib import Path
+
+from sim.backends.containers import active_faults, cluster_state, freshness, state
+from sim.backends.containers.engine import connect
+from sim.backends.kubernetes.lifecycle import open_cluster, resume_cluster
+from sim.backends.kubernetes.own_cluster import was_left_in_use
+from sim.backends.kubernetes.platform.view import PodView
+from sim.backends.preparing import Say
+from sim.errors import BadInput
+from sim.history import Outcome
+from sim.manifest_stack.attaching import undo_drills
+from sim.manifest_stack.opening import has_stopped
+from sim.manifest_stack.risks import risks_of_change
+from sim.manifest_stack.saved import describe_deployment, load_deployment, save_deployment
+from sim.manifest_stack.stack import ManifestStack
+from sim.manifest_stack.workloads import Workloads
+from sim.manifests.discover.containers import at
+from sim.manifests.units.finding import Unit
+from sim.result import Step
+from sim.support.waiting import poll
+from sim.topology.object_id import ObjectId
+from sim.verdict import Status
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.context import Hooks, RunState, Verification
+from sim.verify.deployment.deploy import deployed
+from sim.verify.deployment.reuse import Earlier
+from sim.verify.events.start import ApplyRejected, ImageUnavailable, Start
+from sim.verify.options import LiveOptions
+from sim.verify.redaction import Redactor
+from sim.verify.sources import Sources
+from sim.verify.steps.results import judged
+
+Consent = Callable[[Sequence[str]], None]
+"""Gets what a change may lose, and raises BadInput unless the user agrees."""
+_KUBELET_TIMEOUT_S = 120.0
+
+
+@dataclass(frozen=True, slots=True)
+class Started:
+    """``notes`` are free of secrets."""
+
+    stack: ManifestStack
+    notes: Sequence[str]
+
+
+@contextmanager
+def started_stack(
+    sources: Sources, units: Sequence[Unit], options: LiveOptions, say: Say, consent: Consent = lambda _risks: None
+) -> Iterator[Started]:
+    """Yields ``options.stack``, also if some workloads did not start. Without ``options.keep`` it is then removed."""
+    _refuse_unreadable(units[0], sources)
+    built: dict[str, str] = {}
+    if cluster_state.is_kept(options.stack):
+        resume(options.stack, say)
+        earlier = load_deployment(options.stack).built
+        built = {image: earlier[image] for image in earlier.keys() - {*options.obtaining.builds, *options.images}}
+
+    def note_builds(chosen: Mapping[str, str]) -> None:
+        built.update({image: chosen[image] for image in chosen.keys() - options.images.keys()})
+
+    hooks = keeping_hooks(Hooks(on_progress=say, on_images_supplied=note_builds), sources, consent, built)
+    with tempfile.TemporaryDirectory(prefix="sim-") as folder:
+        live = replace(options, images={**built, **options.images}, reuse=cluster_state.is_kept(options.stack))
+        context = verification_of(sources, units, Step.STARTS, live, hooks, Path(folder))
+        with context.state.resources:
+            context.once(deployed)
+            redactor = Redactor.of([context.inventory], context.state.secrets)
+            yield Started(ManifestStack(options.stack), list(map(redactor.text, dict.fromkeys(context.state.notes))))
+
+
+def _refuse_unreadable(unit: Unit, sources: Sources) -> None:
+    """What a broken file had would be deleted from the stack."""
+    broken = [failure for failure in unit.manifests.failures if not failure.doubtful and failure.names != frozenset()]
+    if broken or not (unit.inventory.workloads or unit.inventory.operated):
+        evidence = "; ".join(f"{each.location.file}:{each.location.line}: {each.message}" for each in broken[:3])
+        what = "Not all manifests can be read." if broken else f"{unit.name} has no workload."
+        raise BadInput(what, evidence=evidence, next_step=f"{sources.command()} --only 1")
+
+
+def verification_of(  # noqa: PLR0917 - the fields that have no default
+    sources: Sources, units: Sequence[Unit], step: Step, options: LiveOptions, hooks: Hooks, folder: Path
+) -> Verification:
+    return Verification(
+        units=units[:1],
+        steps=(step,),
+        folder=folder,
+        options=options,
+        server=False,
+        local_command=sources.command(),
+        topology=None,
+        environment="",
+        documented=lambda _unit: None,
+        hooks=hooks,
+        state=RunState(secrets=sources.secrets(units)),
+    )
+
+
+def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mapping[str, str]) -> Hooks:
+    """Adds those with which a cluster that stays becomes a stack, and a developer's data is not lost unasked."""
+    read_again = cache(lambda: sources.read()[0].inventory.objects)
+
+    def before_update(earlier: Earlier) -> None:
+        platform, stack_id = earlier.platform, earlier.file.parent.name
+        if not cluster_state.developed_in(stack_id):
+            return
+        workloads = Workloads(load_deployment(stack_id))
+        if risks := list(risks_of_change(workloads, earlier.objects, platform.applied)):
+            consent(risks)
+
+        def is_written(secret: ObjectId, part: str, key: str) -> bool:
+            """A value that a chart or sim generates is another at each reading."""
+            values = [at(objects.get(secret), part, key) for objects in (platform.applied, read_again())]
+            if values[0] == values[1]:
+                platform.note(f"{secret} has changed. Its pods get the new values with sim restart")
+            return values[0] == values[1]
+
+        earlier.is_written = is_written
+
+    def on_deployed(context: Verification, platform: Deployed) -> None:
+        assert platform.cluster.kept  # noqa: S101 - only then is it called
+        saved = replace(
+            describe_deployment(platform), sources=sources, built=built, failures=_failures(context, platform)
+        )
+        save_deployment(platform.cluster.kept.id, saved)
+        _record_new_servers(ManifestStack(platform.cluster.kept.id, only_started=True))
+
+    return replace(hooks, before_update=before_update, on_deployed=on_deployed)
+
+
+def _failures(context: Verification, platform: Deployed) -> dict[str, str]:
+    """Step 3's diagnosis of each workload that is not up, and of each object that was rejected."""
+    down = {str(each.id) for each in platform.workloads if not platform.view.is_complete(each)}
+    down -= {event.target for event in Start.all_in(platform.recorder.history) if event.outcome is Outcome.OK}
+    down |= {event.target for event in ApplyRejected.all_in(platform.recorder.history) if not event.no_operator}
+    down |= {event.target for event in ImageUnavailable.all_in(platform.recorder.history) if event.build_failed}
+    failures = dict.fromkeys(sorted(down), "")
+    results = judged(Step.STARTS, context, finished=True) if down else ()
+    for result in Redactor.of([platform.inventory], context.state.secrets).results(list(results)):
+        if result.subject in down and result.status is not Status.PASS:
+            lines = (result.message, *result.evidence, result.mend and f"Fix: {result.mend}")
+            failures[result.subject] += "".join(f"{line}\n" for line in lines if line)
+    return {subject: text.strip() or "It is not ready." for subject, text in failures.items()}
+
+
+def _record_new_servers(stack: ManifestStack) -> None:
+    if freshness.is_recorded(stack.id, ""):
+        fresh = freshness.load(stack.id)
+        stack.data.record(fresh)
+    else:
+        fresh = stack.record_contents()
+    freshness.save(stack.id, fresh)
+
+
+def resume(stack_id: str, say: Say) -> None:
+    """Starts what has stopped, and ends every fault. Raises SimError."""
+    with state.ownership(stack_id):
+        was_stopped = has_stopped(stack_id)
+        resume_cluster(connect(), open_cluster(stack_id), say)
+        if not (was_stopped or active_faults.load(stack_id) or was_left_in_use(stack_id)):
+            return
+        stack = ManifestStack(stack_id, only_started=True)
+        if was_stopped:
+            say(f"resuming stack {stack_id}")
+            poll(lambda: _is_reported(stack), stack.clock, deadline_s=_KUBELET_TIMEOUT_S, poll_s=0.5)
+        if was_left_in_use(stack_id):
+            undo_drills(stack.running, stack.deployment)
+        for fault in active_faults.heal(stack_id, stack.engine, lambda _: True):
+            say(f"healed: {fault.fault} of {', '.join(fault.targets)}")
+
+
+def _is_reported(stack: ManifestStack) -> bool:
+    """Whether the API no longer shows pods as they were before their nodes stopped."""
+    states = stack.engine.states()
+    return not any(
+        now == "exited" and PodView.state(stack.engine, pod).state == "running" for pod, now in states.items()
+    )

@@ -1,0 +1,108 @@
+"""A workload's variables and accounts, with addresses that work from this machine. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import partial
+
+from sim.manifest_stack.addresses import Addresses, LocalAddress
+from sim.manifest_stack.workloads import Workloads
+from sim.manifests.discover.addresses import plain_addresses, port_of, with_new_address
+from sim.manifests.discover.dependencies import main_container
+from sim.manifests.discover.hosts import by_name, hosts_in, resolve
+from sim.manifests.discover.model import Server, Service, Workload
+from sim.servers.developing import developing_of
+from sim.servers.endpoint import Endpoint
+from sim.topology.plan.model import LOOPBACK
+from sim.verify.checks.accepted.accounts import client_accounts
+
+_HOST_WORD = re.compile(r"(?:HOSTNAME|HOSTS?|ADDRESS|ADDR|SERVERS?)$", re.IGNORECASE)
+_AUTHORITY_IN_PODS = re.compile(r"(?:-D[\w.]+=)?/etc/sim-authority/\S+")
+
+
+@dataclass(slots=True)
+class LocalVariables:
+    """``warnings`` say which of those that were asked for may not work."""
+
+    workloads: Workloads
+    addresses: Addresses
+    warnings: list[str] = field(default_factory=list)
+
+    def of(self, workload: Workload) -> dict[str, str]:
+        """For a server, those that connect to it."""
+        if (server := self.workloads.main_server(workload)) and (account := self.of_server(server)):
+            return account
+        declared = main_container(workload).variables
+        if unknown := [name for name, value in declared.items() if value.text is None]:
+            self.warnings.append(f"only its pod has {', '.join(unknown)}")
+        texts = {name: value.text for name, value in declared.items() if value.text is not None}
+        variables = {name: text for name, text in texts.items() if not _AUTHORITY_IN_PODS.fullmatch(text)}
+        services = by_name(self.workloads.inventory.services)
+        for name in list(variables):
+            for host, port in _hosts_of(name, texts[name]).items():
+                if (service := resolve(host, workload.namespace, services)) is None:
+                    continue
+                if host in map(str.strip, texts[name].split(",")) and "=" not in texts[name]:
+                    variables |= self._for_bare_host(name, service, texts)
+                else:
+                    variables[name] = with_new_address(variables[name], host, partial(self._text, service, port))
+        return variables
+
+    def of_server(self, server: Server, client: Workload | None = None) -> dict[str, str]:
+        """With the client's account, if its variables have one. Empty for a server that sim has no client for."""
+        developing = developing_of(server.store)
+        address = self.addresses[self.workloads.names[server.workload.id]].get(server.port)
+        if developing is None or address is None:
+            return {}
+        accounts = client_accounts(server, self.workloads.inventory)
+        own = (account for user, _, account in accounts if client and user == client.id)
+        return developing.variables(Endpoint(LOOPBACK, address.port), next(own, server.credentials))
+
+    def of_all(self) -> dict[str, str]:
+        """Those of each server and the URL of each application, after its name."""
+        variables: dict[str, str] = {}
+        for name, workload in self.workloads.by_name.items():
+            server = self.workloads.main_server(workload)
+            own = self.of_server(server) if server else {"URL": self.url_of(workload)}
+            prefix = re.sub(r"\W|^(?=\d)", "_", name).upper()
+            variables |= {f"{prefix}_{key.removeprefix(prefix + '_')}": text for key, text in own.items() if text}
+        return variables
+
+    def url_of(self, workload: Workload) -> str:
+        """That of its main port; empty without any."""
+        addresses = self.addresses[self.workloads.names[workload.id]].values()
+        return next((f"http://{LOOPBACK}:{address.port}" for address in addresses), "")
+
+    def _for_bare_host(self, name: str, service: Service, texts: Mapping[str, str]) -> dict[str, str]:
+        stem = _HOST_WORD.sub("", name)
+        beside = [other for other in texts if other.upper() in {f"{stem}PORT".upper(), f"{stem}PORT_NUMBER".upper()}]
+        if (address := self._address(service, port_of(texts[beside[0]]) if beside else 0)) is None:
+            return {}
+        if not beside and address.alias:
+            return {name: address.alias}
+        if not beside:
+            self.warnings.append(f"{stem}PORT is added for {name}. If the program ignores it, use sim up --port")
+        return {name: LOOPBACK, **dict.fromkeys(beside or [f"{stem}PORT"], str(address.port))}
+
+    def _text(self, service: Service, usual_port: int, written_port: int) -> str | None:
+        address = self._address(service, written_port or usual_port)
+        return f"{LOOPBACK}:{address.port}" if address else None
+
+    def _address(self, service: Service, dialled: int) -> LocalAddress | None:
+        """Without a port, the main one."""
+        for workload in service.workloads:
+            own = self.addresses.get(self.workloads.names.get(workload.id, ""), {})
+            targets = {port.target_in(workload) for port in service.ports if dialled in {0, port.number}}
+            for port, address in own.items():
+                if port in targets or (service.headless and dialled in {0, port}):
+                    return address
+        self.warnings.append(f"{service.id} leads to nothing that runs" + (f" on port {dialled}" if dialled else ""))
+        return None
+
+
+def _hosts_of(name: str, text: str) -> dict[str, int]:
+    """Each with its port, or 0. A list of brokers may have any name, and libpq's have no underscore."""
+    with_port = {address.host: address.port for address in plain_addresses(text) if address.port}
+    return with_port | {host: port or 0 for host, port in hosts_in(re.sub("^PG", "PG_", name), text)}
