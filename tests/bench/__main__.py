@@ -23,6 +23,7 @@ from tests.bench import (
     ledgers,
     load,
     network,
+    own_manifests,
     own_tests,
     policies,
     protocols,
@@ -63,6 +64,7 @@ _ON_A_STACK = {
     "ingress": ingress.measure,
     "own-tests": own_tests.measure,
     "between-tests": between_tests.measure,
+    "up": own_manifests.measure,
 }
 
 

@@ -15,15 +15,15 @@ import sim
 from sim.testing.platform import Platform
 from tests.bench.measuring import Figure, keep, timed
 
-_SERVICE = "products"
+SERVICE = "products"
 _TABLES = 10
 
 
 def measure(_client: docker.DockerClient, pairs: int, reports: Path) -> None:
     measured = []
-    with sim.platform(only=[_SERVICE]) as platform:
+    with sim.platform(only=[SERVICE]) as platform:
         for _ in range(pairs):
-            figures = {"tidy_s": _reset_s(platform, tidy=True), "left_open_s": _reset_s(platform, tidy=False)}
+            figures = {"tidy_s": reset_s(platform, tidy=True), "left_open_s": reset_s(platform, tidy=False)}
             measured.append(figures)
             print({key: round(value, 2) for key, value in figures.items()}, flush=True)
     shown = (
@@ -33,9 +33,9 @@ def measure(_client: docker.DockerClient, pairs: int, reports: Path) -> None:
     keep("Between tests", shown, {"pairs": measured}, reports)
 
 
-def _reset_s(platform: Platform, *, tidy: bool) -> float:
+def reset_s(platform: Platform, *, tidy: bool) -> float:
     """The test leaves tables, a view, a message, a key and an object; unless tidy, a transaction and a consumer too."""
-    service = platform.service(_SERVICE)
+    service = platform.service(SERVICE)
     db, bucket = service.mysql, service.bucket
     sql = pymysql.connect(host=db.host, port=db.port, user=db.user, password=db.password, database=db.database)
     with sql.cursor() as cursor:

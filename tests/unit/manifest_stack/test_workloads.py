@@ -1,0 +1,106 @@
+"""What a stack of manifests works out without a cluster: local variables, risks, and which pod has which name."""
+
+from copy import deepcopy
+
+import pytest
+
+from sim.backends.kubernetes.drilled import Provided
+from sim.manifest_stack.addresses import LocalAddress
+from sim.manifest_stack.control import assign_pods
+from sim.manifest_stack.risks import risks_of_change, risks_of_fault
+from sim.manifest_stack.saved import SavedDeployment
+from sim.manifest_stack.variables import LocalVariables
+from sim.manifest_stack.workloads import Workloads
+from sim.topology.object_id import ObjectId
+
+_DB, _WEB = (ObjectId("shop", "Deployment", name, "apps") for name in ("db", "web"))
+_PVC, _EMPTY_DIR = {"persistentVolumeClaim": {"claimName": "data"}}, {"emptyDir": {}}
+
+
+def _workloads(variables=None, volume=_PVC):
+    def deployment(name, replicas, container, **pod):
+        template = {
+            "metadata": {"labels": {"app": name}},
+            "spec": {"containers": [{"name": "main", **container}], **pod},
+        }
+        return {"spec": {"replicas": replicas, "template": template}}
+
+    mount = {"name": "data", "mountPath": "/var/lib/postgresql/data"}
+    env = [{"name": name, "value": text} for name, text in (variables or {}).items()]
+    objects = {
+        _DB: deployment(
+            "db", 1, {"image": "postgres:17", "volumeMounts": [mount]}, volumes=[{"name": "data", **volume}]
+        ),
+        _WEB: deployment("web", 2, {"image": "web", "env": env}),
+        ObjectId("shop", "Service", "db"): {"spec": {"selector": {"app": "db"}, "ports": [{"port": 5432}]}},
+    }
+    provided = [(workload, {"main": Provided()}) for workload in (_DB, _WEB)]
+    return Workloads(SavedDeployment(objects=list(objects.items()), provided=provided))
+
+
+def _local(variables, alias="127.77.0.1"):
+    workloads = _workloads(variables)
+    local = LocalVariables(workloads, {"db": {5432: LocalAddress(30001, alias)}, "web": {}})
+    return local.of(workloads.by_name["web"]), local.warnings
+
+
+@pytest.mark.parametrize(
+    ("written", "local"),
+    [
+        ("postgres://db:db@db/db", "postgres://db:db@127.0.0.1:30001/db"),
+        ("jdbc:postgresql://db.shop.svc:5432/db?user=db", "jdbc:postgresql://127.0.0.1:30001/db?user=db"),
+        ("db:db@tcp(db:5432)/db", "db:db@tcp(127.0.0.1:30001)/db"),
+        ("host=db user=db dbname=db", "host=127.0.0.1 user=db dbname=db port=30001"),
+        ("Host=db;Port=5432;Database=db", "Host=127.0.0.1;Port=30001;Database=db"),
+        ("pgsql:host=db;dbname=db", "pgsql:host=127.0.0.1;dbname=db;port=30001"),
+        ("db:5432,password=db", "127.0.0.1:30001,password=db"),
+        ("db:5432,other:5432", "127.0.0.1:30001,other:5432"),
+        ("db", "db"),
+        ("https://db.example.org/db", "https://db.example.org/db"),
+    ],
+)
+def test_only_the_address_in_a_value_changes(written, local):
+    assert _local({"STORE": written}) == ({"STORE": local}, [])
+
+
+def test_a_bare_host_gets_its_port_beside_it_or_an_address_with_the_usual_one():
+    assert _local({"PGHOST": "db", "PGPORT": "5432"}) == ({"PGHOST": "127.0.0.1", "PGPORT": "30001"}, [])
+    assert _local({"DB_HOST": "db"}) == ({"DB_HOST": "127.77.0.1"}, [])
+    variables, (warning,) = _local({"DB_HOST": "db"}, alias="")
+    assert (variables, "--port" in warning) == ({"DB_HOST": "127.0.0.1", "DB_PORT": "30001"}, True)
+
+
+def test_a_port_that_the_service_lacks_is_not_mended():
+    variables, (warning,) = _local({"URL": "postgres://db:5433/db"})
+    assert (variables["URL"], "5433" in warning) == ("postgres://db:5433/db", True)
+
+
+@pytest.mark.parametrize(
+    ("volume", "fault", "is_at_risk"),
+    [(_EMPTY_DIR, "delete", True), (_EMPTY_DIR, "kill", False), (_PVC, "delete", False), (_PVC, "power-loss", True)],
+)
+def test_a_fault_risks_what_would_not_outlast_it(volume, fault, is_at_risk):
+    workloads = _workloads(volume=volume)
+    assert any(risks_of_fault(workloads, fault, [workloads.by_name["db"]])) is is_at_risk
+
+
+def test_a_change_risks_data_when_its_server_or_its_volume_goes():
+    workloads = _workloads()
+    old = {str(object_id): body for object_id, body in workloads.inventory.objects.items()}
+    newer = deepcopy(_workloads({"MORE": "1"}).inventory.objects)
+    newer[_DB]["spec"]["template"]["spec"]["containers"][0]["image"] = "postgres:17.2"
+    assert list(risks_of_change(workloads, old, newer)) == []
+    assert list(risks_of_change(workloads, old, {})) == ["db: the manifests no longer have it"]
+    (risk,) = risks_of_change(workloads, old, _workloads(volume=_EMPTY_DIR).inventory.objects)
+    assert risk.startswith("db: its volumes")
+
+
+def test_a_pod_keeps_its_name_when_its_sibling_is_replaced():
+    def pod(name):
+        owner = {"kind": "Deployment", "name": "web", "controller": True}
+        metadata = {"name": name, "uid": name, "namespace": "shop", "creationTimestamp": "", "ownerReferences": [owner]}
+        return {"metadata": metadata, "status": {}}
+
+    for new in "az":
+        assigned = assign_pods(_workloads(), [pod(new), pod("m")], {"web-0": "gone", "web-1": "m"})
+        assert assigned == {"web-0": pod(new), "web-1": pod("m")}
