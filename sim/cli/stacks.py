@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict
+from contextlib import suppress
+from dataclasses import asdict, replace
 from typing import TYPE_CHECKING
 
 import click
 
 from sim.cli import options
 from sim.cli.spinner import spinner
+from sim.errors import SimError
 
 if TYPE_CHECKING:
-    from sim.backends.interface import Backend
+    from sim.backends.interface import Backend, StackSummary
 
 
 @click.command("ls")
@@ -23,7 +25,9 @@ def list_stacks(*, as_json: bool) -> None:
     from sim.backends.table import BACKENDS  # noqa: PLC0415
 
     connect()
-    rows = [asdict(backend.summary(name)) for backend in BACKENDS.values() for name in backend.stacks()]
+    rows = [
+        asdict(_with_workloads(backend.summary(name))) for backend in BACKENDS.values() for name in backend.stacks()
+    ]
     if as_json:
         click.echo(json.dumps(rows, indent=2))
         return
@@ -35,6 +39,19 @@ def list_stacks(*, as_json: bool) -> None:
     for row in rows:
         running = f"{row['running']}/{row['servers']}"
         click.echo(f"{row['stack']:<{width}}  {running:<8} {row['environment']:<12} {row['created_at']}")
+
+
+def _with_workloads(summary: StackSummary) -> StackSummary:
+    """A stack of ``sim up PATH`` that runs counts its pods, not its cluster's programs."""
+    from sim.backends.containers.cluster_state import developed_in  # noqa: PLC0415
+
+    if developed_in(summary.stack) and summary.running == summary.servers:
+        from sim.manifest_stack.stack import ManifestStack  # noqa: PLC0415
+
+        with suppress(SimError):
+            states = list(ManifestStack(summary.stack).engine.states().values())
+            return replace(summary, servers=len(states), running=states.count("running"))
+    return summary
 
 
 @click.command()

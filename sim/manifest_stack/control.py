@@ -116,7 +116,8 @@ class WorkloadControl(ClusterControl):
     def stop(self, server: str) -> None:
         """With its pod's grace period, as far as anyone waits: RabbitMQ's operator asks for a week."""
         if self.state(server).state in {"running", "paused"}:
-            self.kill(server, "SIGTERM")
+            pod, status = self._main(server)
+            self._nodes.signal(pod, status, self._nodes.stop_signal(pod, status), hold=True)
             if not self._has_ended(server, min(self._plan.server(server).stop_grace_s, LONGEST_WAIT_S)):
                 self.kill(server)
 

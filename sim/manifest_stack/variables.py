@@ -48,6 +48,9 @@ class LocalVariables:
                     variables |= self._for_bare_host(name, service, texts)
                 else:
                     variables[name] = with_new_address(variables[name], host, partial(self._text, service, port))
+        if variables == texts and (needed := self.workloads.needed_by(workload)) and not self.warnings:
+            names = ", ".join(self.workloads.names[other.id] for other in needed)
+            self.warnings.append(f"none of its variables names {names}. sim env without a name has their addresses")
         return variables
 
     def of_server(self, server: Server, client: Workload | None = None) -> dict[str, str]:

@@ -5,12 +5,14 @@ import subprocess
 import sys
 import textwrap
 
+import pg8000.native
 import pytest
 import requests
 import yaml
 
 from sim.backends.containers import cluster_state
 from sim.backends.containers.engine import connect
+from sim.servers.postgresql.contents import Database
 from tests.docker.client_manifests import _object, _served, _server
 from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.shared_cluster import skip_without_cluster
@@ -140,7 +142,21 @@ def test_only_what_may_lose_data_needs_consent(project):
     (project / "all.yaml").write_text(_manifests(cache_arguments=["--hz", "20"]))
     assert "cache: the data directory" in _sim("up", "all.yaml", code=2)
     assert _sim("shell", "cache", "GET", "mine") == "1\n"
-    _sim("fault", "inject", "kill", "db", "--for=0s")
+    _sim("restart", "db")
+    assert "fast shutdown" in _sim("logs", "db"), "it did not get the stop signal of its image"
+
+
+@pytest.mark.usefixtures("project")
+def test_an_owner_who_is_no_superuser_restores_rows_past_foreign_keys():
+    _sim("shell", "db", "-c", "CREATE USER clerk PASSWORD 'fake'", "-c", "CREATE DATABASE clerk OWNER clerk")
+    port = int(json.loads(_sim("env", "db", "--format=json"))["PGPORT"])
+    with pg8000.native.Connection("clerk", "127.0.0.1", port=port, password="fake") as sql:
+        sql.run(_SCHEMA)
+        database = Database(sql.run)
+        fresh = database.read()
+        sql.run('COMMIT; UPDATE public."Books" SET t = NULL')
+        assert database.restore_data(fresh) == (1, 1)
+        assert database.read() == fresh
 
 
 @pytest.mark.usefixtures("project")

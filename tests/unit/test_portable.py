@@ -18,7 +18,6 @@ _EXCEPTIONS = {
     "sim/backends/containers/apparmor.py": "does without",
     "sim/backends/containers/snapshot_file.py": "only with O_TMPFILE",
     "sim/backends/containers/provision.py": "installs on Debian alone",
-    "sim/backends/containers/pod_containers.py": "a path of the engine's host",
     "sim/backends/kubernetes/platform/view.py": "a path in a pod",
 }
 _GNU_ONLY = re.compile(

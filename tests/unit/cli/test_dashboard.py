@@ -53,7 +53,8 @@ class _SilentStack:
     """A stack whose engine and servers do not answer, except for one log."""
 
     id = "no-such-stack"
-    plan = PLAN
+    plan = plan_with_jobs = PLAN
+    is_documented = True
     engine = SimpleNamespace(
         stack_id="no-such-stack", log_stream=lambda *_, **__: [f"2026-01-01T00:00:00.0Z {_LOG}".encode()]
     )

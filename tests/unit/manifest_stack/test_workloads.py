@@ -60,7 +60,8 @@ def _local(variables, alias="127.77.0.1"):
     ],
 )
 def test_only_the_address_in_a_value_changes(written, local):
-    assert _local({"STORE": written}) == ({"STORE": local}, [])
+    variables, warnings = _local({"STORE": written})
+    assert (variables, bool(warnings)) == ({"STORE": local}, local == written)
 
 
 def test_a_bare_host_gets_its_port_beside_it_or_an_address_with_the_usual_one():

@@ -64,7 +64,8 @@ def test_the_table_has_every_command_that_acts_on_a_running_stack() -> None:
         elif any(one.name == "stack" and "--stack" in one.opts for one in command.params):
             yield words
 
-    assert {" ".join(words) for words in leaves([]) if words[0] not in {"run", "cluster"}} == set(STACK_COMMANDS)
+    starting_their_own = {"run", "cluster", "drill", "verify"}
+    assert {" ".join(words) for words in leaves([]) if words[0] not in starting_their_own} == set(STACK_COMMANDS)
 
 
 @pytest.mark.parametrize(

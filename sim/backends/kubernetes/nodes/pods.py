@@ -81,6 +81,12 @@ class NodePods:
         held = f"touch {_hold(pod, status)} && " if hold else ""
         self._run(pod, f'{held}{_RUNTIME} kill "$@"', container_id(status), signal)
 
+    def stop_signal(self, pod: Object, status: Object) -> str:
+        """That of its image, such as SIGINT for PostgreSQL, which waits for all its clients after a SIGTERM."""
+        query = '.Extensions[].value | @base64d | fromjson | .Metadata.StopSignal // ""'
+        script = 'ctr -n k8s.io containers info "$1" 2>/dev/null | jq -r "$2"'
+        return self._run(pod, script, container_id(status), query).strip() or "SIGTERM"
+
     def hold(self, pod: Object, status: Object) -> None:
         """As :meth:`signal` does, for a container that something else ends."""
         self._run(pod, f"touch {_hold(pod, status)}")

@@ -35,7 +35,7 @@ def watchdog(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Mock:
     monkeypatch.setattr(owning, "start_watchdog", start)
     monkeypatch.setattr(lifecycle, "_create", lambda *_: stack)
     monkeypatch.setattr(lifecycle, "Starter", lambda *_: Mock(start_all=lambda _plan: ()))
-    monkeypatch.setattr(lifecycle, "record_contents", lambda *_: _CONTENTS)
+    stack.record_contents = handle.record_contents = Mock(return_value=_CONTENTS)
     monkeypatch.setattr(lifecycle, "sweep", Mock())
     return handle
 
@@ -56,13 +56,13 @@ def test_watchdog_is_released_when_the_name_is_in_use(watchdog: Mock) -> None:
     watchdog.release.assert_called_once_with()
 
 
-def test_contents_are_read_again_after_a_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(lifecycle, "record_contents", Mock(side_effect=[Unreachable("No answer."), _CONTENTS]))
+def test_contents_are_read_again_after_a_timeout(watchdog: Mock) -> None:
+    watchdog.record_contents.side_effect = [Unreachable("No answer."), _CONTENTS]
     _start()
     assert freshness.load(_NAME) == _CONTENTS
 
 
-def test_server_that_stays_silent_ends_the_start(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(lifecycle, "record_contents", Mock(side_effect=Unreachable("No answer.")))
+def test_server_that_stays_silent_ends_the_start(watchdog: Mock) -> None:
+    watchdog.record_contents.side_effect = Unreachable("No answer.")
     with pytest.raises(Unreachable, match="No answer"):
         _start()
