@@ -39,7 +39,7 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
 
         context.exit(status_on_kubernetes(cluster, as_json=as_json, secrets=secrets))
     with spinner("probing the servers"):
-        from sim.backends.containers import active_faults, state  # noqa: PLC0415
+        from sim.backends.containers import active_faults, cluster_state, state  # noqa: PLC0415
         from sim.backends.containers.engine import connect  # noqa: PLC0415
         from sim.backends.containers.probed_rows import probed_rows  # noqa: PLC0415
 
@@ -65,6 +65,8 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
         advice = [f"Resume it    sim up --stack {found.id}"] if found.id in stopped else fault_warnings(found.id)
         hints = [*welcome(found.id, found.plan, rows).brief(), *advice]
         print_status(found, rows, hints=hints, stopped=found.id in stopped)
+    for developed in filter(cluster_state.developed_in, cluster_state.remembered() if every else ()):
+        click.echo(f"\nYour manifests: sim status --stack {developed}")
     ready = all(row.state == "ready" for _, rows in probed for row in rows)
     context.exit(EXIT_PASS if ready and not stopped else EXIT_UNKNOWN)
 

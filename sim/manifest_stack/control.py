@@ -20,13 +20,17 @@ from sim.backends.kubernetes.platform.view import main_status
 from sim.backends.kubernetes.ports.published import published_endpoint
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.backends.kubernetes.running import RunningCluster
+from sim.clock import SystemClock
 from sim.errors import Refused, RigError, Unreachable
 from sim.manifest_stack.workloads import JOB, Workloads
 from sim.servers.endpoint import Endpoint
 from sim.servers.readiness import why_not_listening
+from sim.support.waiting import poll
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.verify.cluster.view import controller_of, has_ended, is_ending, is_ready, owner_of
+from sim.verify.drills.restarts import prompt_kubelet
 
+_BACK_OFF_S = 15.0
 _ASSIGNMENT_FILE = "pods.json"
 
 
@@ -120,6 +124,17 @@ class WorkloadControl(ClusterControl):
             self._nodes.signal(pod, status, self._nodes.stop_signal(pod, status), hold=True)
             if not self._has_ended(server, min(self._plan.server(server).stop_grace_s, LONGEST_WAIT_S)):
                 self.kill(server)
+
+    def start(self, server: str) -> None:
+        """After a second restart within minutes, the kubelet would look only 15 s later."""
+
+        def has_started() -> bool:
+            prompt_kubelet(self.api, self.pods.of(server), time.monotonic())
+            return self.state(server).state == "running"
+
+        self._release(server)
+        poll(has_started, SystemClock(), deadline_s=_BACK_OFF_S, poll_s=0.25)
+        super().start(server)
 
     def log_stream(
         self,

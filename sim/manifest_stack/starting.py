@@ -15,7 +15,7 @@ from sim.backends.kubernetes.lifecycle import open_cluster, resume_cluster
 from sim.backends.kubernetes.own_cluster import was_left_in_use
 from sim.backends.kubernetes.platform.view import PodView
 from sim.backends.preparing import Say
-from sim.errors import BadInput
+from sim.errors import BadInput, SimError
 from sim.history import Outcome
 from sim.manifest_stack.attaching import undo_drills
 from sim.manifest_stack.opening import has_stopped
@@ -110,6 +110,10 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mappi
 
     def before_update(earlier: Earlier) -> None:
         platform, stack_id = earlier.platform, earlier.file.parent.name
+        if active_faults.load(stack_id):  # of sim fault, and not the manifests' doing
+            stack = ManifestStack(stack_id)
+            for fault in active_faults.heal(stack_id, stack.engine, lambda _: True, stack.wait_ready):
+                platform.note(f"healed first: {fault.fault} of {', '.join(fault.targets)}")
         if not cluster_state.developed_in(stack_id):
             return
         workloads = Workloads(load_deployment(stack_id))
@@ -131,7 +135,10 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mappi
             describe_deployment(platform), sources=sources, built=built, failures=_failures(context, platform)
         )
         save_deployment(platform.cluster.kept.id, saved)
-        _record_new_servers(ManifestStack(platform.cluster.kept.id, only_started=True))
+        try:
+            _record_new_servers(ManifestStack(platform.cluster.kept.id, only_started=True))
+        except SimError as error:
+            platform.note(f"the data was not recorded for sim reset: {error.what}")
 
     return replace(hooks, before_update=before_update, on_deployed=on_deployed)
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
-from sim.backends.kubernetes.resources import PODS, Object, name_of, uid_of
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
@@ -46,10 +47,14 @@ def prompting_kubelets(platform: Deployed, workload: Workload, is_over: Callable
             return True
         if clock.now_s() - prompted_s >= _PROMPT_INTERVAL_S:
             prompted_s = clock.now_s()
-            change = {"metadata": {"annotations": {_PROMPTED: f"{prompted_s:.0f}"}}}
             for pod in platform.view.pods(workload):
-                with suppress(Refused):  # it has just been replaced
-                    platform.cluster.api.patch(PODS, workload.namespace, name_of(pod), change)
+                prompt_kubelet(platform.cluster.api, pod, prompted_s)
         return False
 
     return check
+
+
+def prompt_kubelet(api: KubernetesApi, pod: Object, now_s: float) -> None:
+    """Changes the pod, at most once in a second."""
+    with suppress(Refused):  # it has just been replaced
+        api.patch(PODS, namespace_of(pod), name_of(pod), {"metadata": {"annotations": {_PROMPTED: f"{now_s:.0f}"}}})
