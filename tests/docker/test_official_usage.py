@@ -17,7 +17,7 @@ from sim.servers.container import Value
 from sim.servers.kinds import STORES
 from sim.servers.login import Credentials
 from sim.servers.object_store.ledger import s3_server
-from sim.servers.postgresql.ledger import _session as postgresql_session
+from sim.servers.postgresql.ledger import open_session as postgresql_session
 from sim.servers.rabbitmq.amqp import AmqpLogin, dial
 from sim.servers.redis.connection import Connection
 from sim.servers.usage import IdSearch, Location, Role
