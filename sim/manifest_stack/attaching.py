@@ -1,4 +1,4 @@
-"""Lets the parts of ``sim verify`` work on a stack as it is, and mends what a killed drill has left."""
+"""Lets the parts of ``sim verify`` work on a stack as it is, and undoes what a killed drill has left."""
 
 from __future__ import annotations
 

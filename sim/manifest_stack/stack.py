@@ -142,7 +142,8 @@ class ManifestStack(LiveStack):
         with suppress(Unreachable):
             pod = self.engine.pods.of(server.name)
         has_failed = str(self.workloads.by_name[server.app].id) in self.deployment.failures
-        if server.kind == JOB and (pod["status"].get("phase") == "Succeeded" or not has_failed):
+        has_deleted_itself = not pod["status"] and not has_failed
+        if server.kind == JOB and (pod["status"].get("phase") == "Succeeded" or has_deleted_itself):
             state = "completed"
         elif state == "running":
             state = "ready" if has_condition(pod, "Ready") else "starting"

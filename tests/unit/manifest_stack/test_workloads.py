@@ -71,7 +71,7 @@ def test_a_bare_host_gets_its_port_beside_it_or_an_address_with_the_usual_one():
     assert (variables, "--port" in warning) == ({"DB_HOST": "127.0.0.1", "DB_PORT": "30001"}, True)
 
 
-def test_a_port_that_the_service_lacks_is_not_mended():
+def test_a_port_that_the_service_lacks_is_not_corrected():
     variables, (warning,) = _local({"URL": "postgres://db:5433/db"})
     assert (variables["URL"], "5433" in warning) == ("postgres://db:5433/db", True)
 
