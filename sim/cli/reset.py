@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from sim.backends.reset_report import Reset, Restored
 
 _SHOWN = 6
+_INITIAL_STATE = "its initial state"
 _WORDS = {
     "faults": ("Faults", "healed"),
     POLICIES: ("Policies", "changed", "restored"),
@@ -49,7 +50,7 @@ def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
     added to every part, to prove that leftovers would be detected. If a reset is interrupted, run it again.
     A stopped stack is resumed first. Exit 3 when the reset is incomplete.
     """
-    from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers import freshness, state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.inventory import has_stopped_balancer, is_stopped, meant_manifests  # noqa: PLC0415
     from sim.cli.resuming import resume_stack  # noqa: PLC0415
     from sim.manifest_stack.opening import has_stopped, open_meant  # noqa: PLC0415 - drivers are imported only when needed
@@ -68,11 +69,12 @@ def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
         with suppress(NotReady):  # a changed setting may keep it unready; the reset restores that, or reports it
             resume_stack(found)
     with state.ownership(found.id), spinner(f"resetting stack {found.id}"):
+        to = "its data from before the tests" if freshness.own_data_baseline(found.id) else _INITIAL_STATE
         done = found.reset()
     if as_json:
         click.echo(json.dumps(_document(found.id, done), indent=2))
     else:
-        _print(found.id, done, is_documented=found.is_documented)
+        _print(found.id, done, to, is_documented=found.is_documented)
     context.exit(EXIT_UNKNOWN if done.problem else EXIT_PASS)
 
 
@@ -89,7 +91,7 @@ def _document(stack: str, done: Reset) -> dict[str, Any]:
     }
 
 
-def _print(stack: str, done: Reset, *, is_documented: bool = True) -> None:
+def _print(stack: str, done: Reset, to: str = _INITIAL_STATE, *, is_documented: bool = True) -> None:
     """Prints the result for people, within 80 columns."""
     for kind, words in _WORDS.items():
         parts = done.of(kind)
@@ -112,7 +114,7 @@ def _print(stack: str, done: Reset, *, is_documented: bool = True) -> None:
     elif done.unknown:
         click.echo(f"stack {stack}: all recorded state is reset, after {done.took_s:.1f} s")
     else:
-        click.echo(f"stack {stack} is reset to its initial state, after {done.took_s:.1f} s")
+        click.echo(f"stack {stack} is reset to {to}, after {done.took_s:.1f} s")
 
 
 def _list(lines: Iterable[str]) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -37,8 +36,14 @@ Addresses = Mapping[str, Mapping[int, LocalAddress]]
 """As :data:`Ports`."""
 
 
-def publish_addresses(api: KubernetesApi, workloads: Workloads, primaries: Mapping[str, str], wanted: Ports) -> None:
-    """``primaries``: by workload, the pod that takes its writes. A wanted port stays until another is wanted."""
+def publish_addresses(
+    api: KubernetesApi, workloads: Workloads, primaries: Mapping[str, str], wanted: Ports
+) -> list[str]:
+    """Returns why workloads have not got theirs.
+
+    ``primaries``: by workload, the pod that takes its writes. A wanted port stays until another is wanted.
+    """
+    failures = []
     present = _services(api)
     for name, workload in workloads.by_name.items():
         if not workloads.ports(workload) or not workload.labels:
@@ -49,11 +54,18 @@ def publish_addresses(api: KubernetesApi, workloads: Workloads, primaries: Mappi
             **{key: port for key, port in annotations.items() if key.startswith(WANTED_PREFIX)},
             **{f"{WANTED_PREFIX}{port}": str(local) for port, local in wanted.get(name, {}).items()},
         }
-        with suppress(Refused):  # by a ResourceQuota; it is then shown without an address
+        try:
             api.apply(SERVICES, service)
+        except Refused as error:  # as by a ResourceQuota
+            failures.append(f"{name} has no address, since its NodePort Service was rejected: {error.what}")
     for unneeded in present.values():
         api.delete(SERVICES, namespace_of(unneeded), name_of(unneeded))
     poll(lambda: all(map(_is_forwarded, _services(api).values())), SystemClock(), deadline_s=_AGENT_TIMEOUT_S)
+    waiting = {key for key, service in _services(api).items() if not _is_forwarded(service)}
+    for name, workload in workloads.by_name.items():
+        if _key(workload) in waiting:
+            failures.append(f"the port of {name} was not open after {_AGENT_TIMEOUT_S:g} s. Try another with --port")
+    return failures
 
 
 def read_addresses(api: KubernetesApi, workloads: Workloads) -> Addresses:

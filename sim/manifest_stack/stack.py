@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -11,7 +11,6 @@ from functools import cached_property
 
 from sim.backends.containers import cluster_state, freshness
 from sim.backends.containers.engine import connect
-from sim.backends.containers.resetting import Resetter
 from sim.backends.containers.stack import LiveStack
 from sim.backends.containers.state import StackState
 from sim.backends.kubernetes.lifecycle import open_cluster
@@ -105,14 +104,15 @@ class ManifestStack(LiveStack):
             return self.publish_addresses({})  # sim verify has kept it
         return addresses
 
-    def publish_addresses(self, wanted: Ports) -> Addresses:
+    def publish_addresses(self, wanted: Ports, warn: Callable[[str], None] = lambda _text: None) -> Addresses:
         primaries = {}
         for name, workload in self.workloads.by_name.items():
             server = self.workloads.main_server(workload)
             if server and workload.replicas > 1 and server.store.ledger and server.store.ledger.access.is_replica:
                 with suppress(Unreachable):
                     primaries[name] = name_of(self.engine.pods.of(self.data.primary(server)))
-        publish_addresses(self.running.api, self.workloads, primaries, wanted)
+        for failure in publish_addresses(self.running.api, self.workloads, primaries, wanted):
+            warn(failure)
         self.addresses = read_addresses(self.running.api, self.workloads)
         return self.addresses
 
@@ -175,21 +175,17 @@ class ManifestStack(LiveStack):
         return fresh
 
     def reset(self) -> Reset:
-        """If the workloads have changed since the first start, their migrations then run again."""
+        """If the workloads have changed since the first start, their migrations then run again.
+
+        If a test run has not given the developer's data back, it restores that instead.
+        """
         self.follow_pods()
-        fresh = freshness.load(self.id)
-        done = Resetter(
-            self.id,
-            self.plan,
-            self.engine,
-            self.servers,
-            self.clock,
-            self.probe,
-            self.data_parts,
-            {},
-            compare_policies=False,
-        ).run()
-        if not done.problem and fresh.other["version"] != self.deployment.version:
+        baseline = freshness.own_data_baseline(self.id)
+        fresh = freshness.load(self.id, baseline)
+        done = self._resetter(compare_policies=False).run(baseline)
+        if baseline and not done.problem:
+            freshness.forget(self.id, baseline)
+        elif not done.problem and fresh.other["version"] != self.deployment.version:
             began_s = self.clock.now_s()
             freshness.begin(self.id)
             migrate_again(self.running, self.deployment, self.workloads)

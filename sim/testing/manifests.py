@@ -24,9 +24,6 @@ from sim.verify.images import ImageOptions, paired_builds, with_repositories
 from sim.verify.options import LiveOptions
 from sim.verify.sources import Sources
 
-_BEFORE_TESTS = "before-tests"
-"""The baseline with a developer's own data."""
-
 
 class ManifestPlatform(Platform):
     _stack: ManifestStack
@@ -54,17 +51,14 @@ class ManifestPlatform(Platform):
         lines = [f"{subject} did not start." for subject in stack.deployment.failures]
         if stand_ins := {server.app for server in stack.plan.servers if server.image.fidelity is Fidelity.STAND_IN}:
             lines.append(f"A stand-in runs for {', '.join(sorted(stand_ins))}. Set build or pull, or sim_images.")
-        left_out = freshness.load(stack.id, self._initial_baseline()).other["left_out"]
+        left_out = freshness.load(stack.id, freshness.own_data_baseline(self.name)).other["left_out"]
         return lines + [f"Not reset between tests: {what}" for what in left_out]
 
     def _operator(self, kind: ServerKind) -> Mapping[str, str]:
         return self.service(kind).environment
 
     def _reset_to(self, baseline: str) -> None:
-        super()._reset_to(baseline or self._initial_baseline())
-
-    def _initial_baseline(self) -> str:
-        return _BEFORE_TESTS if freshness.is_recorded(self.name, _BEFORE_TESTS) else ""
+        super()._reset_to(baseline or freshness.own_data_baseline(self.name))
 
 
 @contextmanager
@@ -93,10 +87,13 @@ def borrowed_stack(stack_id: str) -> Iterator[ManifestPlatform]:
     """Tests begin with the data that it has now, and it gets that back after the last."""
     if not meant_manifests(stack_id):
         raise BadInput(f"--sim-stack: no stack {stack_id!r} runs your manifests.", next_step="sim ls, or sim up PATH")
+    if warning := freshness.unreturned_data_warning(stack_id):  # this run would overwrite the only copy
+        raise RigError(warning)
     stack = open_manifests(stack_id, only_started=True)
     with state.ownership(stack_id):
-        freshness.save(stack_id, stack.record_contents(), _BEFORE_TESTS)
+        freshness.save(stack_id, stack.record_contents(), freshness.BEFORE_TESTS)
         try:
             yield ManifestPlatform(stack_id)
         finally:
-            reset_contents(stack, _BEFORE_TESTS)
+            reset_contents(stack, freshness.BEFORE_TESTS)
+            freshness.forget(stack_id, freshness.BEFORE_TESTS)

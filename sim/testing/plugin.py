@@ -86,6 +86,11 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
     caveats = (text for report in reports for title, text in getattr(report, "sections", ()) if CAVEAT in title)
     for caveat in dict.fromkeys(caveats):
         terminalreporter.write_line(f"sim: {caveat}", yellow=True)
+    if stack := terminalreporter.config.getoption("--sim-stack"):
+        from sim.backends.containers import cluster_state, freshness  # noqa: PLC0415 - see above
+
+        if stack in cluster_state.remembered() and (warning := freshness.unreturned_data_warning(stack)):
+            terminalreporter.write_line(f"sim: {warning}", red=True)
 
 
 @pytest.hookimpl(trylast=True)

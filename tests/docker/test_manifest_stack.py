@@ -134,6 +134,21 @@ def test_tests_begin_alike_and_give_the_developers_data_back(project):
     assert (_sim("shell", "cache", "GET", "visits"), _sql("SELECT count(note) FROM loans")) == ("7\n", "1")
 
 
+def test_data_that_a_killed_test_run_has_not_given_back_is_kept_for_a_reset(project):
+    _sim("shell", "cache", "SET", "visits", "7")
+    assert "not restored" not in _sim("status", code=3)
+    borrow = f"from sim.testing.manifests import *; held = borrowed_stack({_STACK!r}); held.__enter__()"
+    _run(sys.executable, "-c", f"{borrow}; import os; os._exit(0)")
+    _sim("shell", "cache", "SET", "visits", "1000")
+    (project / "test_later.py").write_text("import pytest\n@pytest.mark.sim('desk')\ndef test(sim_platform): pass")
+    output = _run(sys.executable, "-m", "pytest", "--sim-stack", _STACK, "test_later.py", code=1)
+    assert "sim: A test run has not restored" in output
+    assert "not restored" in _sim("status", code=3)
+    assert "from before the tests" in _sim("reset")
+    assert _sim("shell", "cache", "GET", "visits") == "7\n"
+    assert "not restored" not in _sim("status", code=3)
+
+
 @pytest.mark.gate
 def test_only_what_may_lose_data_needs_consent(project):
     _sim("shell", "cache", "SET", "mine", "1")

@@ -17,6 +17,8 @@ from sim.backends.containers import state
 from sim.errors import RigError
 from sim.servers.data_parts import RecordedContents
 
+BEFORE_TESTS = "before-tests"
+"""The baseline with a developer's own data. It exists until a test run has given that back."""
 _BEGUN = "reset-begun"
 _FRESH = TypeAdapter(RecordedContents)
 
@@ -52,6 +54,25 @@ def load(stack_id: str, baseline: str = "") -> RecordedContents:
 
 def is_recorded(stack_id: str, baseline: str) -> bool:
     return _file(stack_id, baseline).exists()
+
+
+def forget(stack_id: str, baseline: str) -> None:
+    _file(stack_id, baseline).unlink(missing_ok=True)
+
+
+def own_data_baseline(stack_id: str) -> str:
+    """Returns :data:`BEFORE_TESTS` while that exists, or else the initial baseline."""
+    return BEFORE_TESTS if is_recorded(stack_id, BEFORE_TESTS) else ""
+
+
+def unreturned_data_warning(stack_id: str) -> str:
+    """Empty unless a test run has ended without restoring the developer's data."""
+    if not own_data_baseline(stack_id) or state.owner_alive(stack_id):
+        return ""
+    return (
+        f"A test run has not restored the data of stack {stack_id}. The next sim reset --stack {stack_id} does. "
+        f"To keep what it has now, delete {_file(stack_id, BEFORE_TESTS)}"
+    )
 
 
 def _file(stack_id: str, baseline: str) -> Path:

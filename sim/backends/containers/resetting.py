@@ -84,10 +84,10 @@ class Resetter:
     enforce_limits: bool = True
     compare_policies: bool = True
 
-    def run(self) -> Reset:
+    def run(self, baseline: str = "") -> Reset:
         """Raises SimError when a server does not answer or the recorded contents of the fresh stack cannot be read."""
         began_s = self.clock.now_s()
-        fresh = freshness.load(self.stack_id)
+        fresh = freshness.load(self.stack_id, baseline)
         freshness.begin(self.stack_id)
         with ThreadPoolExecutor(_AT_ONCE) as pool:
             healed = self._heal(pool)

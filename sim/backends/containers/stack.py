@@ -116,6 +116,9 @@ class LiveStack:
 
     def reset(self) -> Reset:
         """Restore the state just after startup. Raises SimError when the reset could not be attempted at all."""
+        return self._resetter(compare_policies=True).run()
+
+    def _resetter(self, *, compare_policies: bool) -> Resetter:
         return Resetter(
             self.id,
             self.plan,
@@ -126,7 +129,8 @@ class LiveStack:
             self.data_parts,
             self.settings(),
             enforce_limits=self.saved.enforce_limits,
-        ).run()
+            compare_policies=compare_policies,
+        )
 
     def data_parts(self, fresh: RecordedContents) -> Sequence[Part]:
         return parts_of(self.servers, fresh, self.set_up)

@@ -8,6 +8,7 @@ from itertools import groupby
 
 import click
 
+from sim.backends.containers import freshness
 from sim.backends.containers.inventory import meant_manifests
 from sim.cli.status_view import FIDELITY_MARKS, fault_warnings
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
@@ -47,6 +48,8 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
         lines = [f"stack {stack.id}: {condition}", *_table(rows)]
         for subject, why in failures.items():
             lines += ["", f"{subject} did not start:", *map(wrapped, why.splitlines())]
+        if warning := freshness.unreturned_data_warning(stack.id):
+            lines += ["", wrapped(warning, "", "")]
         click.echo(printable("\n".join([*lines, "", *fault_warnings(stack.id), *_next_steps(stack.id, rows)])))
     return EXIT_PASS if condition == "ready" else EXIT_UNKNOWN
 

@@ -53,9 +53,13 @@ def up_manifests(manifests: Mapping[str, Any], name: str, ports: Sequence[str], 
     with showing_progress() as progress, started_stack(plan.sources, plan.units, live, progress, consent) as started:
         cluster_state.mark_developed(name, folder)
     for note in started.notes:
-        say(wrapped(one_line(note), "note: ", "  "))
-    started.stack.publish_addresses(_wanted_ports(started.stack, requested, are_typed=bool(ports)))
+        _print_note(note)
+    started.stack.publish_addresses(_wanted_ports(started.stack, requested, are_typed=bool(ports)), _print_note)
     return print_workloads(started.stack, as_json=as_json)
+
+
+def _print_note(note: str) -> None:
+    say(wrapped(one_line(note), "note: ", "  "))
 
 
 def resume_manifests(name: str) -> ManifestStack:

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 from pydantic import TypeAdapter, ValidationError
 
 from sim.backends.containers import freshness
-from sim.backends.containers.resetting import Resetter
 from sim.backends.containers.stack import LiveStack
 from sim.backends.containers.state import StackState
 from sim.backends.kubernetes.cluster import Cluster
@@ -103,17 +102,7 @@ class ClusterStack(LiveStack):
         """The cluster's network keeps the policies' rules, so they are not compared."""
         self.follow_pods()
         self._follow_gateway_queues()
-        return Resetter(
-            self.id,
-            self.plan,
-            self.engine,
-            self.servers,
-            self.clock,
-            self.probe,
-            self.data_parts,
-            self.settings(),
-            compare_policies=False,
-        ).run()
+        return self._resetter(compare_policies=False).run()
 
     def _follow_gateway_queues(self) -> None:
         fresh, gateways = freshness.load(self.id), self.plan.of_kind("gateway")
