@@ -62,7 +62,6 @@ WITH_OWN_MANIFESTS = {
     "alerts": "sim status, for the address of your own Prometheus",
     "backup": "sim env DATABASE, for mysqldump or pg_dump",
     "dev": "sim env WORKLOAD, and start your program with those variables",
-    "load": "sim verify PATH --only 6 --url URL",
     "policy": "sim verify PATH --only 4",
     "restore": "sim shell DATABASE < dump.sql",
     "run": "sim drill, or sim verify PATH",

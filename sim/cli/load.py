@@ -7,7 +7,7 @@ import random
 import secrets
 from collections.abc import Container, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import click
@@ -15,7 +15,7 @@ import click
 from sim.actions.load.arrivals import customers_needed
 from sim.actions.load.enrolment import enrol
 from sim.actions.load.journeys import MIX, READ_ONLY, lacking, parse_mix, services_of
-from sim.actions.load.limits import DEFAULT_ERROR_PERCENT, LoadLimits, judge_load
+from sim.actions.load.limits import DEFAULT_ERROR_PERCENT, LoadLimits, judge_load, requests_of
 from sim.actions.load.open_loop import Segment
 from sim.actions.load.people import People
 from sim.actions.load.samples import LoadReport
@@ -111,6 +111,7 @@ def load(
     """Load-test a gateway in an open loop: latency counts from when a request was scheduled, not when it was sent.
 
     The target is a running stack, or --url. With --url the test is read-only unless you add --writing.
+    A stack of sim up PATH gets your journeys and its Services' working paths, which --mix takes by name.
 
     Limits (--max-…) apply to each kind of request. The exit code is 1 beyond one, and 3 without enough evidence.
     Without limits, failed requests do not change it.
@@ -120,59 +121,74 @@ def load(
         raise BadInput("--stack and --url are mutually exclusive.", next_step="one of --stack and --url")
     if bool(bind) != bool(remote):
         raise BadInput("--remote and --bind must be given together.", next_step="--bind 0.0.0.0:5557 --remote 2")
-    duration_s, rate_per_s = _duration_s(duration), _rate(rate)
-    if rate_per_s * duration_s > _MOST_REQUESTS:
-        raise BadInput(
-            f"{rate_per_s * duration_s:,.0f} requests are more than {_MOST_REQUESTS:,}.",
-            next_step="a lower --rate or a shorter --duration",
-        )
+    segment = _segment(rate, duration)
     run_seed = secrets.randbelow(2**32) if seed is None else seed
-    rng = random.Random(run_seed)  # noqa: S311 - reproducible, not secret
-    clock = SystemClock()
-    with spinner("connecting to the gateway") as progress:
-        gateway = _Gateway(checked_url(url), {}, own=False) if url else _of_stack(stack)
-        chosen = _mix(mix, gateway, writing=writing)
-        check_gateway(gateway.url)
-        with new_session() as session:
-            services = served(
-                ShopClient(gateway.url, session, clock), {key for name in chosen for key in services_of(name)}
-            )
-        chosen = _supported(chosen, services, given=mix is not None)
-        people = enrol(
-            UrlGateway(gateway.url),
-            clock,
-            rng,
-            customers_needed(chosen, rate_per_s),
-            lambda n, of: progress.show(f"registering customers: {n}/{of}"),
-        )
-        people = People(people.goods, people.customers, gateway.storage)
-        spec = LoadSpec(
-            chosen,
-            people,
-            str(run_seed),
-            rate_per_s,
-            workers=workers or spare_cores(),
-            remote=remote or 0,
-            bind=bind,
-            users=users or 0,
-        )
-        if bind:
-            say(f"waiting at {bind} for {remote} remote Locust workers")
-        report, interrupted = _run_load(spec, gateway.url, Segment("load", rate_per_s, duration_s), progress)
+    if own := None if url else _stack_of_manifests(stack):
+        from sim.cli.manifests.load import load_manifests  # noqa: PLC0415 - drivers are imported only when needed
+
+        if workers or remote:
+            raise BadInput("--workers and --remote need the documented platform.", next_step="omit them")
+        report, planned = load_manifests(own, segment, mix=mix, users=users, seed=run_seed)
+        target, interrupted = f"stack {own}", report.cut_short
+    else:
+        with spinner("connecting to the gateway") as progress:
+            gateway = _Gateway(checked_url(url), {}, own=False) if url else _of_stack(stack)
+            spec = _prepare(gateway, mix, segment.rate_per_s, run_seed, progress, writing=writing)
+            spec = replace(spec, workers=workers or spare_cores(), remote=remote or 0, bind=bind, users=users or 0)
+            report, interrupted = _run_load(spec, gateway.url, segment, progress)
+        target, planned = gateway.url, requests_of(spec.mix)
     if hdr is not None:
         _write_histogram(hdr, report)
     verdict = None
     if limits:
-        verdict = judge_load(report, limits, chosen, saturated=bool(saturated(report)), needs_whole_mix=mix is not None)
+        verdict = judge_load(
+            report, limits, planned, saturated=bool(saturated(report)), needs_whole_mix=mix is not None
+        )
     if as_json:
-        click.echo(json.dumps(document(gateway.url, run_seed, report, verdict), indent=2, ensure_ascii=False))
+        click.echo(json.dumps(document(target, run_seed, report, verdict), indent=2, ensure_ascii=False))
     else:
-        click.echo("\n".join(lines(gateway.url, run_seed, report, verdict)))
+        click.echo("\n".join(lines(target, run_seed, report, verdict)))
     if interrupted:
         context.exit(EXIT_INTERRUPTED)
     if verdict:
         context.exit(exit_code(verdict.status))
     context.exit(EXIT_UNKNOWN if saturated(report) else EXIT_PASS)
+
+
+def _segment(rate: float, duration: str) -> Segment:
+    segment = Segment("load", duration_s=_duration_s(duration), rate_per_s=_rate(rate))
+    if segment.count > _MOST_REQUESTS:
+        what = f"{segment.count:,} requests are more than {_MOST_REQUESTS:,}."
+        raise BadInput(what, next_step="a lower --rate or a shorter --duration")
+    return segment
+
+
+def _stack_of_manifests(stack: str | None) -> str | None:
+    from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415 - drivers are imported only when needed
+
+    return meant_manifests(stack)
+
+
+def _prepare(
+    gateway: _Gateway, mix: str | None, rate_per_s: float, seed: int, progress: Spinner, *, writing: bool
+) -> LoadSpec:
+    """Chooses the journeys, and registers their customers."""
+    clock = SystemClock()
+    chosen = _mix(mix, gateway, writing=writing)
+    check_gateway(gateway.url)
+    with new_session() as session:
+        services = served(
+            ShopClient(gateway.url, session, clock), {key for name in chosen for key in services_of(name)}
+        )
+    chosen = _supported(chosen, services, given=mix is not None)
+    people = enrol(
+        UrlGateway(gateway.url),
+        clock,
+        random.Random(seed),  # noqa: S311 - reproducible, not secret
+        customers_needed(chosen, rate_per_s),
+        lambda n, of: progress.show(f"registering customers: {n}/{of}"),
+    )
+    return LoadSpec(chosen, People(people.goods, people.customers, gateway.storage), str(seed), rate_per_s)
 
 
 def _limits(errors: str | None, latencies: Mapping[int, str | None]) -> LoadLimits | None:
@@ -205,6 +221,8 @@ def _latency_ms(percentile: int, text: str) -> float:
 
 def _run_load(spec: LoadSpec, url: str, segment: Segment, progress: Spinner) -> tuple[LoadReport, bool]:
     """The report, and whether the user interrupted the load. The results up to an interruption are reported."""
+    if spec.bind:
+        say(f"waiting at {spec.bind} for {spec.remote} remote Locust workers")
     with locust_shop(url, spec, SystemClock()) as shop:
         progress.show("warming up")
         shop.play(Segment("warm-up", segment.rate_per_s, min(_WARM_UP_S, segment.duration_s)))

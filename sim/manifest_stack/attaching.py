@@ -12,7 +12,7 @@ from sim.backends.containers import cluster_state, state
 from sim.backends.containers.engine import connect
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.drilled import CORDONED, apply_undo, cordon_of
-from sim.backends.kubernetes.own_cluster import OwnCluster
+from sim.backends.kubernetes.own_cluster import OwnCluster, mark_unused
 from sim.backends.kubernetes.probing.relay import relay_in
 from sim.backends.kubernetes.resources import JOBS, NODES, PODS, name_of
 from sim.backends.kubernetes.running import RunningCluster
@@ -123,3 +123,5 @@ def undo_drills(running: RunningCluster, saved: SavedDeployment) -> None:
                     platform.cluster.in_network(pod, ("sh", "-c", _REMOVE_RULES))
                     for status in pod["status"]["containerStatuses"]:
                         platform.cluster.freeze(pod, status, frozen=False)
+    if cluster_state.developed_in(running.cluster.id):  # any other is not trusted with --reuse again
+        mark_unused(running.cluster.id)

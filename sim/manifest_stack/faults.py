@@ -30,7 +30,7 @@ from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods
 from sim.verify.drills.plan import plan as plan_drills
 from sim.verify.drills.survey import read_pdbs
 from sim.verify.drills.table import chosen_drills
-from sim.verify.steps.drill_site import survey_for_drills
+from sim.verify.steps.drill_site import survey_for_drills, with_connections
 
 _DOCUMENTED_ONLY = {"image-change": "rollout", "disk-full": "pause"}
 """Each with the nearest that there is."""
@@ -116,6 +116,8 @@ class DrillFault:
         named = {self.stack.workload_called(pod).id for pod in self.pods}
         running = [workload for workload in platform.running() if workload.id in named]
         survey = survey_for_drills(platform, None, running, ())
+        if drill.facts.cuts_connections:
+            survey = with_connections(survey, platform)
         if self.name in {"outage", "rollout"}:  # a verification skips those from which it would learn nothing
             drill = replace(drill, suits=lambda _survey, _workload: True, aim=all_pods)
         (planned,) = plan_drills([drill], survey, running)
@@ -147,7 +149,7 @@ class DrillFault:
     def _effect(self, _control: Control) -> EffectCheck:
         hits = self._hits.values()
         has_struck = bool(hits) and not any(hit.refusal for hit in hits)
-        return EffectCheck(has_struck, "; ".join(hit.refusal or hit.evidence for hit in hits))
+        return EffectCheck(has_struck, "; ".join(dict.fromkeys(hit.refusal or hit.evidence for hit in hits)))
 
     def _is_over(self) -> bool:
         return all(hit.is_over() for hit in self._hits.values())

@@ -32,6 +32,8 @@ def open_meant(stack: str | None, *, only_started: bool = False) -> LiveStack:
 
 def open_manifests(stack_id: str, *, only_started: bool = False) -> ManifestStack:
     """Heals the faults that a killed process has left. Raises RigError for one that is stopped."""
+    from sim.backends.kubernetes.own_cluster import was_left_in_use
+    from sim.manifest_stack.attaching import undo_drills
     from sim.manifest_stack.stack import ManifestStack
 
     if has_stopped(stack_id):
@@ -40,6 +42,9 @@ def open_manifests(stack_id: str, *, only_started: bool = False) -> ManifestStac
     if any(map(active_faults.is_orphaned, active_faults.load(stack_id))) and not state.owner_alive(stack_id):
         with state.ownership(stack_id):
             active_faults.heal(stack_id, stack.engine, active_faults.is_orphaned)
+    if was_left_in_use(stack_id) and not state.owner_alive(stack_id):
+        with state.ownership(stack_id):
+            undo_drills(stack.running, stack.deployment)
     return stack
 
 

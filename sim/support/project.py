@@ -19,6 +19,7 @@ from sim.support.image_build import BUILD_KEYS
 from sim.support.journey_parsing import parse_journeys
 from sim.support.journeys import JOURNEYS_SCHEMA, Journey
 from sim.support.keys import TEXT, TEXTS, Key, table_of
+from sim.support.load_settings import LOAD_HINT, LOAD_KEYS, LoadSettings, are_load_settings
 from sim.support.objectives import OBJECTIVE_KEYS, OBJECTIVES_HINT, Objective, are_objectives
 from sim.support.supply_settings import SUPPLY_SCHEMA, SupplySettings, parse_supply
 from sim.support.toml_lines import KeyPath
@@ -84,7 +85,12 @@ SETTINGS: Mapping[str, Key] = {
         {"type": "object", "additionalProperties": {**table_of(OBJECTIVE_KEYS), "required": ["p99_ms"]}},
         "{db = {p99_ms = 50, rate_per_s = 100, error_share = 0.01}}",
         "The response times and error rates that step 6 of `sim verify` requires. A key is the name of a server's"
-        ' workload or of a Service, `"NAMESPACE/NAME"`, or `"*"` for all others.',
+        ' workload, of a Service or of a journey, `"NAMESPACE/NAME"`, or `"*"` for all other servers and for `--url`.',
+    ),
+    "load": Key(
+        table_of(LOAD_KEYS),
+        "{max_rate_per_s = 50, soak_s = 1800}",
+        "The load that step 6 of `sim verify` sends through your applications.",
     ),
     "urls": Key(
         {"type": "array", "items": {"type": "string", "pattern": "^http://"}},
@@ -112,6 +118,7 @@ SETTINGS: Mapping[str, Key] = {
 }
 _CHECKS: Mapping[str, Callable[[object], bool]] = {
     "objectives": are_objectives,
+    "load": are_load_settings,
     "build": image_build.are_builds,
     # Their parsers say what is wrong, without quoting a password.
     **dict.fromkeys(("journeys", "supply"), lambda _value: True),
@@ -134,6 +141,7 @@ class Project:
     pull: bool = False
     build: Mapping[str, image_build.Build] = field(default_factory=dict)
     objectives: Mapping[str, Objective] = field(default_factory=dict)
+    load: LoadSettings = field(default_factory=LoadSettings)
     urls: tuple[str, ...] = ()
     journeys: tuple[Journey, ...] = ()
     trusted_provisioners: tuple[str, ...] = ()
@@ -209,7 +217,7 @@ def _project(where: KeyPath, settings: Any) -> Project:
             near = difflib.get_close_matches(key, SETTINGS, n=1) or SETTINGS
             raise BadInput(f"{where.at(key).place}: sim has no setting {key!r}.", next_step=", ".join(near))
         if not _is_valid(key, value):
-            hint = OBJECTIVES_HINT if key == "objectives" else ""
+            hint = {"objectives": OBJECTIVES_HINT, "load": LOAD_HINT}.get(key, "")
             example = f"{key} = {SETTINGS[key].example}{hint}"
             raise BadInput(f"{where.at(key).place}: {key} cannot be {value!r}.", next_step=example)
 
@@ -225,6 +233,7 @@ def _project(where: KeyPath, settings: Any) -> Project:
         topology=beside(settings["topology"]) if "topology" in settings else None,
         stack=settings.get("stack", ""),
         objectives={name: Objective(**each) for name, each in settings.get("objectives", {}).items()},
+        load=LoadSettings(**settings.get("load", {})),
         services=tuple(settings.get("services", ())),
         ports=settings.get("ports", {}),
         compare=settings.get("compare", True),

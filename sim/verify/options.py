@@ -15,6 +15,7 @@ from sim.backends.kubernetes.drilled import (
     Capabilities,
 )
 from sim.support.journeys import Journey
+from sim.support.load_settings import LoadSettings
 from sim.support.objectives import Objective
 from sim.support.project import Project
 from sim.support.shard_choice import ShardChoice
@@ -80,6 +81,7 @@ class LiveOptions:
     workers: int = 0
     """How many pods send the HTTP load; with 0 this process does."""
     objectives: Mapping[str, Objective] = field(default_factory=dict)
+    load: LoadSettings = field(default_factory=LoadSettings)
 
     @property
     def capabilities(self) -> Capabilities:

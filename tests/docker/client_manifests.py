@@ -74,8 +74,8 @@ def mysql() -> list[Object]:
     return _server("db", 3306, "/var/lib/mysql", container)
 
 
-def write_manifests(folder: Path, objects: list[Object]) -> Path:
-    program = Path(__file__).with_name("client_program.py").read_text()
+def write_manifests(folder: Path, objects: list[Object], program_file: str = "client_program.py") -> Path:
+    program = Path(__file__).with_name(program_file).read_text()
     path = folder / "all.yaml"
     path.write_text(yaml.safe_dump_all([_object("v1", "ConfigMap", "code", data={"program.py": program}), *objects]))
     return path

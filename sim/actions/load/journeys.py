@@ -198,15 +198,15 @@ def services_of(journey: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys((*_EVERYBODY, *(_CUSTOMERS if chosen.signed_in else ()), *asked)))
 
 
-def parse_mix(text: str) -> Mapping[str, float]:
+def parse_mix(text: str, usual: Mapping[str, float] = MIX) -> Mapping[str, float]:
     """``browse=70,search=30`` → shares by name. Raises BadInput for an unknown journey or an invalid share."""
     found: dict[str, float] = {}
     for part in filter(None, (piece.strip() for piece in text.split(","))):
         name, equals, share = (piece.strip() for piece in part.partition("="))
-        if name not in JOURNEYS or name in found:
+        if name not in usual or name in found:
             problem = "given twice" if name in found else "no journey"
-            raise BadInput(f"{name!r} is {problem}.", next_step=f"--mix with {', '.join(JOURNEYS)}")
-        found[name] = _share(part, share) if equals else MIX[name]
+            raise BadInput(f"{name!r} is {problem}.", next_step=f"--mix with {', '.join(usual)}")
+        found[name] = _share(part, share) if equals else usual[name]
     if not found or not sum(found.values()):
         raise BadInput(f"The mix {text!r} names no journey.", next_step="--mix browse=70,search=30")
     return found

@@ -5,9 +5,8 @@ Each kind of request has to keep them by itself, so that a rare one cannot fail 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
-from itertools import chain
 
 from sim.actions.load.journeys import JOURNEYS
 from sim.actions.load.samples import Kind, LoadReport
@@ -56,15 +55,18 @@ class LoadVerdict:
         return Status.UNKNOWN if self.gaps else Status.PASS
 
 
+def requests_of(mix: Mapping[str, float]) -> list[str]:
+    return [request.name for name, share in mix.items() if share for request in JOURNEYS[name].asks]
+
+
 def judge_load(
-    report: LoadReport, limits: LoadLimits, mix: Mapping[str, float], *, saturated: bool, needs_whole_mix: bool
+    report: LoadReport, limits: LoadLimits, planned: Collection[str], *, saturated: bool, needs_whole_mix: bool
 ) -> LoadVerdict:
     """Compares every kind of request with the limits.
 
-    ``saturated``: the generator did not keep up. ``needs_whole_mix``: a PASS needs each kind of request of the ``mix``.
+    ``saturated``: the generator did not keep up. ``needs_whole_mix``: a PASS needs each ``planned`` kind of request.
     """
-    planned = chain.from_iterable(JOURNEYS[name].asks for name, share in mix.items() if share)
-    not_sent = {request.name for request in planned} - {kind.name for kind in report.kinds}
+    not_sent = set(planned) - {kind.name for kind in report.kinds}
     breaches: list[Breach] = []
     gaps = [] if report.kinds else ["no request was completed"]
     for kind in sorted(report.kinds, key=lambda kind: (-kind.errors / kind.count, kind.name)):

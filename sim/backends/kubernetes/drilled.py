@@ -21,6 +21,7 @@ from sim.servers.endpoint import Endpoint
 from sim.verdict import Fidelity
 
 if TYPE_CHECKING:
+    from sim.backends.kubernetes.nodes.pods import ControlGroup
     from sim.backends.kubernetes.processes import ProcessReader
     from sim.backends.power_loss import Canary
     from sim.support.contention import Meter
@@ -213,6 +214,10 @@ class DrilledCluster(Protocol):
 
     def disks_of(self, pods: Sequence[Object], container: str) -> VolatileDisks:
         """The disks for a power loss of that container's PVCs. Raises RigError, always without own nodes."""
+        ...
+
+    def cgroup_of(self, pod: Object, status: Object) -> ControlGroup:
+        """That of the container with that status. Raises RigError, always without own nodes."""
         ...
 
     def file_reader(self) -> FileReader:

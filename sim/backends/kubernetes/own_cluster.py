@@ -22,7 +22,7 @@ from sim.backends.kubernetes.machine_share import Footprint, measure_footprint, 
 from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.files import NodeFiles
 from sim.backends.kubernetes.nodes.images import NodeImages
-from sim.backends.kubernetes.nodes.pods import NodePods
+from sim.backends.kubernetes.nodes.pods import ControlGroup, NodePods
 from sim.backends.kubernetes.nodes.processes import NodeProcesses
 from sim.backends.kubernetes.nodes.volatile_disks import PodDisks
 from sim.backends.kubernetes.ports.published import published_endpoint
@@ -85,13 +85,17 @@ def own_cluster(
                     running.api.delete(PODS, _HOME, name_of(pod), {"gracePeriodSeconds": 0})
             if not name:
                 (folder / _PURPOSE).write_text(purpose, encoding="utf-8")
-            (folder / _IN_USE).unlink()
+            mark_unused(running.cluster.id)
             running.keep |= keep
 
 
 def was_left_in_use(cluster_id: str) -> bool:
     """Whether its last run did not get to its end, if none is under way. A drill's fault may then be left."""
     return (state.folder(cluster_id) / _IN_USE).exists()
+
+
+def mark_unused(cluster_id: str) -> None:
+    (state.folder(cluster_id) / _IN_USE).unlink(missing_ok=True)
 
 
 def _kept(client: docker.DockerClient, purpose: str, progress: Progress, held: ExitStack) -> RunningCluster | None:
@@ -207,6 +211,9 @@ class OwnCluster:
 
     def disks_of(self, pods: Sequence[Object], container: str) -> PodDisks:
         return PodDisks(self._client, self._running, pods, container)
+
+    def cgroup_of(self, pod: Object, status: Object) -> ControlGroup:
+        return self._pods.group(pod, status)
 
     def file_reader(self) -> NodeFiles:
         return NodeFiles(Nodes(self._client, self._running.cluster).output_of)

@@ -159,6 +159,7 @@ def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Projec
         locustfile=options.locustfile,
         workers=options.workers or 0,
         objectives=project.objectives,
+        load=project.load,
     )
 
 

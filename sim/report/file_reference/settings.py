@@ -8,6 +8,7 @@ from sim.support.accepted_keys import ENTRY_KEYS
 from sim.support.image_build import BUILD_KEYS
 from sim.support.journeys import COMMAND_KEYS, JOURNEY_KEYS, REQUEST_KEYS
 from sim.support.keys import TEXT, Key, Schema, table_of
+from sim.support.load_settings import LOAD_KEYS
 from sim.support.objectives import OBJECTIVE_KEYS
 from sim.support.project import SETTINGS
 from sim.support.supply_settings import SERVER_KEYS, SUPPLY_KEYS
@@ -34,6 +35,9 @@ from the settings in or above PATH. It never takes `pull` or `trusted_provisione
 
 ## An entry of `objectives`
 {_table(OBJECTIVE_KEYS)}
+
+## `load`
+{_table(LOAD_KEYS)}
 
 ## An entry of `journeys`
 {_table(JOURNEY_KEYS)}

@@ -18,6 +18,7 @@ from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.support.objectives import Objective
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.subjects import FOR_A_STAND_IN, NOT_CHECKED, Subjects
+from sim.verify.events.application_load import Climb
 from sim.verify.events.load import HttpLoad, LoadFigures, Rate
 
 SLOW_SERVER = Rule(
@@ -38,14 +39,14 @@ SLOW_SERVICE = Rule(
     Severity.ERROR,
     "A Service misses its objectives under load",
     promise="The Service meets its objectives under load",
-    finds="Under the load test of `--url`, a Service misses its objective for p99 latency or errors. Without an "
-    "objective it fails at a p99 above 1 s, or if more than 1 % of requests fail.",
+    finds="A Service or a journey misses its objective for p99 latency or errors, or its workers fall behind at that "
+    "rate. Without an objective, `--url` fails at a p99 above 1 s, or if more than 1 % of requests fail.",
     reason="At that request rate, users of the production Service would see the same delays and errors.",
     mend="Resolve the quoted errors, if any. For latency, raise resources.limits.cpu or add replicas.",
 )
 _DEFAULT_THRESHOLD = Objective(GOOD_WITHIN_S * 1000)
 """Without an objective, what misses this fails. What meets it has not passed: it is a measurement."""
-_MIN_ANSWERS = 100
+MIN_ANSWERS = 100
 _SATURATED_CPU_SHARE = 0.7
 _WITHOUT_MORE_PODS = "Resolve the quoted errors, if any. For latency, raise resources.limits.cpu."
 _NO_OBJECTIVE = "For a verdict, set an objective in sim.toml: objectives = {%s = {p99_ms = 100, rate_per_s = 50}}."
@@ -61,7 +62,7 @@ def judge_fast(observations: Sequence[Observation], inventory: Inventory) -> Ite
             yield _judge_server(rate, alike, subjects)
     for http_load in http_loads:
         yield _judge_service(http_load, subjects)
-    if not rates and not http_loads:
+    if not rates and not http_loads and not Climb.first_in(observations):
         message = "Nothing was measured: no server that sim can write to ran, and no --url was given."
         yield SLOW_SERVER.unknown("", message, **NOT_CHECKED)
 
@@ -153,11 +154,10 @@ class _Measurement:
     def judge_against_objective(self, evidence: Sequence[str], details: Details) -> Result:
         load, objective = self.load, _objective_of(self.load)
         label = "objective" if load.objective else "default threshold"
-        limits = f"99 % within {lasted(objective.p99_ms)}, at most {objective.error_share * 100:g} % failed"
-        evidence = [*evidence, f"{label}: {limits}", *_earlier_attempts(load, self.noun)]
+        evidence = [*evidence, f"{label}: {objective_text(objective)}", *_earlier_attempts(load, self.noun)]
         if is_too_slow(load):
             return self.too_slow(evidence, details)
-        if load.acknowledged < _MIN_ANSWERS:
+        if load.acknowledged < MIN_ANSWERS:
             message = f"Only {load.acknowledged} {self.noun}: too few to evaluate."
             return self.rule.unknown(self.subject, message, *evidence, **details)
         figures = _describe_load(load, self.noun)
@@ -182,6 +182,10 @@ class _Measurement:
             why = f"sim's load generator used {load.cpu_share:.0%} of a core, and may itself have been too slow"
             return self.rule.unknown(self.subject, message, *evidence, why, **details | {"origin": Origin.SIM})
         return self.rule.failed(self.subject, message, *evidence, **details)
+
+
+def objective_text(objective: Objective) -> str:
+    return f"99 % within {lasted(objective.p99_ms)}, at most {objective.error_share * 100:g} % failed"
 
 
 def _earlier_attempts(load: LoadFigures, noun: str) -> list[str]:

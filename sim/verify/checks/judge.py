@@ -18,6 +18,8 @@ from sim.verify.checks.isolated.buckets import judge_buckets
 from sim.verify.checks.isolated.connections import judge_isolated
 from sim.verify.checks.isolated.host_names import judge_needs
 from sim.verify.checks.left_out import left_out
+from sim.verify.checks.load.growth import judge_growth
+from sim.verify.checks.load.overload import judge_overload
 from sim.verify.checks.operated import with_operators_advice
 from sim.verify.checks.outcome import counted_status
 from sim.verify.checks.starts.judge import judge_starts
@@ -29,6 +31,7 @@ from sim.verify.checks.survives.cascades import judge_cascades
 from sim.verify.checks.survives.cold_start import judge_cold_start
 from sim.verify.checks.survives.contents import ranked_by_contents
 from sim.verify.checks.survives.copies import join_copies
+from sim.verify.checks.survives.cut_connections import judge_cuts
 from sim.verify.checks.survives.dropped_requests import judge_dropped
 from sim.verify.checks.survives.failover import judge_failover
 from sim.verify.checks.survives.files import judge_files
@@ -65,6 +68,7 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_dropped,
     judge_stopping,
     judge_reconnects,
+    judge_cuts,
     judge_cascades,
     judge_readiness,
     judge_cold_start,
@@ -219,6 +223,8 @@ def _judge_load(evidence: Evidence) -> Iterator[Result]:
     rates_were_left_out = is_shared(observations) or only(observations, ops.LEFT_OUT)
     if only(observations, ops.HTTP_LOAD) or not rates_were_left_out:
         yield from judge_fast(observations, evidence.inventory)
+    yield from judge_overload(observations, evidence.inventory)
+    yield from judge_growth(observations, evidence.inventory)
 
 
 _JUDGES = {

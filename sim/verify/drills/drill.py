@@ -66,6 +66,8 @@ class Attempt:
     """Whether a baseline or a fault ends as soon as its question is answered."""
     until_judged: ExitStack = field(default_factory=ExitStack)
     """The part of the fault that lasts until the programs have been waited for. It is undone on every way out."""
+    why_work_stopped: Callable[[Workload], str] | None = None
+    """Says what no longer works through a program. None for a fault by itself, which nothing watches."""
 
     @property
     def workloads(self) -> list[Workload]:

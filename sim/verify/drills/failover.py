@@ -21,6 +21,7 @@ from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone
 from sim.verify.drills.silent_connections import Connection, Silence, close_at_server, connections_to
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.observers.sockets import addresses_of
 
 _NAME = "failover"
 _MIN_CONNECTION_AGE_S = 1.0
@@ -107,20 +108,12 @@ def _silence(attempt: Attempt, server: Workload, connections: set[Connection], n
 
 
 def _plan_silences(platform: Deployed, server: Workload, connections: set[Connection], table: str) -> list[Silence]:
-    addresses = _addresses_of(platform, server)
+    addresses = addresses_of(platform, server)
     return [
         Silence(platform, table, pod, ports, addresses)
         for address, pod in _client_pods(platform).items()
         if (ports := sorted(connection.port for connection in connections if connection.address == address))
     ]
-
-
-def _addresses_of(platform: Deployed, server: Workload) -> tuple[str, ...]:
-    """The addresses under which clients reach it: those of its pods and of its Services."""
-    services = platform.inventory.services
-    selecting = (service for service in services if any(selected.id == server.id for selected in service.workloads))
-    of_pods = (pod["status"]["podIP"] for pod in platform.view.ready_pods(server))
-    return (*of_pods, *filter(None, map(platform.view.address_of, selecting)))
 
 
 def _require_unheard_resets(platform: Deployed, silences: Sequence[Silence]) -> None:

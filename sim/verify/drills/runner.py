@@ -265,7 +265,8 @@ class DrillRunner:
                 self._begin_fault(drill, attempt, watch, cores)
                 attempt.check()  # a journey's backlog takes seconds to build
             attempt.begin(Phase.FAULT)
-            recovery = Recovery(platform, drill.inject(attempt), loads.by_workload)
+            watched = replace(attempt, why_work_stopped=watch.why_work_stopped)
+            recovery = Recovery(platform, drill.inject(watched), loads.by_workload)
             watch.hit = [workload_id for workload_id, hit in recovery.hits.items() if not hit.refusal]
             attempt.begin(Phase.RECOVERY)
             causes = self._wait_for_recovery(drill, attempt, recovery)

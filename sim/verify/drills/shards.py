@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from sim.support.shard_choice import ShardChoice
 from sim.topology.object_id import ObjectId
-from sim.verify.drills import delete, drain
+from sim.verify.drills import cut, delete, drain
 from sim.verify.drills.drill import Drill
 from sim.verify.drills.plan import Planned, turns_of
 
@@ -27,7 +27,9 @@ def plan_of_shard(planned: Sequence[Planned], apart: Collection[ObjectId], shard
     if drain.DRILL.option in durations_s:
         durations_s[drain.DRILL.option] = drain.DRILL.usual_turn_s + delete.DRILL.usual_turn_s
     loads_s = [0] * shard.count
-    own = set()
+    # Only the first shard looks for its targets, which another machine might not find alike.
+    del durations_s[cut.DRILL.option]
+    own = {cut.DRILL.option} if shard.number == 1 else set()
     for bundle, duration_s in durations_s.most_common():
         index = loads_s.index(min(loads_s))
         loads_s[index] += duration_s if any(loads_s) else duration_s + _OTHER_STEPS_S

@@ -51,6 +51,11 @@ def close_at_server(platform: Deployed, pods: Iterable[Object], connections: Col
         run_in_network(platform, pod, (*_CLOSE, peers))
 
 
+def close_at_client(platform: Deployed, pod: Object, local_ports: Iterable[str]) -> None:
+    """Resets these connections, so that both ends hear of it. Raises RigError."""
+    run_in_network(platform, pod, (*_CLOSE, _any_of(f"sport = :{port}" for port in local_ports)))
+
+
 @dataclass(frozen=True, slots=True)
 class Silence:
     """The rules in one client's pod, for its connections from ``ports`` to one of the server's ``addresses``."""

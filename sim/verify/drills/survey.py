@@ -76,6 +76,8 @@ class Survey:
     """The programs that may hold a journey's acknowledged writes."""
     config_maps: Sequence[Object] = ()
     """The workloads' ConfigMaps as the user's cluster has them."""
+    with_lasting_connections: Collection[ObjectId] = ()
+    """The programs that keep one open to a peer without a ledger."""
 
     @property
     def left_out(self) -> Mapping[Work, str]:

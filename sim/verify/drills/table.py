@@ -7,6 +7,7 @@ from collections.abc import Collection
 from sim.backends.kubernetes.permissions import Disruption
 from sim.verify.drills import (
     cold_start,
+    cut,
     delete,
     drain,
     failover,
@@ -32,6 +33,7 @@ DRILLS = (
     hang.DRILL,
     failover.DRILL,
     read_only.DRILL,
+    cut.DRILL,
     partition.DRILL,
     full_stop.DRILL,
     cold_start.DRILL,

@@ -68,3 +68,19 @@ class ContentsRead(Event):
     op = ops.CONTENTS
 
     contents: Contents
+
+
+@dataclass(frozen=True, kw_only=True)
+class ConnectionCut(Event):
+    """A program's connections to one peer, which kept receiving data until sim cut them.
+
+    OK if they returned; FAILED if they did only after a restart; UNSURE if not even then.
+    """
+
+    op = ops.CONNECTION_CUT
+
+    peer: str
+    waited_s: float
+    message: str = ""
+    """The work that stopped, and that the restart brought back."""
+    log: str = ""

@@ -32,6 +32,8 @@ class DrillFacts:
     """What it does not show when no write was lost."""
     reconnect_fix: str = ""
     """The advice for a program that does not work again after it, in place of the general one."""
+    cuts_connections: bool = False
+    """Its targets are the clients, and nothing happens to their peers."""
 
 
 @dataclass(frozen=True, slots=True)

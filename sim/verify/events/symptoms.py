@@ -86,6 +86,8 @@ class Disturbed(Event):
     """The workloads that may need those, although no manifest says so."""
     is_routine: bool = False
     """It has only replaced pods."""
+    is_overload: bool = False
+    """A load that counts as a fault. Step 6 itself reports the restarts in it."""
 
 
 @dataclass(frozen=True, kw_only=True)

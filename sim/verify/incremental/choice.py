@@ -13,6 +13,7 @@ from sim.verify.checks.fast import SLOW_SERVER
 from sim.verify.checks.repeats import Repeat
 from sim.verify.checks.starts.objects import NOT_APPLIED
 from sim.verify.checks.starts.workloads import NOT_STARTED
+from sim.verify.drills.table import DRILLS
 from sim.verify.incremental.digests import Images
 from sim.verify.incremental.relations import Relations
 from sim.verify.saved.carried import OF_CLIENTS, OF_CONNECTIONS
@@ -21,8 +22,12 @@ from sim.verify.scope import Scope
 from sim.verify.steps.fast import rate_settings
 
 _OF_QUEUES = frozenset({"queue-on-one-node", "queue-under-replicated"})
-_ON_DEPENDENCIES = ("outage", "hang", "failover", "read-only", "cold-start")
-_REPLACING = ("delete", "drain", "rollout", "kill")
+_ON_DEPENDENCIES = [drill.option for drill in DRILLS if drill.tests_clients and not drill.is_rescheduling]
+_REPLACING = [
+    drill.option
+    for drill in sorted(DRILLS, key=lambda drill: (not drill.is_rescheduling, drill.usual_turn_s, drill.option))
+    if drill.is_rescheduling or drill.facts.kills_process
+]
 """One of these hits a dependency too: only a new pod shows a client that keeps an old address."""
 
 

@@ -157,7 +157,7 @@ def _kept_subjects(scope: Scope, relations: Relations, loaded: ObjectId | None) 
 
     unresolved = all_but(scope.resolving)
     host_sources = {host.source for host in relations.inventory.hosts if host.source and host.workload.id in unresolved}
-    unmeasured = all_but(scope.rated)
+    unmeasured = all_but(scope.rated | scope.drilled)
     if loaded and not scope.loads_url:
         unmeasured.add(loaded)
     kept = {

@@ -194,7 +194,7 @@ def _settings(context: Verification) -> dict[str, object]:
         "--complete": options.complete,
         "its URLs": (options.url, options.urls),
         "its journeys": repr(options.journeys),
-        "its load": (locustfile.hex(), options.workers),
+        "its load": (locustfile.hex(), options.workers, repr(options.load)),
         "its objectives": options.objectives,
         "what may be pulled": (options.obtaining.pull, is_offline()),
         "its server versions": chosen_versions(),
@@ -202,7 +202,7 @@ def _settings(context: Verification) -> dict[str, object]:
     # The seed chooses nothing that a result depends on. Images are compared by their ids, and supplies as objects.
     blank = LiveOptions()
     of_drills = ("drills", "workloads", "complete", "urls", "journeys")
-    named_above = (*of_drills, "url", "locustfile", "workers", "objectives", "obtaining")
+    named_above = (*of_drills, "url", "locustfile", "workers", "objectives", "load", "obtaining")
     harmless = ("seed", "keep", "purpose", "images", "supply", "shared", "deploy", "reuse", "shortens_delays", "jobs")
     others = replace(options, **{name: getattr(blank, name) for name in (*named_above, *harmless)})
     return named | {"its options": repr(others)}

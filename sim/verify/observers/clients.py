@@ -20,8 +20,10 @@ from sim.verify.events.drills import TurnEnd
 from sim.verify.observers.http_requests import (
     Requests,
     Routes,
+    ask_pods,
     await_routing,
     greeting_new_pods,
+    outcome_of_answer,
     requesting,
 )
 from sim.verify.observers.journey_drafts.fetching import draft_journeys
@@ -90,6 +92,15 @@ class Watch:
         self.fault_s = self.turn.recorder.clock.now_s()
         self.working = self.requests.working()
         self.reconnecting.note_ready_pods()
+
+    def why_work_stopped(self, program: Workload) -> str:
+        """Says which request or journey through that program fails now; empty if none does."""
+        platform = self.reconnecting.platform
+        pods = [(program, pod) for pod in platform.view.pods(program)]
+        for _, _, route, answer in ask_pods(platform, pods, self.working):
+            if outcome_of_answer(answer) is Outcome.FAILED:
+                return f"GET {route.path} failed ({answer.failure or answer.status})"
+        return next(filter(None, (observer.why_stopped(program) for observer in self.observers)), "")
 
     def await_programs(self, running: Sequence[Workload], down: Collection[ObjectId]) -> None:
         if not self.hit:

@@ -143,15 +143,10 @@ class Reconnecting:
         return self.platform.patience()
 
     def _allowed_s(self, failure: _FailingPod) -> float:
-        """How long a program gets to reconnect. Its own liveness probe may be what heals it, or missed heartbeats."""
         workload, absent = failure.workload, failure.absent
         if workload.id in self.stuck:
             return _STUCK_WORKER_TIMEOUT_S if absent else _STUCK_PROGRAM_TIMEOUT_S
-        heartbeats_s = absent.notices_s if absent else 0.0
-        probes = (
-            tolerated_s(container, "livenessProbe") + _LIVENESS_RESTART_MARGIN_S for container in workload.containers
-        )
-        return min(max(RECONNECT_TIMEOUT_S, heartbeats_s, *probes), _MAX_RECONNECT_TIMEOUT_S)
+        return reconnect_timeout_s(workload, absent.notices_s if absent else 0.0)
 
     def _restart_and_record(
         self, recorder: Recorder, stuck: Sequence[Sequence[_FailingPod]], routes: Sequence[Route], after_s: float
@@ -192,6 +187,12 @@ class Reconnecting:
             answer=first.answer,
             log=self.platform.log(workload, name_of(first.pod), workload.containers[0].name),
         )
+
+
+def reconnect_timeout_s(program: Workload, heartbeats_s: float = 0.0) -> float:
+    """How long a program gets to reconnect. Its own liveness probe may be what heals it, or missed heartbeats."""
+    probes = (tolerated_s(container, "livenessProbe") + _LIVENESS_RESTART_MARGIN_S for container in program.containers)
+    return min(max(RECONNECT_TIMEOUT_S, heartbeats_s, *probes), _MAX_RECONNECT_TIMEOUT_S)
 
 
 def replace_pods(platform: Deployed, programs: Sequence[Workload], pods: Sequence[Object]) -> list[Workload]:

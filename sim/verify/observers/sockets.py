@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.errors import RigError
+from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 
@@ -56,6 +57,14 @@ def peers_since(platform: Deployed, earlier: Collection[Socket]) -> Iterator[set
     closed = {socket for socket in earlier if not socket.is_open}
     for socket in list_sockets(platform).union(earlier) - closed:
         yield {socket.owner, *behind.get(address_and_port(socket.peer)[0], ())}
+
+
+def addresses_of(platform: Deployed, server: Workload) -> tuple[str, ...]:
+    """The addresses under which clients reach it: those of its pods and of its Services."""
+    services = platform.inventory.services
+    selecting = (service for service in services if any(selected.id == server.id for selected in service.workloads))
+    of_pods = (pod["status"]["podIP"] for pod in platform.view.ready_pods(server))
+    return (*of_pods, *filter(None, map(platform.view.address_of, selecting)))
 
 
 def address_and_port(end: str) -> tuple[str, str]:

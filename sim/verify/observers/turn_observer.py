@@ -35,12 +35,22 @@ class TurnObserver:
     def before_fault(self, turn: Disturbance) -> None:
         """The last moment at which all is well."""
 
+    def why_stopped(self, program: Workload) -> str:  # noqa: ARG002
+        """Says what it no longer sees that program do. Only some drills ask."""
+        return ""
+
     def after_fault(self, turn: Disturbance, down: Collection[ObjectId]) -> None:
         """Called if the fault took effect, once the programs answer again. ``down`` have not recovered."""
 
 
 def record_disturbance(
-    platform: Deployed, began_s: float, hit: Collection[ObjectId], *, is_routine: bool = False, part: str = ops.SYMPTOMS
+    platform: Deployed,
+    began_s: float,
+    hit: Collection[ObjectId],
+    *,
+    is_routine: bool = False,
+    is_overload: bool = False,
+    part: str = ops.SYMPTOMS,
 ) -> None:
     """Records that sim has been disturbing these workloads from that time of the clock until now."""
     recorder = platform.recorder.of(part)
@@ -52,5 +62,6 @@ def record_disturbance(
             hit=tuple(sorted(map(str, hit))),
             near=tuple(str(workload.id) for workload in platform.workloads),
             is_routine=is_routine,
+            is_overload=is_overload,
         )
     )

@@ -21,10 +21,12 @@ from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.report.charts.connection_matrix import Matrix, connection_matrix
 from sim.verify.report.charts.lanes import strip
+from sim.verify.report.charts.rate_curve import rate_curve
 from sim.verify.report.charts.workload_map import workload_map
 from sim.verify.report.drill_figures import DrillFigure, LaneRow, close_up, drill_summary, lane_words
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.blast import Blast, Client
+from sim.verify.report.pictures.climbs import RateCurve
 from sim.verify.report.pictures.journeys import JourneyPath
 from sim.verify.report.pictures.measured import Measured
 from sim.verify.report.pictures.timelines import Lane, Timeline
@@ -169,6 +171,9 @@ class Figures:
 
     def journeys(self) -> Sequence[JourneyPath]:
         return self._measured.journeys
+
+    def rate_curves(self) -> list[tuple[RateCurve, Markup]]:
+        return [(curve, rate_curve(curve)) for curve in self._measured.rate_curves]
 
     def was_written_through(self, subject: str) -> bool:
         return any(each.subject == subject and each.basis is Basis.WRITES for each in self._report.applications)

@@ -70,6 +70,7 @@ class View:
         if not report.against:
             section.groups(report.accepted, "accepted")
         section.circumstances(report)
+        section.capacities(report)
         section.applications(report)
         section.time_spent(report)
         section.journey_drafts(report)
@@ -83,6 +84,7 @@ class View:
         listed = self._entries(report, entries, dict.fromkeys(range(len(entries)), Detail.REPEAT), with_evidence=True)
         others = self._section()
         others.groups(report.better, "better")
+        others.capacities(report)
         circumstances = self._section()
         circumstances.circumstances(report)
         first = (listed, self._space(entries), others)

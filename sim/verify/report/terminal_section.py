@@ -16,6 +16,8 @@ from sim.report.printable import printable
 from sim.result import Result, Step
 from sim.support.wording import counted, some
 from sim.verdict import Status
+from sim.verify.checks.load.growth import GROWS
+from sim.verify.checks.load.overload import NOT_SURVIVED
 from sim.verify.checks.outcome import Application
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.report.causes import Cause, advice_of
@@ -117,8 +119,13 @@ class Section(CausesText):
         """Adds the slow recoveries that have passed, and the figures of step 6."""
         passed = [result for result in report.results if result.status is Status.PASS]
         shown = [result for result in passed if result.numbers.get("recovery_s", 0) >= _SLOW_RECOVERY_S]
-        shown += [result for result in passed if result.rule.step is Step.FAST]
+        shown += [result for result in passed if result.rule.step is Step.FAST and result.rule != GROWS]
         self.listing("Measured", [_measurement_line(result) for result in shown])
+
+    def capacities(self, report: Report) -> None:
+        """Adds the rate that each journey and Service has held."""
+        held = (result for result in report.results if result.rule == NOT_SURVIVED and result.status is Status.PASS)
+        self.listing("Measured", list(map(_measurement_line, held)))
 
     def steps_in_one_line(self, report: Report) -> None:
         numbers_by_outcome: dict[str, list[str]] = defaultdict(list)

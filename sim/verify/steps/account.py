@@ -17,6 +17,7 @@ from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
 from sim.verify.observers.http_requests import Routes, first_answers, reachable_routes, usable_routes
+from sim.verify.observers.journeys.observer import Journeys, tried_journeys
 from sim.verify.observers.last_look import record_symptoms_until, take_last_look
 from sim.verify.observers.refused_clients import record_refused_clients
 from sim.verify.observers.route_checks import check_routes, secrets_in_urls
@@ -25,6 +26,17 @@ from sim.verify.steps.results import accounting_step
 
 _WATCH_ALONE_S = 35.0
 """Three periods of a probe with the default settings, after which the kubelet acts on it."""
+
+
+@contextmanager
+def working_journeys(context: Verification) -> Iterator[Journeys]:
+    """Tries the journeys, and yields those that work. For ``context.once``: a setup may work only the first time."""
+    platform, options = context.once(deployed), context.options
+    is_for_drills = Step.SURVIVES in context.steps and options.drills != (ops.UPGRADE,)
+    recorder = platform.recorder.of(ops.SURVIVES if is_for_drills else ops.FAST)
+    wanted = options.journeys if is_for_drills else options.project.journeys
+    with tried_journeys(platform, recorder, wanted, context.state.secrets, options.consent) as journeys:
+        yield journeys
 
 
 @contextmanager

@@ -30,6 +30,7 @@ from sim.verify.observers.clients import needs_of, observing
 from sim.verify.observers.http_requests import Routes
 from sim.verify.observers.journeys.observer import Journeys
 from sim.verify.observers.journeys.path import JourneyPath
+from sim.verify.observers.lasting_connections import LastingConnections
 from sim.verify.report.time_spent import Phase
 from sim.verify.steps.results import judged_so_far
 
@@ -65,6 +66,13 @@ def survey_for_drills(
         holders_of_work={holder for path in paths for holder in path.holders_of_work & programs},
         on_journeys={workload for path in paths for workload in path.workloads},
     )
+
+
+def with_connections(survey: Survey, platform: Deployed) -> Survey:
+    """Adds the programs with lasting connections. Raises SimError."""
+    programs = [program for program in platform.programs() if not program.runs_to_completion]
+    connections = LastingConnections(platform).of(programs) if survey.own_nodes else ()
+    return replace(survey, with_lasting_connections={connection.program for connection in connections})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

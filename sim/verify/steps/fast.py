@@ -34,6 +34,7 @@ from sim.verify.observers.attempts import load_until_decided
 from sim.verify.observers.http_load import load_service, steady_figures, target_of
 from sim.verify.observers.ledgers import first_write, open_ledger, why_not_written
 from sim.verify.observers.turn_observer import record_disturbance
+from sim.verify.steps.application_load import load_applications
 
 _WRITERS = 4
 _WARM_UP_S = 1.0
@@ -48,7 +49,7 @@ Objectives = Mapping[str, Objective]
 
 
 def fast_enough(context: Verification) -> None:
-    """Measures the servers' write rates, and with ``--url`` a Service under load."""
+    """Measures the servers' write rates, with ``--url`` a Service under load, and then the applications."""
     platform = context.once(deployed).without_supplied_servers()
     recorder = platform.recorder.of(ops.FAST)
     objectives = _objectives(context)
@@ -59,6 +60,7 @@ def fast_enough(context: Verification) -> None:
             _load_url(context, platform, recorder, objectives)
     finally:
         record_disturbance(platform, began_s, hit=())
+    load_applications(context, recorder)
 
 
 def _rate_servers(context: Verification, platform: Deployed, recorder: Recorder, objectives: Objectives) -> None:
@@ -85,9 +87,10 @@ def _objectives(context: Verification) -> Objectives:
     of_project, inventory = context.options.objectives, context.inventory
     subjects = [server.workload.id for server in inventory.servers] + [service.id for service in inventory.services]
     valid_names = {ANY, *(key for subject in subjects for key in keys_for(subject.name, subject.created_in))}
+    valid_names.update(journey.name for journey in context.options.project.journeys)
     for name in of_project:
         if name not in valid_names:
-            context.note(f"the objective {name} names no server and no Service")
+            context.note(f"the objective {name} names no server, Service or journey")
     if context.topology is None:
         return of_project
     documented = context.topology.gateway.objectives

@@ -45,13 +45,13 @@ from sim.verify.events.drills import DrillsPlanned, DrillSubject
 from sim.verify.observers import safeguards
 from sim.verify.observers.availability import answering_port
 from sim.verify.observers.clients import explore
-from sim.verify.observers.journeys.observer import Journeys, tried_journeys
+from sim.verify.observers.journeys.observer import Journeys
 from sim.verify.observers.journeys.path import paths_of
 from sim.verify.options import NO_DRILLS, LiveOptions
 from sim.verify.report.time_spent import Phase
-from sim.verify.steps.account import working_routes
+from sim.verify.steps.account import working_journeys, working_routes
 from sim.verify.steps.copies import Copies, count_copies, further_copies
-from sim.verify.steps.drill_site import DrillSite, still_running, survey_for_drills
+from sim.verify.steps.drill_site import DrillSite, still_running, survey_for_drills, with_connections
 from sim.verify.steps.results import tell_so_far
 
 Representatives = Mapping[ObjectId, ObjectId]
@@ -70,14 +70,12 @@ def survives(context: Verification) -> None:
     recorder = platform.recorder.of(ops.SURVIVES)
     if NO_DRILLS in options.drills:
         recorder.record(DrillsPlanned(target="", outcome=Outcome.OK, drills=(), of_this_shard=(), only_journeys=True))
-        with tried_journeys(platform, recorder, options.journeys, context.state.secrets, options.consent):
-            return
+        context.once(working_journeys)
+        return
     grouping = Grouping.as_one(platform) if options.complete else Grouping.predict(platform)
     progress = LaneProgress(Schedule(), context.say, partial(tell_so_far, Step.SURVIVES, context))
-    with (
-        further_copies(context, _copies_wanted(context, running, grouping), progress) as copies,
-        tried_journeys(platform, recorder, options.journeys, context.state.secrets, options.consent) as journeys,
-    ):
+    with further_copies(context, _copies_wanted(context, running, grouping), progress) as copies:
+        journeys = context.once(working_journeys)
         if options.journeys:
             tell_so_far(Step.SURVIVES, context)
         with _prepared_for_drills(context, running, journeys, grouping, progress.schedule) as site:
@@ -114,6 +112,9 @@ def _prepared_for_drills(
     recorder = platform.recorder.of(ops.SURVIVES)
     drills = _allowed_drills(options)
     survey = survey_for_drills(platform, options.consent, running if drills else (), journeys.paths)
+    if survey.own_nodes and any(drill.facts.cuts_connections for drill in drills) and _is_first_shard(options):
+        context.once(working_routes)  # a program may connect only at its first request
+        survey = with_connections(survey, platform)
     whole_plan, represented = _plan(context, platform, survey, drills, running)
     planned = _of_this_shard(context, whole_plan)
     _record_plan(platform, whole_plan, planned, represented, {workload.id for workload in running})
@@ -146,6 +147,10 @@ def _prepared_for_drills(
             ledgers=ledgers,
             routes=routes,
         )
+
+
+def _is_first_shard(options: LiveOptions) -> bool:
+    return options.shard is None or options.shard.number == 1
 
 
 def _run_lanes(site: DrillSite, copies: Copies, progress: LaneProgress) -> None:

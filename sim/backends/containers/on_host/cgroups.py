@@ -57,27 +57,27 @@ class Group:
         return min(found)[1:] if found else (0, "")
 
 
-def _group(container_id: str, pid: int, below: str) -> Group | None:
+def group_of(container_id: str, pid: int, below: str) -> Group | None:
     folder = folder_of(container_id, pid)
     return Group(folder / "root/sys/fs/cgroup", below) if folder else None
 
 
 def usage(container_id: str, pid: int, below: str) -> Counters | None:
     """None if the cgroup is gone. So it is for a container that is shown the host's: that has no memory counter."""
-    group = _group(container_id, pid, below)
+    group = group_of(container_id, pid, below)
     return group.usage() if group else None
 
 
 def first_process(container_id: str, pid: int, below: str) -> tuple[int, str]:
     """Returns the number and the state of the cgroup's oldest process; 0 without any."""
-    group = _group(container_id, pid, below)
+    group = group_of(container_id, pid, below)
     return group.first_process() if group else (0, "")
 
 
 def limits(container_id: str, pid: int, below: str) -> tuple[int, float]:
     """Returns bytes of memory, and cores; 0 for no limit."""
     with suppress(OSError):
-        if group := _group(container_id, pid, below):
+        if group := group_of(container_id, pid, below):
             quota, period = [*group.words("cpu", "cpu.cfs_quota_us", "cpu.cfs_period_us", "cpu.max"), "", ""][:2]
             cores = int(quota) / int(period) if quota.isdigit() and period.isdigit() else 0.0
             return read_limit_bytes(group.folder("memory")), cores
@@ -86,7 +86,7 @@ def limits(container_id: str, pid: int, below: str) -> tuple[int, float]:
 
 def pause_container(container_id: str, pid: int, below: str) -> tuple[str, int] | None:
     """Returns the id and the process of the container that holds the namespaces of the pod with that cgroup."""
-    if pod := _group(container_id, pid, below):
+    if pod := group_of(container_id, pid, below):
         for folder in pod.folder("memory").glob("*/"):
             first, _ = Group(pod.root, f"{below}/{folder.name}").first_process()
             with suppress(OSError):

@@ -12,7 +12,7 @@ from docker.errors import DockerException
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host_helper import HostHelper, host_helper
 from sim.backends.containers.network_namespaces import NetworkNamespaces, PauseContainer
-from sim.backends.containers.on_host import cgroups
+from sim.backends.containers.on_host import cgroups, resources
 from sim.backends.control import Limits, Usage
 from sim.backends.kubernetes.cluster import Cluster
 from sim.backends.kubernetes.nodes import log_files
@@ -55,6 +55,14 @@ class ControlGroup:
     def usage(self) -> Usage | None:
         counters = self.host.call(cgroups.usage, *self.place)
         return Usage(*counters) if counters else None
+
+    def holdings(self, volume_paths: Sequence[str]) -> resources.Holdings | None:
+        return self.host.call(resources.read_holdings, self.place, volume_paths)
+
+
+def read_pressures(groups: Sequence[ControlGroup]) -> list[resources.Pressure | None]:
+    """Reads all at one moment. Raises RigError."""
+    return groups[0].host.call(resources.read_pressures, [group.place for group in groups]) if groups else []
 
 
 class NodePods:

@@ -110,6 +110,9 @@ class SharedCluster:
     def disks_of(self, pods: Sequence[Object], container: str) -> NoReturn:  # noqa: ARG002 - never
         raise RigError("sim does not cut the power of a disk in your cluster.")
 
+    def cgroup_of(self, pod: Object, status: Object) -> NoReturn:  # noqa: ARG002 - never
+        raise RigError("sim does not read the cgroups of pods in your cluster.")
+
     def file_reader(self) -> NoReturn:
         raise RigError("sim does not read the files of pods in your cluster.")
 

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Sequence
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
 from sim.verify.checks.predicted.connection_pools import connection_pool_results
+from sim.verify.checks.predicted.eviction import predict_eviction
 from sim.verify.checks.predicted.failover import predict_failover
 from sim.verify.checks.predicted.flush import predict_unsafe_flush
 from sim.verify.checks.predicted.liveness import predict_cascades
@@ -35,4 +36,5 @@ PREDICTIONS: Sequence[Callable[[Inventory], Iterable[Result]]] = (
     predict_replica_writes,
     predict_unsafe_flush,
     predict_outgrown_limit,
+    predict_eviction,
 )

@@ -34,7 +34,8 @@ NO_RECONNECT = Rule(
     promise="Applications recover when their servers are back",
     finds="A pod still fails 60 s after a drill on its server has ended, or a worker has not gone back to consuming "
     "or polling that server. sim then restarts the pod, except with `--context`; if that does not help, it is a "
-    "warning.",
+    "warning. So is a connection that kept receiving data, and after the drill `cut` returns only with a restart, "
+    "unless a request or a journey stops with it.",
     reason="A database restart of a few seconds becomes an outage that lasts until somebody restarts the "
     "application by hand.",
     mend="After a connection error, resolve the host again and reconnect. Or exit, so that the kubelet restarts the "
@@ -119,6 +120,8 @@ def _got_stuck(
     program = stuck.target
     others = [workload for workload in turn.hit if workload != program]
     faulted = _needed(turn, stuck.absence.servers if stuck.absence else needs) or others or turn.hit
+    if turn.facts.cuts_connections and program in turn.hit:
+        faulted = [program]
     names = subjects.names(faulted)
     place = subjects.place(program)
     details: Details = {
@@ -128,7 +131,9 @@ def _got_stuck(
         "facts": Facts(drills=(turn.drill,), faulted=tuple(faulted), quotes=end_of_log(stuck.log)),
     }
     still_failed = f"still failed {stuck.after_s:.0f} s after"
-    if others and _was_started_anew(program, turn):
+    if turn.facts.cuts_connections:
+        message = f"It worked before the connections of {names} were cut, and {still_failed} that."
+    elif others and _was_started_anew(program, turn):
         message = f"It started before {names} ({turn.drill}), and {still_failed} that was up."
         details["mend"] = _RETRY_AT_STARTUP
     elif stuck.absence:
@@ -196,7 +201,8 @@ def _never_stuck(
 
     Only such failures show that a path uses the server.
     """
-    on_its_needs = [turn for turn in turns if program not in turn.hit and _needed(turn, needs)]
+    of_peers = (turn for turn in turns if not turn.facts.cuts_connections)
+    on_its_needs = [turn for turn in of_peers if program not in turn.hit and _needed(turn, needs)]
     answered = [turn for turn in on_its_needs if turn.of(WorksAgain, program) and failed(turn.requests_to(program))]
     recoveries = answered or [turn for turn in on_its_needs if turn.of(Reconnected, program)]
     details: Details = {"place": subjects.place(program)}

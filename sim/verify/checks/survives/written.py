@@ -16,7 +16,7 @@ from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrit
 
 def writes_by_entry(observations: Sequence[Observation]) -> dict[str, list[JourneyWrites]]:
     """The writes of each journey, by the first workload that takes them. Those of the upgrade are an entry apart."""
-    journeys = JourneyTried.all_in(observations)
+    journeys = [journey for journey in JourneyTried.all_in(observations) if journey.part != ops.FAST]
     if not journeys:
         return {}
     histories = by_workload(observations)

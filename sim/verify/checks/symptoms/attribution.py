@@ -14,6 +14,7 @@ from sim.verdict import Status
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.telling_lines import has_lost_a_connection
 from sim.verify.events import operations as ops
+from sim.verify.events.application_load import AfterLoad
 from sim.verify.events.drills import Healing
 from sim.verify.events.symptoms import OOM_KILLED, Disturbed, Kind, Symptom, WatchEnded
 
@@ -68,6 +69,9 @@ class Findings:
             is_error = result.status is Status.FAIL and result.was_measured
             if result.rule.name in _DOWN and (is_error or result.facts.reason):
                 self._down.add(result.subject)
+            elif result.rule.name == "overload-not-survived" and is_error and "lost" not in result.numbers:
+                self._down.add(result.subject)
+                self._failing_requests.add(result.subject)
             elif result.rule.name in _FAILING_REQUESTS:
                 self._failing_requests.add(result.subject)
             elif result.rule.name == "server-too-slow" and is_error:
@@ -101,6 +105,11 @@ class Attribution:
         disturbances = Disturbed.all_in(observations)
         self._faults = [fault for fault in disturbances if fault.hit]
         self._loads = [load for load in disturbances if not load.hit]
+        self._restarted_under_load = {
+            (restart.workload, restart.container)
+            for after in AfterLoad.all_in(observations)
+            for restart in after.restarts
+        }
         self._healed_s: dict[str, list[float]] = defaultdict(list)
         for healing in Healing.all_in(observations):
             if healing.is_ok:
@@ -136,7 +145,8 @@ class Attribution:
 
     def _explain(self, symptom: Symptom) -> Explanation | None:
         is_under_load = any(_is_during(symptom, load) for load in self._loads)
-        if not symptom.lasts and any(self._is_caused_by(symptom, fault) for fault in self._faults):
+        is_of_a_fault = any(self._is_caused_by(symptom, fault) for fault in self._faults)
+        if not symptom.lasts and (is_of_a_fault or self._is_of_an_overload(symptom)):
             return Explanation.FAULT
         is_after_a_fault = symptom.lasts or not self.is_before_all_faults(symptom)
         if self._findings.explain(symptom, is_after_a_fault=is_after_a_fault, is_under_load=is_under_load):
@@ -149,6 +159,14 @@ class Attribution:
         if symptom.timeout_s and delay_s <= self.lost_s(symptom):
             return Explanation.CONTENTION
         return None
+
+    def _is_of_an_overload(self, symptom: Symptom) -> bool:
+        """A restart counts only if step 6 has recorded it, and so reports it."""
+        if not any(load.is_overload and _is_during(symptom, load) for load in self._loads):
+            return False
+        if symptom.kind in {Kind.EXIT, Kind.PROBE_KILL}:
+            return (symptom.target, symptom.container) in self._restarted_under_load
+        return symptom.kind in {Kind.PROBE_FAILURE, Kind.UNREADY, Kind.REQUEST}
 
     def _is_part_of_a_start(self, symptom: Symptom) -> bool:
         """Whether it came before its pod, or all workloads, had started. Until then a program may miss the others."""

@@ -89,9 +89,9 @@ class BacklogBuilder:
 
     def _are_on_their_way(self, ids: list[str]) -> bool:
         try:
-            found = self.baseline.counter.count(ids)
+            missing = self.baseline.missing_among(ids)
         except SimError as error:
             self.count_failure = error.what
             return False
         self.count_failure = ""
-        return all(any(found[source][entry_id] < self.baseline.usual[source] for source in found) for entry_id in ids)
+        return missing == ids

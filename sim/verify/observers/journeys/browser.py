@@ -52,6 +52,10 @@ class Browser:
             answer = replace(self._send_once(request, encoded, timeout_s), was_redirected=True)
         return answer
 
+    def fork(self, site: Site, *, with_cookies: bool) -> Browser:
+        """Returns a copy for one write beside others. What it learns goes with it."""
+        return replace(self, site=site, secrets=set(self.secrets), _cookies=dict(self._cookies) if with_cookies else {})
+
     @property
     def cookie_values(self) -> dict[str, str]:
         """By their placeholders, as a page's script would read them."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TypeVar
@@ -14,6 +14,7 @@ from sim.backends.kubernetes.probing.http_sender import HttpSender
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.errors import BadInput, SimError
 from sim.history import Outcome
+from sim.manifests.discover.model import Workload
 from sim.support.journeys import Journey
 from sim.support.waiting import poll
 from sim.support.wording import counted, listed
@@ -39,6 +40,7 @@ from sim.verify.observers.journeys.writer import Writer
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
 
 _BASELINE_TIMEOUT_S = 15.0
+_WATCHED_WRITES = 5
 _PROMPT_ARRIVAL_S = 1.0
 """Writes that take longer are jobs, also if sim knows of no worker."""
 _FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE."
@@ -47,7 +49,7 @@ _R = TypeVar("_R")
 
 
 @dataclass(slots=True)
-class _Running:
+class WorkingJourney:
     """A journey that has passed its trial. ``acknowledged_before``: how many of its writes were when the turn began."""
 
     site: ClusterSite
@@ -65,6 +67,19 @@ class _Running:
     def writer(self) -> Writer:
         return self.settler.writer
 
+    def is_flowing(self) -> bool:
+        """Whether one of the next writes in the background arrives in time."""
+        baseline, first = self.settler.baseline, len(self.writer.acknowledged)
+
+        def has_one_arrived() -> bool:
+            ids = self.writer.acknowledged[first:][:_WATCHED_WRITES]
+            with suppress(SimError):
+                return bool(ids) and baseline.missing_among(ids) != ids
+            return False
+
+        deadline_s = _BASELINE_TIMEOUT_S + 2 * baseline.latency_s
+        return poll(has_one_arrived, self.site.clock, deadline_s=deadline_s, poll_s=1.0)
+
     def is_reached_by(self, turn: Disturbance) -> bool:
         """By its namespaces, since a host that is set in an image leaves a workload off the path."""
         return any(workload.namespace in self.path.namespaces for workload in turn.targets)
@@ -81,13 +96,24 @@ class Journeys(TurnObserver):
     secrets: set[str]
     resources: ExitStack
     consent: Consent | None
-    _running: list[_Running] = field(default_factory=list)
-    _on_first_copy: Mapping[str, _Running] = field(default_factory=dict)
+    _running: list[WorkingJourney] = field(default_factory=list)
+    _on_first_copy: Mapping[str, WorkingJourney] = field(default_factory=dict)
     _interrupted: threading.Event = field(default_factory=threading.Event)
 
     @property
     def paths(self) -> list[JourneyPath]:
         return [running.path for running in self._running]
+
+    @property
+    def working(self) -> Sequence[WorkingJourney]:
+        return self._running
+
+    def why_stopped(self, program: Workload) -> str:
+        """Says which journey through that program gets no new write to its end; empty if all do."""
+        for running in self._running:
+            if program.id in running.path.workloads and not running.is_flowing():
+                return f"no write of journey {running.path.journey.name} arrived"
+        return ""
 
     def hand_over_to(self, group: Deployed) -> Journeys:
         """The journeys of one drill group, which from now on wait and report through it."""
@@ -112,7 +138,7 @@ class Journeys(TurnObserver):
             running.settler.in_vain = self._on_first_copy[running.path.journey.name].settler.in_vain
         return sorted(self._on_first_copy.keys() - {path.journey.name for path in self.paths})
 
-    def _try(self, recorder: Recorder, journey: Journey) -> _Running | None:
+    def _try(self, recorder: Recorder, journey: Journey) -> WorkingJourney | None:
         platform = self.platform
         failed = JourneyTried(target=journey_target(journey.name), outcome=Outcome.FAILED, request=str(journey.write))
         try:
@@ -154,7 +180,7 @@ class Journeys(TurnObserver):
         writer.rate_per_s = baseline.rate_per_s
         settler = Settler(writer, baseline)
         settler.accept_first_writes()
-        return _Running(site, settler, Resumption(site, writer))
+        return WorkingJourney(site, settler, Resumption(site, writer))
 
     def _without_path(self, failed: JourneyTried, journey: Journey, error: BadInput) -> JourneyTried:
         """The user's cluster may have more than the manifests."""
@@ -195,7 +221,7 @@ class Journeys(TurnObserver):
         workloads = (workload for workload in self.platform.workloads if workload.id in workload_ids)
         return listed(workload.name for workload in workloads if not self.platform.runs_own_program(workload))
 
-    def _reached_by(self, turn: Disturbance) -> list[_Running]:
+    def _reached_by(self, turn: Disturbance) -> list[WorkingJourney]:
         return [running for running in self._running if running.is_reached_by(turn)]
 
     @contextmanager
@@ -221,7 +247,7 @@ class Journeys(TurnObserver):
         poll(have_written, clock, deadline_s=_BASELINE_TIMEOUT_S)
         self._in_parallel(partial(self._keep_workers_busy, turn), reached)
 
-    def _keep_workers_busy(self, turn: Disturbance, running: _Running) -> None:
+    def _keep_workers_busy(self, turn: Disturbance, running: WorkingJourney) -> None:
         running.idleness, running.backlog_count_failure = None, ""
         workers = [workload for workload in turn.targets if workload.id in running.path.workers]
         if not workers:
@@ -253,7 +279,7 @@ class Journeys(TurnObserver):
             if isinstance(counter := running.settler.baseline.counter, StoreCounter):
                 counter.follow_migration(running.settler.arrived)
 
-    def _count(self, turn: Disturbance, down: Collection[ObjectId], running: _Running) -> None:
+    def _count(self, turn: Disturbance, down: Collection[ObjectId], running: WorkingJourney) -> None:
         settler = running.settler
         hit = sorted(str(workload.id) for workload in turn.targets)
         target = journey_target(running.path.journey.name)
@@ -285,7 +311,7 @@ class Journeys(TurnObserver):
             )
         )
 
-    def _say_remaining(self, turn: Disturbance, running: _Running, remaining: int) -> None:
+    def _say_remaining(self, turn: Disturbance, running: WorkingJourney, remaining: int) -> None:
         writes = counted(remaining, "write")
         self.platform.say(f"{turn.recorder.part}: waiting for {writes} of journey {running.path.journey.name}")
 

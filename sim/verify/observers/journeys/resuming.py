@@ -53,7 +53,10 @@ class Resumption:
         if turn.recorder.part == ops.UPGRADE:
             return []
         needs, hit = needs_of(platform), {workload.id for workload in turn.targets}
-        clients = (program for program in platform.programs() if not hit.isdisjoint(needs[program.id]))
+        if turn.facts.cuts_connections:
+            clients = list(turn.targets)
+        else:
+            clients = [program for program in platform.programs() if not hit.isdisjoint(needs[program.id])]
         on_path = [client for client in clients if client.id in path.workloads and may_restart(platform, client)]
         return sorted(on_path, key=lambda program: program.id not in path.entries)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import threading
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from typing import cast
 
@@ -18,6 +18,7 @@ from sim.verify.checks.telling_lines import telling_lines
 from sim.verify.observers.journeys.answers import Acknowledgement, Answer
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import quoted_error
+from sim.verify.observers.journeys.site import Site
 from sim.verify.observers.journeys.templates import MissingFieldError, Values, filled, values_of
 
 _SETUP_TIMEOUT_S = 30.0
@@ -118,6 +119,11 @@ class Session:
         self._setup_s = self.browser.site.clock.now_s()
         self._may_be_logged_out = False
         return failures
+
+    def fork(self, site: Site, *, with_cookies: bool) -> Session:
+        """Returns a copy for one write beside others. It shares the login and the ``read_values``."""
+        browser = self.browser.fork(site, with_cookies=with_cookies)
+        return replace(self, browser=browser, lock=threading.Lock(), _latest={}, _may_be_logged_out=False)
 
     def log_in_again(self) -> None:
         """Repeats the setup, unless it has just run: a login is slow, and may be rate-limited."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Protocol
@@ -12,11 +12,12 @@ from urllib.parse import urlsplit
 
 from sim.backends.kubernetes import streams
 from sim.backends.kubernetes.drilled import Activity
+from sim.backends.kubernetes.probing.http_pool import HttpPool
 from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse, HttpSender
 from sim.clock import Clock
 from sim.errors import BadInput, RigError, SimError
 from sim.manifests.discover.dependencies import main_container
-from sim.manifests.discover.model import Server, Workload
+from sim.manifests.discover.model import Server, Service, ServicePort, Workload
 from sim.servers.usage import Backlog, IdSearch, Location, SearchResult
 from sim.support.journeys import Command, Request
 from sim.verify.cluster.deployed import Deployed
@@ -87,11 +88,13 @@ class ClusterSite:
 
     platform: Deployed
     path: JourneyPath
-    sender: HttpSender
+    sender: HttpSender | HttpPool
     interrupted: threading.Event
     search_failures: dict[str, str] = field(default_factory=dict)
     only_pod: Backend | None = None
     """The pod that gets all requests to its Service."""
+    choose_pod: Callable[[Service, ServicePort], Backend | None] | None = None
+    """Takes the place of kube-proxy."""
     _entrances: Entrances | None = None
 
     @property
@@ -148,6 +151,9 @@ class ClusterSite:
     def _address_of(self, destination: Entrance) -> tuple[str, int]:
         """The Service's cluster IP and port, or those of a headless one's first endpoint. Empty while there is none."""
         view = self.platform.view
+        if self.choose_pod:
+            pod = self.choose_pod(destination.service, destination.port)
+            return (pod.address, pod.port) if pod else ("", 0)
         if self.only_pod and self.only_pod in view.backends(destination.service, destination.port):
             return self.only_pod.address, self.only_pod.port
         if address := view.address_of(destination.service):

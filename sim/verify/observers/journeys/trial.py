@@ -73,6 +73,11 @@ class Baseline:
         """What the workers get done at least."""
         return _FIRST_WRITES / max(self.latency_s, _POLL_S)
 
+    def missing_among(self, ids: Sequence[str]) -> list[str]:
+        """Returns those that some source lacks. Raises SimError."""
+        found = self.counter.count(ids)
+        return [entry_id for entry_id in ids if any(found[source][entry_id] < self.usual[source] for source in found)]
+
 
 def search_interval_s(still_s: float) -> float:
     """Grows while nothing moves: a search runs commands in pods, and that load makes every wait longer."""

@@ -54,12 +54,17 @@ class Writer:
     def never_written_id(self) -> str:
         return f"{self.prefix}{_LAST_NUMBER}"
 
+    def new_id(self) -> str:
+        """Empty when they are used up."""
+        if self._sent + 1 >= _LAST_NUMBER:
+            return ""
+        self._sent += 1
+        return f"{self.prefix}{self._sent:0{ID_DIGITS}d}"
+
     def write(self, recorder: Recorder) -> bool:
         """Sends and records a write with a new id. Returns whether it was acknowledged."""
-        if self._sent + 1 >= _LAST_NUMBER:
+        if not (entry_id := self.new_id()):
             return False
-        self._sent += 1
-        entry_id = f"{self.prefix}{self._sent:0{ID_DIGITS}d}"
         sent_s = recorder.clock.now_s()
         result = self.session.write(entry_id)
         is_acknowledged = result.outcome is Outcome.OK

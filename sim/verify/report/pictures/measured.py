@@ -10,6 +10,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
 from sim.verify.checks.survives.attempts import last_attempts
 from sim.verify.report.pictures.blast import Blast, blasts_in
+from sim.verify.report.pictures.climbs import RateCurve, rate_curves_in
 from sim.verify.report.pictures.connections import Connection, connections_in
 from sim.verify.report.pictures.journeys import JourneyPath, journey_paths_in
 from sim.verify.report.pictures.timelines import Timeline, timelines_in
@@ -21,6 +22,7 @@ class Measured:
     timelines: tuple[Timeline, ...] = ()
     blasts: tuple[Blast, ...] = ()
     journeys: tuple[JourneyPath, ...] = ()
+    rate_curves: tuple[RateCurve, ...] = ()
 
 
 def measured_in(observations: Sequence[Observation], inventory: Inventory, results: Sequence[Result]) -> Measured:
@@ -30,4 +32,5 @@ def measured_in(observations: Sequence[Observation], inventory: Inventory, resul
         timelines_in(observations, inventory, results),
         blasts_in(observations, inventory),
         journey_paths_in(observations),
+        rate_curves_in(observations),
     )

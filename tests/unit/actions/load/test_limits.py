@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from sim.actions.load.journeys import JOURNEYS, MIX
-from sim.actions.load.limits import LoadLimits, judge_load
+from sim.actions.load.limits import LoadLimits, judge_load, requests_of
 from sim.actions.load.samples import Kind, LoadReport
 from sim.checks.statistics.histogram import Latencies, merged
 from sim.cli.load_summary import lines, saturated
@@ -59,7 +59,11 @@ _CASES = {
 @pytest.mark.parametrize(("report", "status"), _CASES.values(), ids=_CASES)
 def test_verdict_follows_the_evidence_and_fits_80_columns(report: LoadReport, status: Status) -> None:
     verdict = judge_load(
-        report, LoadLimits(1.0, {95: 100, 99: 200}), MIX, saturated=bool(saturated(report)), needs_whole_mix=False
+        report,
+        LoadLimits(1.0, {95: 100, 99: 200}),
+        requests_of(MIX),
+        saturated=bool(saturated(report)),
+        needs_whole_mix=False,
     )
     assert verdict.status is status
     printed = list(lines("http://127.0.0.1:8100", 1, report, verdict))
@@ -70,5 +74,7 @@ def test_verdict_follows_the_evidence_and_fits_80_columns(report: LoadReport, st
 @pytest.mark.parametrize(("not_sent", "status"), [((), Status.PASS), (("check out",), Status.UNKNOWN)])
 def test_chosen_journey_passes_only_when_all_its_requests_were_sent(not_sent: tuple[str, ...], status: Status) -> None:
     kinds = [replace(_BROWSING, name=ask.name) for ask in JOURNEYS["checkout"].asks if ask.name not in not_sent]
-    verdict = judge_load(_report(*kinds), LoadLimits(1.0, {}), {"checkout": 1}, saturated=False, needs_whole_mix=True)
+    verdict = judge_load(
+        _report(*kinds), LoadLimits(1.0, {}), requests_of({"checkout": 1}), saturated=False, needs_whole_mix=True
+    )
     assert (verdict.status, verdict.not_sent) == (status, not_sent)

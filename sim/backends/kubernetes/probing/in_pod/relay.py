@@ -142,24 +142,34 @@ def _request(client: socket.socket, plans: list[dict[str, Any]]) -> None:
         stop.set()
 
 
-def _send_once(request: dict[str, Any]) -> dict[str, Any]:
-    answer: dict[str, Any] = {"status": 0, "headers": [], "body": "", "failure": "", "was_sent": False}
-    with closing(http.client.HTTPConnection(request["address"], request["port"], timeout=_CONNECT_S)) as connection:
-        try:
+def connection_to(address: str, port: int) -> http.client.HTTPConnection:
+    return http.client.HTTPConnection(address, port, timeout=_CONNECT_S)
+
+
+def exchange(connection: http.client.HTTPConnection, request: dict[str, Any]) -> dict[str, Any]:
+    """Sends the request once, and returns the answer."""
+    answer: dict[str, Any] = {"status": 0, "headers": [], "body": b"", "failure": "", "was_sent": False}
+    try:
+        if connection.sock is None:
             connection.connect()
-            connection.sock.settimeout(request["timeout_s"])
-            ends_s = time.monotonic() + request["timeout_s"]
-            answer["was_sent"] = True
-            body = base64.b64decode(request["body"]) or None
-            connection.request(request["method"], request["target"], body, request["headers"])
-            with connection.getresponse() as response:
-                answer.update(status=response.status, headers=response.getheaders())
-                answer["body"] = base64.b64encode(_body_of(response, ends_s, request["max_bytes"])).decode()
-        except _TooLongError:
-            answer["failure"] = "too long"
-        except (OSError, ValueError, http.client.HTTPException) as error:
-            answer["failure"] = _failure(error)
+        connection.sock.settimeout(request["timeout_s"])
+        ends_s = time.monotonic() + request["timeout_s"]
+        answer["was_sent"] = True
+        connection.request(request["method"], request["target"], request["body"] or None, request["headers"])
+        with connection.getresponse() as response:
+            answer.update(status=response.status, headers=response.getheaders())
+            answer["body"] = _body_of(response, ends_s, request["max_bytes"])
+    except _TooLongError:
+        answer["failure"] = "too long"
+    except (OSError, ValueError, http.client.HTTPException) as error:
+        answer["failure"] = _failure(error)
     return answer
+
+
+def _send_once(request: dict[str, Any]) -> dict[str, Any]:
+    with closing(connection_to(request["address"], request["port"])) as connection:
+        answer = exchange(connection, {**request, "body": base64.b64decode(request["body"])})
+    return {**answer, "body": base64.b64encode(answer["body"]).decode()}
 
 
 class _TooLongError(Exception):

@@ -53,6 +53,10 @@ def balances_of(
     return sorted(balances, key=lambda balance: counts.index(balance.count))
 
 
+def balance_of_one_count(count: JourneyCounted, acknowledged: Sequence[str], arrived: Sequence[str]) -> TurnBalance:
+    return _Books(dict.fromkeys(acknowledged, Outcome.OK), set(arrived)).balance(count, writes=(), later=())
+
+
 def _balances_on_one_copy(
     writes: Sequence[JourneyWrite], counts: Sequence[JourneyCounted], tried_s: float
 ) -> Iterator[TurnBalance]:

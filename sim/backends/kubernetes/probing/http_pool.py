@@ -1,0 +1,73 @@
+"""HTTP requests from many threads to pods, on connections that are kept open as an ingress controller's are."""
+
+from __future__ import annotations
+
+import select
+import threading
+import time
+from collections import defaultdict, deque
+from dataclasses import fields
+from http.client import HTTPConnection
+
+from sim.backends.kubernetes.drilled import DrilledCluster
+from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse
+from sim.backends.kubernetes.probing.in_pod.relay import connection_to, exchange
+from sim.backends.kubernetes.probing.relay import Relay
+from sim.servers.endpoint import Endpoint
+
+_MAX_IDLE_S = 0.5
+"""Less than any usual server waits before it closes a connection, so that no request crosses that."""
+
+
+class HttpPool:
+    """It bypasses the relay where it can: a port-forward takes more CPU for a request than most programs."""
+
+    def __init__(self, cluster: DrilledCluster, relay: Relay) -> None:
+        self._cluster = cluster
+        self._relay = relay
+        self._lock = threading.Lock()
+        self._endpoints: dict[tuple[str, int], Endpoint] = {}
+        self._idle: dict[Endpoint, deque[tuple[float, HTTPConnection]]] = defaultdict(deque)
+
+    def endpoint(self, address: str, port: int) -> Endpoint:
+        """The first call for a pod takes a moment. Raises RigError."""
+        with self._lock:
+            if (address, port) not in self._endpoints:
+                direct = self._cluster.endpoint(address, port)
+                self._endpoints[address, port] = direct or self._relay.endpoint(address, port)
+            return self._endpoints[address, port]
+
+    def send(self, request: HttpRequest) -> HttpResponse:
+        """Raises RigError."""
+        endpoint = self.endpoint(request.address, request.port)
+        connection = self._take_idle(endpoint) or connection_to(endpoint.host, endpoint.port)
+        values = {declared.name: getattr(request, declared.name) for declared in fields(request)}
+        response = HttpResponse(**exchange(connection, values))
+        if response.failure or connection.sock is None:
+            connection.close()
+        else:
+            with self._lock:
+                self._idle[endpoint].append((time.monotonic(), connection))
+        return response
+
+    def _take_idle(self, endpoint: Endpoint) -> HTTPConnection | None:
+        """Takes the one that was used last, so that no more stay open than the load needs."""
+        with self._lock:
+            idle = self._idle[endpoint]
+            while idle and time.monotonic() - idle[0][0] > _MAX_IDLE_S:
+                idle.popleft()[1].close()
+            if not idle:
+                return None
+            _, connection = idle.pop()
+        closed_by_peer = select.poll()
+        closed_by_peer.register(connection.sock, select.POLLIN)
+        if closed_by_peer.poll(0):
+            connection.close()
+        return connection
+
+    def close(self) -> None:
+        """Closes the idle connections. It can be used again."""
+        with self._lock:
+            for idle in self._idle.values():
+                while idle:
+                    idle.pop()[1].close()

@@ -1,0 +1,159 @@
+"""What gave out first, by the kernel's counters in the stages that did not hold."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+
+from sim.verify.checks.contention import shortage_in
+from sim.verify.checks.load.stages import has_errors, has_held, has_killed, is_behind, is_slowing, overloads
+from sim.verify.checks.predicted.memory import mebibytes
+from sim.verify.events.application_load import Climb, ContainerUse, Restart, Stage
+from sim.verify.events.symptoms import OOM_KILLED
+
+_NEARLY_ALL = 0.8
+_THROTTLED_SHARE = 0.5
+_FULL_MEMORY_SHARE = 0.98
+_BUSY_MACHINE_SHARE = 0.85
+_BUSY_GENERATOR_CORES = 0.7
+
+
+class Limit(StrEnum):
+    CPU = "cpu-limit"
+    MEMORY = "memory-limit"
+    CONNECTIONS = "connections"
+    WORKER = "worker"
+    MACHINE = "machine"
+    REFUSALS = "refusals"
+    APPLICATION = "application"
+    NONE = "none"
+
+
+@dataclass(frozen=True, slots=True)
+class Bottleneck:
+    """``what`` is a clause, such as "web reached its CPU limit of 100m"."""
+
+    limit: Limit
+    what: str
+    fix: str = ""
+
+    @property
+    def is_of_the_rig(self) -> bool:
+        return self.limit in {Limit.MACHINE, Limit.NONE}
+
+
+def bottleneck_of(climb: Climb, restarts: Sequence[Restart] = ()) -> Bottleneck:
+    """The lowest stage that shows a cause decides."""
+    too_high = overloads(climb.stages)
+    if not too_high:
+        return Bottleneck(Limit.NONE, "sim sent no more")
+    causes = (bottleneck_in(stage, climb, restarts) for stage in too_high)
+    return next(filter(None, causes), None) or _in_the_application(too_high[0], climb)
+
+
+def bottleneck_in(stage: Stage, climb: Climb, restarts: Sequence[Restart] = ()) -> Bottleneck | None:
+    """A busy machine lets requests pile up, which then take memory and connections. So it comes before those."""
+    return (
+        _refusals(stage)
+        or _cpu_limit(stage, climb)
+        or _rig(stage, climb)
+        or _oom_kill(stage, restarts)
+        or _connections(stage)
+        or _worker(stage, climb)
+        or _full_memory(stage)
+    )
+
+
+def _name(subject: str) -> str:
+    return subject.rpartition(" ")[2].rpartition("/")[2]
+
+
+def _container(use: ContainerUse) -> str:
+    name = _name(use.workload)
+    return name if use.container == name else f"{name} (container {use.container})"
+
+
+def _refusals(stage: Stage) -> Bottleneck | None:
+    if has_errors(stage) and 2 * stage.turned_away > stage.failed:
+        return Bottleneck(Limit.REFUSALS, "it turned sim's one user away", "Raise its rate limit for this test.")
+    return None
+
+
+def _throttled(stage: Stage) -> list[ContainerUse]:
+    return [
+        use
+        for use in stage.containers
+        if use.throttled_share >= _THROTTLED_SHARE and 0 < _NEARLY_ALL * use.limit_cores <= use.cores
+    ]
+
+
+def _cpu_limit(stage: Stage, climb: Climb) -> Bottleneck | None:
+    """A container that was as busy at half the rate is busy with something else."""
+    easy = [other for other in climb.stages if has_held(other) and other.rate_per_s < stage.rate_per_s / 2]
+    always = {(use.workload, use.container) for other in easy[:1] for use in _throttled(other)}
+    suspects = [use for use in _throttled(stage) if (use.workload, use.container) not in always]
+    if not suspects:
+        return None
+    use = max(suspects, key=lambda use: (use.workload == climb.target, use.throttled_share))
+    what = f"{_container(use)} reached its CPU limit of {use.limit_cores * 1000:.0f}m"
+    return Bottleneck(Limit.CPU, what, f"Raise resources.limits.cpu of {_container(use)}.")
+
+
+def _rig(stage: Stage, climb: Climb) -> Bottleneck | None:
+    """It can delay requests, but explains no failure that came without a delay."""
+    if (has_errors(stage) or has_killed(stage)) and not is_slowing(stage):
+        return None
+    if stage.machine_share >= _BUSY_MACHINE_SHARE or stage.generator_cores >= _BUSY_GENERATOR_CORES:
+        return Bottleneck(Limit.MACHINE, "this machine had no CPU left")
+    if shortage := shortage_in(stage, max(stage.queue_delay_s, stage.last_median_s - stage.first_median_s)):
+        return Bottleneck(Limit.MACHINE, f"this machine was busy: {shortage}")
+    if climb.is_serial and is_slowing(stage):
+        return Bottleneck(Limit.NONE, "sim's one user could not write faster")
+    if not stage.containers and not is_behind(stage) and not has_errors(stage):
+        return Bottleneck(Limit.NONE, "requests waited, perhaps in the API server's port-forward")
+    return None
+
+
+def _oom_kill(stage: Stage, restarts: Sequence[Restart]) -> Bottleneck | None:
+    killed = {(restart.workload, restart.container) for restart in restarts if restart.reason == OOM_KILLED}
+    for use in stage.containers:
+        if use.oom_kills or (use.has_ended and (use.workload, use.container) in killed):
+            return _memory_limit(use)
+    return None
+
+
+def _full_memory(stage: Stage) -> Bottleneck | None:
+    full = (use for use in stage.containers if 0 < _FULL_MEMORY_SHARE * use.limit_bytes <= use.memory_bytes)
+    return next(map(_memory_limit, full), None)
+
+
+def _memory_limit(use: ContainerUse) -> Bottleneck:
+    if not use.limit_bytes:
+        return Bottleneck(Limit.MACHINE, "this machine had no memory left")
+    what = f"{_container(use)} reached its memory limit of {mebibytes(use.limit_bytes)}"
+    return Bottleneck(Limit.MEMORY, what, f"Raise resources.limits.memory of {_container(use)}.")
+
+
+def _connections(stage: Stage) -> Bottleneck | None:
+    """Short connections may be gone whenever they are counted, so a client's complaint is evidence too."""
+    servers = [use for use in stage.containers if use.max_connections]
+    if not servers:
+        return None
+    use = max(servers, key=lambda use: (use.connections + 1) / use.max_connections)
+    if not stage.log and not (has_errors(stage) and use.connections >= _NEARLY_ALL * use.max_connections):
+        return None
+    name = _name(use.workload)
+    return Bottleneck(Limit.CONNECTIONS, f"{name} ran out of connections", f"Let {name} accept more, or pool them.")
+
+
+def _worker(stage: Stage, climb: Climb) -> Bottleneck | None:
+    if not is_behind(stage):
+        return None
+    names = " or ".join(map(_name, climb.workers or (climb.target,)))
+    return Bottleneck(Limit.WORKER, f"{names} fell behind its queue", f"Let {names} work on more jobs at once.")
+
+
+def _in_the_application(stage: Stage, climb: Climb) -> Bottleneck:
+    what = f"requests {'failed' if has_errors(stage) else 'waited'}, below every limit that sim reads"
+    return Bottleneck(Limit.APPLICATION, what, f"Look at the threads, pools and locks of {_name(climb.target)}.")

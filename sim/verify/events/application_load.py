@@ -1,0 +1,150 @@
+"""The events of step 6's load through the applications. A flow is a journey, or the working paths of a Service."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+from sim.support.objectives import Objective
+from sim.verify.events import operations as ops
+from sim.verify.events.common import Timed
+from sim.verify.events.event import Event, Record
+
+
+@dataclass(frozen=True, kw_only=True)
+class ContainerUse(Record):
+    """One container during one stage. A limit of 0 is none; memory and connections are the most that was seen."""
+
+    workload: str
+    container: str
+    cores: float = 0.0
+    limit_cores: float = 0.0
+    throttled_share: float = 0.0
+    memory_bytes: int = 0
+    limit_bytes: int = 0
+    connections: int = 0
+    max_connections: int = 0
+    oom_kills: int = 0
+    has_ended: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Stage(Timed):
+    """Some seconds of a flow at one rate. Times count from when a request was due."""
+
+    rate_per_s: float
+    duration_s: float
+    acknowledged: int
+    failed: int = 0
+    turned_away: int = 0
+    """Those of the failed that got a status from 300 to 499."""
+    carried_per_s: float
+    """Until the last was answered, and had arrived."""
+    first_median_s: float
+    last_median_s: float
+    """Those of the requests of its first and its last second."""
+    p99_s: float
+    queue_delay_s: float = 0.0
+    """How much longer than usual the last writes took to arrive."""
+    message: str = ""
+    """The most frequent error."""
+    log: str = ""
+    """A line which says that a server has no connection left."""
+    machine_share: float = 0.0
+    generator_cores: float = 0.0
+    containers: tuple[ContainerUse, ...] = ()
+    is_for_objective: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Restart(Record):
+    workload: str
+    container: str
+    reason: str
+    """``OOMKilled``, the field of a probe, or the exit code in words."""
+    log: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class WriteCount(Record):
+    """A journey's acknowledged writes after a load. With a ``message``, they could not be counted."""
+
+    examined: int = 0
+    lost: int = 0
+    stuck: int = 0
+    vanished: int = 0
+    """Those of the lost that had arrived before the load."""
+    message: str = ""
+    evidence: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class AfterLoad(Event, Timed):
+    """A flow after its load, or all flows after their batches. FAILED if it did not work again."""
+
+    op = ops.AFTER_LOAD
+
+    flow: str
+    waited_s: float = 0.0
+    message: str = ""
+    was_turned_away: bool = False
+    log: str = ""
+    restarts: tuple[Restart, ...] = ()
+    writes: WriteCount | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Climb(Event):
+    """A flow at a rising rate. Its target is the workload that takes the requests. UNSURE if it got no load."""
+
+    op = ops.CLIMB
+
+    flow: str
+    message: str = ""
+    """Its requests, or why it got none."""
+    stages: tuple[Stage, ...] = ()
+    workers: tuple[str, ...] = ()
+    objective: Objective | None = None
+    is_serial: bool = False
+    """Its requests change one user's state, so sim has sent one write at a time."""
+
+
+class Holding(StrEnum):
+    MEMORY = "memory"
+    HEAP = "heap"
+    FILES = "open files"
+    CONNECTIONS = "connections"
+    VOLUME = "volume"
+
+    @property
+    def is_in_bytes(self) -> bool:
+        return self not in {Holding.FILES, Holding.CONNECTIONS}
+
+
+@dataclass(frozen=True, kw_only=True)
+class Gauge(Record):
+    """What one container held before the first batch, and after each. A ``limit`` of 0 is none."""
+
+    container: str
+    holding: Holding
+    path: str = ""
+    readings: tuple[int, ...]
+    limit: int = 0
+    runtime: str = ""
+    """One with a lazy garbage collector."""
+    reserved: int = 0
+    """What its heap may fill without growing."""
+    keeps_writes: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Growth(Event):
+    """A workload over equal batches. The ``requests`` of one batch that may reach it include its ``writes``."""
+
+    op = ops.GROWTH
+
+    requests: int
+    writes: int = 0
+    message: str = ""
+    """A batch, in words."""
+    gauges: tuple[Gauge, ...]

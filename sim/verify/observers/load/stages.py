@@ -1,0 +1,105 @@
+"""Sends one flow at one rate, in an open loop, and measures what that takes."""
+
+from __future__ import annotations
+
+import random
+import re
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing
+from dataclasses import dataclass, replace
+from itertools import chain
+
+from sim.actions.load.direct import DirectLoad
+from sim.actions.load.open_loop import Segment
+from sim.actions.load.samples import LoadReport
+from sim.manifests.discover.model import Workload
+from sim.verify.checks.load.stages import has_held, rounded
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.events.application_load import Stage
+from sim.verify.observers.load.containers import Containers, UseMeter
+from sim.verify.observers.load.flows import Balancer, Flow, TurnedAwayError
+from sim.verify.observers.server_data import recent_log
+
+MAX_IN_FLIGHT = 192
+"""More than MySQL and PostgreSQL accept by default."""
+_GRACE_S = 1.0
+_NO_CONNECTION_LEFT = re.compile(
+    r"too many (?:connections|clients)|max number of clients|connection slots are reserved|max_user_connections",
+    re.IGNORECASE,
+)
+_MAX_SEARCHED_LOGS = 8
+
+
+@dataclass(frozen=True, slots=True)
+class StageRunner:
+    platform: Deployed
+    balancer: Balancer
+    containers: Containers
+    rng: random.Random
+
+    def run(self, flow: Flow, rate_per_s: float, duration_s: float, until: Callable[[], bool] = lambda: False) -> Stage:
+        """Ends early once a container is killed. Raises SimError."""
+        platform, clock = self.platform, self.platform.recorder.clock
+        platform.say(f"sending {flow.name} at {rounded(rate_per_s)} a second")
+        reached = [workload for workload in platform.workloads if workload.id in flow.reach]
+        # An image may name a neighbour that no manifest does.
+        near = [each for each in platform.workloads if each.id in flow.reach or each.namespace == flow.entry.namespace]
+        meter = UseMeter(platform, self.containers.of(near))
+        limits = {workload.id: self.containers.max_connections(workload) for workload in reached if meter.containers}
+
+        def should_stop() -> bool:
+            platform.cluster.raise_if_stopped()
+            meter.read()
+            return meter.has_seen_a_kill() or until()
+
+        meter.read()
+        report, turned_away = self._play(flow, Segment(flow.name, rate_per_s, duration_s), should_stop)
+        sent_s = clock.now_s() - report.began_s
+        queue_delay_s = max(0.0, flow.arrivals.wait() - flow.arrivals.usual_s) if flow.arrivals else 0.0
+        meter.read()
+        medians_s = [second.latencies.quantile_s(0.5) for second in report.intervals if second.latencies.count] or [0.0]
+        message = max(report.errors, key=report.errors.__getitem__, default="").removeprefix("failed: ")
+        stage = Stage(
+            rate_per_s=rate_per_s,
+            duration_s=round(report.duration_s, 2),
+            acknowledged=report.good,
+            failed=report.due - report.good,
+            turned_away=turned_away,
+            carried_per_s=round(report.good / (sent_s + queue_delay_s), 2),
+            first_median_s=medians_s[0],
+            last_median_s=medians_s[-1],
+            p99_s=report.latencies.quantile_s(0.99),
+            queue_delay_s=round(queue_delay_s, 2),
+            message=message,
+            machine_share=meter.machine_share(report.duration_s),
+            generator_cores=round(report.cpu_share, 2),
+            containers=tuple(meter.uses(report.duration_s, limits)),
+            contention=platform.contention(report.began_s),
+            lost_s=platform.lost_s(report.began_s),
+        )
+        if has_held(stage):
+            return stage
+        lines = chain([message], self._log_lines(reached, clock.now_s() - report.began_s))
+        return replace(stage, log=next(filter(_NO_CONNECTION_LEFT.search, lines), ""))
+
+    def _play(self, flow: Flow, segment: Segment, until: Callable[[], bool]) -> tuple[LoadReport, int]:
+        """Also returns how many requests were turned away."""
+        turned_away = []
+
+        def send(number: int) -> str:
+            try:
+                return flow.send(number)
+            except TurnedAwayError:
+                turned_away.append(number)
+                raise
+
+        workers = [send] * (1 if flow.is_serial else min(MAX_IN_FLIGHT, segment.count))
+        clock = self.platform.recorder.clock
+        load = DirectLoad(workers, clock, self.rng, grace_s=_GRACE_S, operation_timeout_s=3 * flow.timeout_s)
+        with closing(self.balancer.pool):
+            return load.play(segment, until=until), len(turned_away)
+
+    def _log_lines(self, workloads: Sequence[Workload], within_s: float) -> Iterator[str]:
+        for running in self.containers.of(workloads)[:_MAX_SEARCHED_LOGS]:
+            for line in recent_log(self.platform, running.pod, running.container.name, within_s):
+                yield line.text

@@ -1,0 +1,98 @@
+"""An application for the tests of load and of lasting connections. ``DEFECTS`` chooses what it does, well or badly."""
+
+import collections
+import os
+import queue
+import socket
+import tempfile
+import threading
+import time
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+DOES = set(os.environ["DEFECTS"].split())
+KEPT = collections.deque(maxlen=None if DOES & {"leaks", "leaks-files"} else 2000)
+JOBS, STORED = queue.Queue(16), set()
+SLOTS, ONE_AT_A_TIME = threading.Semaphore(6), threading.Lock()
+HEARD = {"at_s": time.monotonic()}
+
+
+def page():
+    if DOES & {"leaks", "caches"}:
+        KEPT.append(os.urandom(8192))
+    if "leaks-files" in DOES and time.monotonic_ns() % 7 == 0:
+        KEPT.append(os.open(os.devnull, os.O_RDONLY))
+    if "litters" in DOES:
+        with tempfile.NamedTemporaryFile(delete=False) as file:
+            file.write(b"x")
+    if DOES & {"jams", "sheds"}:
+        return with_a_slot()
+    if "queues" in DOES:
+        with ONE_AT_A_TIME:
+            time.sleep(0.05)
+    return 503 if "needs-feed" in DOES and time.monotonic() - HEARD["at_s"] > 5 else 200
+
+
+def with_a_slot():
+    if not SLOTS.acquire(blocking=False):
+        return 503
+    if has_turn := ONE_AT_A_TIME.acquire(timeout=0.1):
+        time.sleep(0.05)
+        ONE_AT_A_TIME.release()
+    if has_turn or "sheds" in DOES:
+        SLOTS.release()
+    return 200 if has_turn else 503
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        if self.path == "/feed":
+            with suppress(OSError):
+                while self.wfile.write(b"tick\n"):
+                    time.sleep(0.5)
+        elif self.path.startswith("/notes/"):
+            self.answer(200 if self.path in STORED else 404)
+        elif self.path == "/healthz":
+            self.answer(200)
+        else:
+            self.answer(404 if DOES & {"drops", "refuses"} else page())
+
+    def do_POST(self):
+        try:
+            JOBS.put_nowait(self.path)
+        except queue.Full:
+            self.answer(200 if "drops" in DOES else 503)
+        else:
+            self.answer(200)
+
+    def answer(self, status):
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(self.path.encode())
+
+    def log_message(self, *_):
+        pass
+
+
+def store():
+    while True:
+        note = JOBS.get()
+        time.sleep(0.05)
+        STORED.add(note)
+
+
+def follow():
+    has_connected = False
+    while "resumes" in DOES or not has_connected:
+        with suppress(OSError), socket.create_connection((os.environ["FEED_HOST"], 8080)) as feed:
+            has_connected = True
+            feed.sendall(b"" if "idles" in DOES else b"GET /feed HTTP/1.0\r\n\r\n")
+            while feed.recv(100):
+                HEARD["at_s"] = time.monotonic()
+        time.sleep(1)
+
+
+if __name__ == "__main__":
+    threading.Thread(target=follow if "FEED_HOST" in os.environ else store, daemon=True).start()
+    ThreadingHTTPServer.request_queue_size = 256
+    ThreadingHTTPServer(("", 8080), Handler).serve_forever()
