@@ -9,6 +9,7 @@ from pathlib import Path
 
 from sim.backends.containers.engine import connect
 from tests.bench import (
+    application_load,
     auditing,
     backing_up,
     between_tests,
@@ -64,6 +65,7 @@ _ON_A_STACK = {
     "ingress": ingress.measure,
     "own-tests": own_tests.measure,
     "between-tests": between_tests.measure,
+    "application-load": application_load.measure,
     "up": own_manifests.measure,
 }
 

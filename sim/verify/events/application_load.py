@@ -40,9 +40,10 @@ class Stage(Timed):
     """Those of the failed that got a status from 300 to 499."""
     carried_per_s: float
     """Until the last was answered, and had arrived."""
-    first_median_s: float
+    usual_median_s: float
+    """The lowest of any second of this flow so far."""
     last_median_s: float
-    """Those of the requests of its first and its last second."""
+    """That of its last second."""
     p99_s: float
     queue_delay_s: float = 0.0
     """How much longer than usual the last writes took to arrive."""

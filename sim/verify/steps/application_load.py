@@ -95,8 +95,8 @@ def _flows(context: Verification, balancer: Balancer, recorder: Recorder) -> lis
         paths.objective = None if service == has_own_test else objective_of(named, service.name, service.created_in)
         paths.max_rate_per_s = _max_rate_per_s(options, None)
         flows.append(paths)
-    scope = context.scope
-    return [flow for flow in flows if flow.max_rate_per_s and (not scope or not scope.drilled.isdisjoint(flow.reach))]
+    wanted = context.scope.drilled if context.scope else options.workloads or platform.provided.keys()
+    return [flow for flow in flows if flow.max_rate_per_s and not flow.reach.isdisjoint(wanted)]
 
 
 def _record_unusable_journeys(recorder: Recorder, objectives: Mapping[str, Objective]) -> None:
@@ -155,7 +155,8 @@ def _send(context: Verification, recorder: Recorder, balancer: Balancer, flows: 
     for flow in sorted(chosen, key=lambda flow: flow.arrivals is not None):
         if _is_broken_by_another(platform, recorder, flow):
             continue
-        first_per_s = _FIRST_SHARE * batches.pace_per_s[flow] if flow in batches.pace_per_s else _FIRST_RATE_PER_S
+        pace_per_s = batches.pace_alone_per_s(flow)
+        first_per_s = _FIRST_SHARE * pace_per_s if pace_per_s else _FIRST_RATE_PER_S
         Climber(platform, runner, flow).run(recorder, first_per_s)
 
 

@@ -52,10 +52,9 @@ class HttpPool:
 
     def _take_idle(self, endpoint: Endpoint) -> HTTPConnection | None:
         """Takes the one that was used last, so that no more stay open than the load needs."""
+        self.close_unneeded()
         with self._lock:
             idle = self._idle[endpoint]
-            while idle and time.monotonic() - idle[0][0] > _MAX_IDLE_S:
-                idle.popleft()[1].close()
             if not idle:
                 return None
             _, connection = idle.pop()
@@ -65,9 +64,13 @@ class HttpPool:
             connection.close()
         return connection
 
-    def close(self) -> None:
-        """Closes the idle connections. It can be used again."""
+    def close_unneeded(self, idle_s: float = _MAX_IDLE_S) -> None:
+        """Each idle connection may occupy one of a server's workers."""
         with self._lock:
             for idle in self._idle.values():
-                while idle:
-                    idle.pop()[1].close()
+                while idle and time.monotonic() - idle[0][0] >= idle_s:
+                    idle.popleft()[1].close()
+
+    def close(self) -> None:
+        """It can be used again."""
+        self.close_unneeded(idle_s=0.0)

@@ -15,7 +15,7 @@ from sim.verify.events.symptoms import OOM_KILLED
 _NEARLY_ALL = 0.8
 _THROTTLED_SHARE = 0.5
 _FULL_MEMORY_SHARE = 0.98
-_BUSY_MACHINE_SHARE = 0.85
+_BUSY_MACHINE_SHARE = 0.8
 _BUSY_GENERATOR_CORES = 0.7
 
 
@@ -106,7 +106,7 @@ def _rig(stage: Stage, climb: Climb) -> Bottleneck | None:
         return None
     if stage.machine_share >= _BUSY_MACHINE_SHARE or stage.generator_cores >= _BUSY_GENERATOR_CORES:
         return Bottleneck(Limit.MACHINE, "this machine had no CPU left")
-    if shortage := shortage_in(stage, max(stage.queue_delay_s, stage.last_median_s - stage.first_median_s)):
+    if shortage := shortage_in(stage, max(stage.queue_delay_s, stage.last_median_s - stage.usual_median_s)):
         return Bottleneck(Limit.MACHINE, f"this machine was busy: {shortage}")
     if climb.is_serial and is_slowing(stage):
         return Bottleneck(Limit.NONE, "sim's one user could not write faster")

@@ -50,7 +50,7 @@ class Trend:
 
     @property
     def _window_batches(self) -> int:
-        return (len(self.gauge.readings) - 1) // MIN_BATCHES
+        return len(self.gauge.readings[1:]) // MIN_BATCHES
 
     @property
     def _increases(self) -> list[int]:

@@ -12,7 +12,7 @@ from sim.verify.events.application_load import Stage
 _MAX_ERROR_SHARE = 0.01
 _MAX_SLOWDOWN = 0.1
 """Seconds of delay for each second of load. A rate that is a tenth too high gives that."""
-_JITTER_SHARE = 0.25
+_JITTER_SHARE = 0.5
 _PRECISION = 1.2
 _SAFE_SHARE = 0.9
 _MAX_REFINEMENTS = 3
@@ -34,9 +34,9 @@ def is_behind(stage: Stage) -> bool:
 
 def is_slowing(stage: Stage) -> bool:
     """Whether requests have piled up. In so short a time, that shows long before they are slow."""
-    allowed_s = _MAX_SLOWDOWN * max(1.0, stage.duration_s - 1) + _JITTER_SHARE * stage.first_median_s
-    has_stalled = stage.p99_s > GOOD_WITHIN_S + 2 * stage.first_median_s
-    return has_stalled or stage.last_median_s - stage.first_median_s > allowed_s
+    allowed_s = _MAX_SLOWDOWN * max(1.0, stage.duration_s - 0.5) + _JITTER_SHARE * stage.usual_median_s
+    has_stalled = stage.p99_s > GOOD_WITHIN_S + 2 * stage.usual_median_s
+    return has_stalled or stage.last_median_s - stage.usual_median_s > allowed_s
 
 
 def has_held(stage: Stage) -> bool:

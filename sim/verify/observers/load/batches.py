@@ -29,12 +29,12 @@ _MAX_FAILURES = 3
 
 @dataclass(slots=True)
 class Batches:
-    """``pace_per_s``: the rate of each flow in its latest batch. One that keeps failing gets no further batch."""
+    """A flow that keeps failing gets no further batch."""
 
     platform: Deployed
     balancer: Balancer
     gauges: Gauges
-    pace_per_s: dict[Flow, float] = field(default_factory=dict)
+    _pace_per_s: dict[Flow, float] = field(default_factory=dict)
     _sizes: dict[Flow, int] = field(default_factory=dict)
     _stop: threading.Event = field(default_factory=threading.Event)
 
@@ -53,7 +53,7 @@ class Batches:
 
     def _may_double(self, flow: Flow) -> bool:
         size = self._sizes[flow]
-        is_brief = size / self.pace_per_s[flow] < _MIN_BATCH_S + (flow.arrivals.usual_s if flow.arrivals else 0.0)
+        is_brief = size / self._pace_per_s[flow] < _MIN_BATCH_S + (flow.arrivals.usual_s if flow.arrivals else 0.0)
         is_small = 2 * size <= (_MAX_BATCH_WRITES if flow.arrivals else _MAX_BATCH_READS)
         return is_brief and is_small and self.gauges.room_taken(flow) < _MAX_ROOM_SHARE
 
@@ -77,6 +77,12 @@ class Batches:
             if self._is_enough(growths, batches, clock.now_s() - began_s, soak_s):
                 break
         return [ended.get(growth.target, growth) for growth in self.gauges.growths(self._sizes)]
+
+    def pace_alone_per_s(self, flow: Flow) -> float | None:
+        """Returns its rate with one request at a time; None if it has had no batch, or this one fails."""
+        if flow not in self._sizes or self._send_batch([flow]):
+            return None
+        return self._pace_per_s[flow]
 
     def _growths_on(self, flow: Flow) -> dict[str, Growth]:
         reach = set(map(str, flow.reach))
@@ -130,5 +136,5 @@ class Batches:
                 failures = 0
         if flow.arrivals:
             flow.arrivals.wait()
-        self.pace_per_s[flow] = size / (clock.now_s() - began_s)
+        self._pace_per_s[flow] = size / (clock.now_s() - began_s)
         return True

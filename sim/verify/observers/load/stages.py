@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import random
 import re
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import chain
 
 from sim.actions.load.direct import DirectLoad
@@ -36,6 +37,7 @@ class StageRunner:
     balancer: Balancer
     containers: Containers
     rng: random.Random
+    _medians_s: dict[Flow, list[float]] = field(default_factory=lambda: defaultdict(list))
 
     def run(self, flow: Flow, rate_per_s: float, duration_s: float, until: Callable[[], bool] = lambda: False) -> Stage:
         """Ends early once a container is killed. Raises SimError."""
@@ -49,6 +51,7 @@ class StageRunner:
 
         def should_stop() -> bool:
             platform.cluster.raise_if_stopped()
+            self.balancer.pool.close_unneeded()
             meter.read()
             return meter.has_seen_a_kill() or until()
 
@@ -57,7 +60,8 @@ class StageRunner:
         sent_s = clock.now_s() - report.began_s
         queue_delay_s = max(0.0, flow.arrivals.wait() - flow.arrivals.usual_s) if flow.arrivals else 0.0
         meter.read()
-        medians_s = [second.latencies.quantile_s(0.5) for second in report.intervals if second.latencies.count] or [0.0]
+        medians_s = [second.latencies.quantile_s(0.5) for second in report.intervals if second.latencies.count]
+        self._medians_s[flow] += medians_s
         message = max(report.errors, key=report.errors.__getitem__, default="").removeprefix("failed: ")
         stage = Stage(
             rate_per_s=rate_per_s,
@@ -66,8 +70,8 @@ class StageRunner:
             failed=report.due - report.good,
             turned_away=turned_away,
             carried_per_s=round(report.good / (sent_s + queue_delay_s), 2),
-            first_median_s=medians_s[0],
-            last_median_s=medians_s[-1],
+            usual_median_s=min(self._medians_s[flow], default=0.0),
+            last_median_s=medians_s[-1] if medians_s else 0.0,
             p99_s=report.latencies.quantile_s(0.99),
             queue_delay_s=round(queue_delay_s, 2),
             message=message,

@@ -1,0 +1,1 @@
+"""Load through the applications, growth, and cut connections."""

@@ -1,0 +1,42 @@
+"""Which connections the drill ``cut`` takes, and what it means if one stays away."""
+
+import pytest
+
+from sim.history import Outcome
+from sim.verify.checks.survives.cut_connections import judge_cuts
+from sim.verify.events.connections import ConnectionCut
+from sim.verify.observers.lasting_connections import outgoing_in
+from tests.unit.verify.checks.conditions.histories import verdicts
+from tests.unit.verify.load.histories import WEB, judged
+
+_SOCKETS = """
+LISTEN 0 128 *:8080 *:* cubic
+ESTAB 0 0 [::ffff:10.0.0.5]:8080 [::ffff:10.0.0.7]:40000 bytes_received:9
+ESTAB 0 0 10.0.0.5:40001 10.96.0.1:443 bytes_received:700 lastsnd:30000 lastrcv:2000
+ESTAB 0 0 10.0.0.5:40002 10.0.0.7:80 lastsnd:30000 lastrcv:29990
+ESTAB 0 0 10.0.0.5:40003 10.0.0.9:3306 bytes_received:9
+"""
+
+
+def test_a_watch_differs_from_an_idle_pool_and_other_connections_are_left_out():
+    connections = outgoing_in(_SOCKETS, WEB, {}, {"10.96.0.1": "api", "10.0.0.7": "feed"})
+    seen = [(connection.peer, connection.received_bytes, connection.is_pushed_to) for connection in connections]
+    assert seen == [("api", 700, True), ("feed", 0, False)]
+
+
+@pytest.mark.parametrize(
+    ("outcome", "stopped_work", "expected"),
+    [
+        (Outcome.OK, "", "PASS"),
+        (Outcome.FAILED, "", "warning"),
+        (Outcome.FAILED, "GET / failed", "error"),
+        (Outcome.INDETERMINATE, "", "not checked"),
+    ],
+)
+def test_it_is_an_error_only_if_work_stops(outcome, stopped_work, expected):
+    cut = ConnectionCut(target=WEB, outcome=outcome, peer="feed", waited_s=60, message=stopped_work)
+    assert verdicts(judged(judge_cuts, cut), "does-not-reconnect") == expected
+
+
+def test_nothing_passes_without_a_cut():
+    assert judged(judge_cuts) == []
