@@ -13,7 +13,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 DOES = set(os.environ["DEFECTS"].split())
 KEPT = collections.deque(maxlen=None if DOES & {"leaks", "leaks-files"} else 2000)
 JOBS, STORED = queue.Queue(16), set()
-SLOTS, ONE_AT_A_TIME = threading.Semaphore(6), threading.Lock()
+BREAKER, ONE_AT_A_TIME = threading.Event(), threading.Lock()
 HEARD = {"at_s": time.monotonic()}
 
 
@@ -26,22 +26,23 @@ def page():
         with tempfile.NamedTemporaryFile(delete=False) as file:
             file.write(b"x")
     if DOES & {"jams", "sheds"}:
-        return with_a_slot()
+        return in_turn()
     if "queues" in DOES:
         with ONE_AT_A_TIME:
             time.sleep(0.05)
     return 503 if "needs-feed" in DOES and time.monotonic() - HEARD["at_s"] > 5 else 200
 
 
-def with_a_slot():
-    if not SLOTS.acquire(blocking=False):
+def in_turn():
+    """Its circuit breaker opens at the first timeout. The defect is that it never closes."""
+    if BREAKER.is_set() and "jams" in DOES:
         return 503
-    if has_turn := ONE_AT_A_TIME.acquire(timeout=0.1):
-        time.sleep(0.05)
-        ONE_AT_A_TIME.release()
-    if has_turn or "sheds" in DOES:
-        SLOTS.release()
-    return 200 if has_turn else 503
+    if not ONE_AT_A_TIME.acquire(timeout=0.2):
+        BREAKER.set()
+        return 503
+    time.sleep(0.05)
+    ONE_AT_A_TIME.release()
+    return 200
 
 
 class Handler(BaseHTTPRequestHandler):

@@ -13,8 +13,10 @@ from sim.backends.kubernetes.resources import SERVICES, Object, name_of, uid_of
 from sim.errors import RigError
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
+from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.observers.clients import needs_of
 from sim.verify.observers.sockets import address_and_port, addresses_of
 
 API_SERVER = "the API server"
@@ -22,6 +24,7 @@ MIN_AGE_S = 1.0
 _LIST = ("ss", "--no-header", "--tcp", "--numeric", "--info", "--oneline", "state", "established", "state", "listening")
 _COUNTER = re.compile(r"\b(bytes_received|lastsnd|lastrcv):(\d+)")
 _ANSWER_TIME_MS = 3000
+_FIRST_RETRY_S = 20.0
 _MAX_PARALLEL_PODS = 4
 
 
@@ -42,6 +45,20 @@ class Outgoing:
 class LastingConnections:
     def __init__(self, platform: Deployed) -> None:
         self._platform = platform
+
+    def after_start(self) -> set[Outgoing]:
+        """Returns those of all programs. One that started before its peer gets time to try again. Raises SimError."""
+        platform, clock = self._platform, self._platform.recorder.clock
+        programs = [program for program in platform.programs() if not program.runs_to_completion]
+        peers, needs = set(self._peers().values()), needs_of(platform)
+        callers = {program.id for program in programs if not peers.isdisjoint(map(str, needs[program.id]))}
+        return poll(
+            lambda: self.of(programs),
+            clock,
+            deadline_s=max(0.0, platform.started_s + _FIRST_RETRY_S - clock.now_s()),
+            satisfied=lambda connections: callers <= {connection.program for connection in connections},
+            poll_s=MIN_AGE_S,
+        )
 
     def of(self, programs: Sequence[Workload]) -> set[Outgoing]:
         """Returns those that outlast a request. Raises SimError."""

@@ -70,8 +70,7 @@ def survey_for_drills(
 
 def with_connections(survey: Survey, platform: Deployed) -> Survey:
     """Adds the programs with lasting connections. Raises SimError."""
-    programs = [program for program in platform.programs() if not program.runs_to_completion]
-    connections = LastingConnections(platform).of(programs) if survey.own_nodes else ()
+    connections = LastingConnections(platform).after_start()
     return replace(survey, with_lasting_connections={connection.program for connection in connections})
 
 
