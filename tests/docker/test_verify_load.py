@@ -9,6 +9,7 @@ import yaml
 from tests.docker.client_manifests import READY, web, write_manifests
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM, removed_afterwards
+from tests.recordings.kept_runs import keep_run
 
 _LIMITED = READY | {"resources": {"limits": {"memory": "256Mi"}}}
 
@@ -34,6 +35,7 @@ def test_leaks_are_found_and_a_bounded_cache_is_none(tmp_path):
     (tmp_path / "sim.toml").write_text("load = {max_rate_per_s = 200}")
     names = ("leaks", "leaks-files", "litters", "caches")
     results, failures = _verify(tmp_path, [web(name, name, _LIMITED) for name in names], 0, "--only=6")
+    keep_run("growth", tmp_path / "reports/verify/latest")
 
     assert failures == {("resource-grows", name): "warning" for name in names[:3]}
     assert [results["resource-grows", name]["aspect"] for name in names] == ["memory", "open files", "volume /tmp", ""]
@@ -62,10 +64,12 @@ def test_refusals_are_fine_but_a_loss_a_jam_and_a_restart_are_not(tmp_path):
     assert results["service-too-slow", "refuses"]["status"] == "PASS"
 
 
+@pytest.mark.gate
 def test_a_stream_that_stays_away_is_an_error_only_if_work_stops(tmp_path):
     followers = {"stops": "needs-feed", "goes-deaf": "", "resumes": "needs-feed resumes", "idles": "idles"}
     applications = [web(name, does, READY, uses={"FEED_HOST": "feed"}) for name, does in followers.items()]
     results, failures = _verify(tmp_path, [web("feed", "", READY), *applications], 1, "--only=5", "--drills=cut")
+    keep_run("cut", tmp_path / "reports/verify/latest")
 
     assert failures == {("does-not-reconnect", "stops"): "error", ("does-not-reconnect", "goes-deaf"): "warning"}
     assert results["does-not-reconnect", "resumes"]["status"] == "PASS"

@@ -110,6 +110,18 @@ class Climb(Event):
     """Its requests change one user's state, so sim has sent one write at a time."""
 
 
+@dataclass(frozen=True, kw_only=True)
+class BatchErrors(Event):
+    """The server errors of a flow that had one request in flight. No overload explains them."""
+
+    op = ops.BATCH_ERRORS
+
+    flow: str
+    count: int
+    message: str
+    log: str = ""
+
+
 class Holding(StrEnum):
     MEMORY = "memory"
     HEAP = "heap"

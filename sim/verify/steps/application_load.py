@@ -178,6 +178,8 @@ def _send_batches(
             continue
         if (after := await_recovery(platform, flow)).is_ok:
             working.append(flow)
+            for errors in batches.errors_of(flow):
+                recorder.record(errors)
         else:
             recorder.record(climb_of(flow))
             recorder.record(after)

@@ -11,13 +11,14 @@ from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.support.objectives import Objective
+from sim.support.wording import counted
 from sim.verdict import Status
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.fast import MIN_ANSWERS, SLOW_SERVICE, objective_text
 from sim.verify.checks.load.bottleneck import Bottleneck, Limit, bottleneck_in, bottleneck_of
 from sim.verify.checks.load.stages import highest_held, is_behind, meets, overloads, rounded
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named, last_error_line
-from sim.verify.events.application_load import AfterLoad, Climb, Restart, Stage, WriteCount
+from sim.verify.events.application_load import AfterLoad, BatchErrors, Climb, Restart, Stage, WriteCount
 from sim.verify.events.symptoms import OOM_KILLED
 
 NOT_SURVIVED = Rule(
@@ -27,7 +28,7 @@ NOT_SURVIVED = Rule(
     "An application does not survive a burst of requests",
     promise="Applications survive more load than they carry",
     finds="After step 6's load, an acknowledged write is lost or stuck, or the application still fails 60 s later. "
-    "Slow answers and refusals under the load are fine. Its PASS has the highest rate that held.",
+    "Slow answers and refusals under the load are fine; status 500 with one request at a time is a warning.",
     reason="A peak of a few seconds loses work, or becomes an outage that lasts until somebody restarts the pods.",
     mend="Release connections and locks on every path, also after an error, and refuse what it cannot take.",
 )
@@ -59,6 +60,16 @@ def judge_overload(observations: Sequence[Observation], inventory: Inventory) ->
     climbs = Climb.all_in(observations)
     for restart in ends[BATCHES].restarts if BATCHES in ends else ():
         yield _restarted(restart, "under one request at a time", BATCHES, subjects)
+    for errors in BatchErrors.all_in(observations):
+        yield NOT_SURVIVED.failed(
+            errors.target,
+            f"{counted(errors.count, 'request')} failed, although they were sent one at a time: {errors.message}.",
+            *last_error_line(errors.log),
+            aspect=f"{errors.flow}, {BATCHES}",
+            place=subjects.place(errors.target),
+            origin=Origin.IMAGES,
+            severity=Severity.WARNING,
+        )
     for climb in climbs:
         flow = _Flow(climb, ends.get(climb.flow), subjects)
         yield flow.judge_survival()

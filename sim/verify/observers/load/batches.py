@@ -6,15 +6,17 @@ Each flow has one request in flight, so nothing is overloaded and no pool has a 
 from __future__ import annotations
 
 import threading
-from collections.abc import Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
 from sim.errors import SimError
+from sim.history import Outcome
 from sim.verify.checks.load.growth import MIN_BATCHES, trends_of
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.events.application_load import Growth
-from sim.verify.observers.load.flows import Balancer, Flow, TurnedAwayError
+from sim.verify.events.application_load import BatchErrors, Growth
+from sim.verify.observers.load.flows import Balancer, Flow, ServerStatusError, TurnedAwayError
 from sim.verify.observers.load.gauges import Gauges
 
 _MIN_BATCH_S = 0.5
@@ -36,6 +38,7 @@ class Batches:
     gauges: Gauges
     _pace_per_s: dict[Flow, float] = field(default_factory=dict)
     _sizes: dict[Flow, int] = field(default_factory=dict)
+    _errors: dict[Flow, Counter[str]] = field(default_factory=lambda: defaultdict(Counter))
     _stop: threading.Event = field(default_factory=threading.Event)
 
     def warm_up(self, flows: Sequence[Flow]) -> None:
@@ -84,6 +87,17 @@ class Batches:
             return None
         return self._pace_per_s[flow]
 
+    def errors_of(self, flow: Flow) -> Iterator[BatchErrors]:
+        for message, _ in self._errors[flow].most_common(1):
+            yield BatchErrors(
+                target=str(flow.entry.id),
+                outcome=Outcome.FAILED,
+                flow=flow.name,
+                count=self._errors[flow].total(),
+                message=message,
+                log=self.platform.log_with_error(flow.entry),
+            )
+
     def _growths_on(self, flow: Flow) -> dict[str, Growth]:
         reach = set(map(str, flow.reach))
         return {growth.target: growth for growth in self.gauges.growths(self._sizes) if growth.target in reach}
@@ -130,6 +144,9 @@ class Batches:
             except TurnedAwayError:
                 failures += 1
                 flow.log_in_again()
+            except ServerStatusError as error:
+                failures += 1
+                self._errors[flow][error.what] += 1
             except SimError:
                 failures += 1
             else:

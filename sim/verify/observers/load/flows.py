@@ -40,7 +40,13 @@ class TurnedAwayError(RigError):
     """The application works, and wants no more of this user: a rate limit, a quota, or an ended login."""
 
 
+class ServerStatusError(RigError):
+    """The application has answered 500. Another status may only say that it is busy."""
+
+
 def _failure(what: str, status: int) -> RigError:
+    if status == HTTPStatus.INTERNAL_SERVER_ERROR:
+        return ServerStatusError(what)
     is_deliberate = HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.INTERNAL_SERVER_ERROR
     return TurnedAwayError(what) if is_deliberate else RigError(what)
 

@@ -115,6 +115,12 @@ PREDICTION_CASES = (
         {"--maxmemory 153mb": in_container("args: [--maxmemory, 153mb]")},
     ),
     Case(
+        "database-evicted-first",
+        "no memory request",
+        _MYSQL + workload("web", env(DB_HOST="db")),
+        {"requests.memory": in_container("resources: {requests: {memory: 1Gi}}")},
+    ),
+    Case(
         "liveness-cascades",
         "a probe of the database",
         _MYSQL + workload("web", f"{env(DB_HOST='db')}, livenessProbe: {{tcpSocket: {{host: db, port: 3306}}}}"),

@@ -10,7 +10,7 @@ from sim.support.project import find_project
 from sim.verdict import Status
 from sim.verify.checks.load.overload import judge_overload
 from sim.verify.checks.load.stages import held_rate_per_s, next_rate_per_s
-from sim.verify.events.application_load import AfterLoad, Climb, Restart, WriteCount
+from sim.verify.events.application_load import AfterLoad, BatchErrors, Climb, Restart, WriteCount
 from sim.verify.options import LiveOptions
 from sim.verify.steps.application_load import _may_send
 from tests.unit.verify.checks.conditions.histories import verdicts
@@ -94,6 +94,11 @@ def test_what_gave_out_is_named_and_is_no_failure(shown, limit):
 def test_a_loss_and_a_missing_recovery_are_errors_even_on_a_busy_machine(end, expected):
     results = judged(judge_overload, climb(stage(10), stage(20, **SLOW | BUSY)), end)
     assert verdicts(results, "overload-not-survived") == expected
+
+
+def test_server_errors_without_an_overload_are_a_warning():
+    errors = BatchErrors(target=WEB, outcome=Outcome.FAILED, flow="f", count=3, message="GET /: 500")
+    assert verdicts(judged(judge_overload, errors), "overload-not-survived") == "warning"
 
 
 @pytest.mark.parametrize("events", [[climb(stage(10))], [climb(), after()], [climb(stage(1, **FAILING)), after()]])
