@@ -117,7 +117,7 @@ PREDICTION_CASES = (
     Case(
         "database-evicted-first",
         "no memory request",
-        _MYSQL + workload("web", env(DB_HOST="db")),
+        workload("web", env(DB_HOST="db")) + _MYSQL,
         {"requests.memory": in_container("resources: {requests: {memory: 1Gi}}")},
     ),
     Case(
