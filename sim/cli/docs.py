@@ -21,7 +21,7 @@ _NAMED = {
 }
 """The pages that are not named after their file. A wheel installs the same paths below ``share/doc/sim``."""
 
-_ALIASES = {"verify-drills": "drills", "rules": "audit-rules"}
+_ALIASES = {"verify-drills": "drills", "reproducing": "drills", "rules": "audit-rules"}
 """Other names of pages, such as those of pages that a release had."""
 
 _INSTALLED_README = "share/doc/sim/README.md"

@@ -125,7 +125,7 @@ class DrillFault:
             raise BadInput(
                 f"{self.name} does not apply to {', '.join(sorted(map(str, unsuited)))}, or that is not ready.",
                 evidence="; ".join(reason.why for _, reason in planned.spared),
-                next_step="sim status; sim docs drills says which workloads each applies to",
+                next_step="sim status; sim docs drill-method says which workloads each applies to",
             )
         return Attempt(platform, platform.recorder.of(drill.name), planned.targets, check=lambda: None)
 

@@ -16,7 +16,7 @@ _HEAD = """\
 
 Written by `sim render audit-rules`; do not edit. `sim docs RULE` prints one rule.
 
-[`sim audit`](../guides/audit.md) checks the rules under the headings that begin with "Audit".
+[`sim audit`](audit.md) checks the rules under the headings that begin with "Audit".
 [`sim verify`](../guides/verify.md) checks those in its step 1, and all the others.
 
 | Severity | Meaning | Exit code |
@@ -24,7 +24,7 @@ Written by `sim render audit-rules`; do not edit. `sim docs RULE` prints one rul
 | critical | Data is lost, or is open to those who must not have it. | 1 |
 | error | It does not work. | 1 |
 | warning | It works until something happens, or depends on what is not in the manifests. | 0; 1 with `--strict` |
-| note | It is true, but [expected](../guides/repositories.md#notes). | 0 |
+| note | It is true, but [expected](repositories.md#notes). | 0 |
 
 Each rule is listed with its usual severity, and its text says when a finding has another. To
 [accept a finding](../guides/verify.md#accepting-a-finding) of `sim verify`, add its rule to `sim-accepted.yaml`:

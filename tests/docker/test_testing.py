@@ -12,13 +12,13 @@ import pytest
 
 from sim.backends.containers import state
 
-MANUAL = Path(__file__).parents[2] / "docs" / "guides" / "testing.md"
+PAGES = [Path(__file__).parents[2] / "docs" / page for page in ("guides/testing.md", "reference/pytest-plugin.md")]
 
 
 @pytest.mark.gate
 def test_every_example_of_the_manual_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    examples = re.findall(r"^```python\n(.*?)^```$", MANUAL.read_text(), re.DOTALL | re.MULTILINE)
+    examples = re.findall(r"^```python\n(.*?)^```$", "".join(map(Path.read_text, PAGES)), re.DOTALL | re.MULTILINE)
     tests = [text for text in examples if "def test_" in text]
     for number, text in enumerate(tests):
         (tmp_path / f"test_{number}.py").write_text(text)

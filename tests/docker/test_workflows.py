@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -27,10 +26,8 @@ def actionlint(tmp_path_factory: pytest.TempPathFactory) -> str:
     return str(folder / "prefix" / "bin" / "actionlint")
 
 
-def _of_the_guide() -> str:
-    section = (_DOCS / "guides" / "ci.md").read_text("utf-8").partition("\n## Several machines\n")[2]
-    (workflow,) = re.findall(r"```yaml\n(.*?)```", section, re.DOTALL)
-    return str(workflow)
+def _with_shards() -> str:
+    return (_DOCS / "examples" / "github-actions-shards.yml").read_text("utf-8")
 
 
 def _problems(actionlint: str, workflow: str) -> tuple[int, str]:
@@ -39,10 +36,10 @@ def _problems(actionlint: str, workflow: str) -> tuple[int, str]:
 
 
 def test_the_workflows_of_the_manual_are_accepted(actionlint: str) -> None:
-    assert _problems(actionlint, _of_the_guide()) == (0, "")
+    assert _problems(actionlint, _with_shards()) == (0, "")
     assert _problems(actionlint, (_DOCS / "examples" / "github-actions.yml").read_text("utf-8")) == (0, "")
 
 
 def test_a_mistake_in_the_workflow_is_rejected(actionlint: str) -> None:
-    code, said = _problems(actionlint, _of_the_guide().replace("matrix.shard", "matrix.part"))
+    code, said = _problems(actionlint, _with_shards().replace("matrix.shard", "matrix.part"))
     assert (code, 'property "part" is not defined' in said) == (1, True)

@@ -14,13 +14,13 @@ from sim.cli.app import cli
 from sim.cli.known_scenarios import FOLDERS_VARIABLE
 from sim.servers.protocol import Servers
 
-_PAGE = Path(__file__).parents[2] / "docs" / "guides" / "own-scenarios.md"
+_PAGE = Path(__file__).parents[2] / "docs" / "reference" / "own-scenarios.md"
 _EXAMPLE = re.findall(r"```python\n(.*?)```", _PAGE.read_text(encoding="utf-8"), re.DOTALL)[0]
 
 
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A folder with the example from ``docs/guides/own-scenarios.md``.
+    """A folder with the example from ``docs/reference/own-scenarios.md``.
 
     The variable is set here so that pytest restores it after the test: ``--scenarios`` changes it.
     """

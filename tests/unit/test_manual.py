@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 
 from sim.cli.docs import pages
+from sim.verify.drills.table import DRILLS
 
 _ROOT = Path(__file__).resolve().parents[2]
 _README = _ROOT / "README.md"
@@ -65,3 +66,13 @@ def test_every_link_leads_to_a_file_and_a_heading() -> None:
         if not file.exists() or (anchor and anchor not in anchors.get(file, ()))
     ]
     assert not broken
+
+
+def test_the_manual_has_at_most_24000_words_outside_the_reference() -> None:
+    manual = [page for page in _pages() if _ROOT / "docs" in page.parents and "reference" not in page.parts]
+    assert sum(len(page.read_text(encoding="utf-8").split()) for page in manual) <= 24_000
+
+
+def test_the_table_of_drills_has_each_in_its_order() -> None:
+    table = _prose(_ROOT / "docs/reference/drill-method.md").split("\n## ")[1]
+    assert re.findall(r"^\| `(\w[\w-]+)` \|", table, re.MULTILINE) == [drill.option for drill in DRILLS]

@@ -53,7 +53,7 @@ A step of `setup` may be a command instead:
 {_table(COMMAND_KEYS)}
 
 ## The table `supply`
-Its files must be in or below the folder of the settings. See [What comes from outside](../guides/outside.md).
+Its files must be in or below the folder of the settings. See [Your images and dependencies](../guides/outside.md).
 
 {_table(SUPPLY_KEYS)}
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from sim.backends.containers import labels
 from sim.backends.containers.stack import LiveStack
 
-_MANUAL = Path(__file__).parents[3] / "docs" / "guides" / "shop.md"
+_MANUAL = Path(__file__).parents[3] / "docs" / "reference" / "shop.md"
 _TIMEOUT_S = 600
 
 
