@@ -81,7 +81,7 @@ def message_text(message: SentMessage) -> str:
 
 
 def _fields(message: SentMessage) -> Mapping[str, str]:
-    """Its parts as text that is safe to print."""
+    """Returns its parts as text that is safe to print."""
     from sim.report.printable import one_line, printable  # noqa: PLC0415
     from sim.servers.alert_sink.reading import to_plain_text  # noqa: PLC0415
 

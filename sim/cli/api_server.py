@@ -42,7 +42,7 @@ def manifest_options(command: Command) -> Command:
 
 def settings_option(command: Command) -> Command:
     def checked(_context: click.Context, _option: click.Parameter, given: tuple[str, ...]) -> tuple[str, ...]:
-        if not all(each.partition("=")[0] and "=" in each for each in given):
+        if not all(setting.partition("=")[0] and "=" in setting for setting in given):
             raise click.BadParameter("expected NAME=VALUE")  # not quoted: it may be a password
         return given
 

@@ -119,7 +119,10 @@ def main() -> NoReturn:
 
 @contextmanager
 def _without_garbage_collection() -> Iterator[None]:
-    """For commands that import much and end at once: collecting costs them time and frees nothing they need."""
+    """Turns the collector off, for commands that import much and end at once.
+
+    Collecting costs them time and frees nothing they need.
+    """
     gc.disable()
     try:
         yield

@@ -85,8 +85,8 @@ def audit(
 
 
 def audit_with_server(units: Sequence[Unit], *, server: bool | None) -> Audit:
-    """With None, an API server is asked if its image is present."""
-    with api_server(wanted=server if any(each.manifests.read for each in units) else False) as (api, why_not):
+    """Audits the units. With None, an API server is asked if its image is present."""
+    with api_server(wanted=server if any(unit.manifests.read for unit in units) else False) as (api, why_not):
         if api is None:
             return audit_units(units, None, why_not)
         from sim.backends.kubernetes.dry_run.objects import dry_run  # noqa: PLC0415 - slow to load

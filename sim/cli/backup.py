@@ -94,7 +94,8 @@ def backup(
         )
         _print_list(read_catalogue(place, key), as_json=as_json)
         return
-    began_s, found = time.monotonic(), places.running_stack(stack)
+    began_s = time.monotonic()
+    found = places.running_stack(stack)
     if scheduled:
         _follow_schedule(found, partial(_find, found.id, names, folder), key, full_every_s, logs_every_s)
         return
@@ -161,11 +162,11 @@ def _print_list(catalogue: Catalogue, *, as_json: bool) -> None:
         for name, error in catalogue.unreadable.items()
     ]
     if as_json:
-        listed = {"schema": 1, "backups": [_row(one) for one in catalogue.backups], "unreadable": unreadable}
+        listed = {"schema": 1, "backups": [_row(backup) for backup in catalogue.backups], "unreadable": unreadable}
         click.echo(json.dumps(listed, indent=2))
         return
-    for one in catalogue.backups:
-        click.echo(_line(one))
+    for kept in catalogue.backups:
+        click.echo(_line(kept))
     for error in catalogue.unreadable.values():
         click.echo(error.what)
     if catalogue.with_other_keys:
@@ -179,7 +180,7 @@ def _line(one: Manifest) -> str:
 
 
 def _contents(manifest: Manifest) -> str:
-    full = sum(1 for one in manifest.servers if one.dump)
+    full = sum(1 for server in manifest.servers if server.dump)
     return _count(full, "database") if full else f"binary logs of {_count(len(manifest.servers), 'database')}"
 
 
@@ -187,7 +188,7 @@ def _coverage(manifest: Manifest) -> str:
     """The last point in time that its binary logs cover."""
     from sim.actions.backup.catalogue import shown  # noqa: PLC0415
 
-    logged = [one.logged_until_s for one in manifest.servers if one.logs]
+    logged = [server.logged_until_s for server in manifest.servers if server.logs]
     return f"recoverable until {shown(min(logged))}" if logged else "no binary logs: no point-in-time recovery"
 
 
@@ -202,5 +203,5 @@ def _row(manifest: Manifest) -> Mapping[str, Any]:
         "full": manifest.is_full,
         "instant_s": manifest.instant_s,
         "size_bytes": manifest.size_bytes,
-        "servers": {one.server: {"logged_until_s": one.logged_until_s or None} for one in manifest.servers},
+        "servers": {server.server: {"logged_until_s": server.logged_until_s or None} for server in manifest.servers},
     }

@@ -22,7 +22,7 @@ def shown_progress(first: str) -> Iterator[Progress]:
         def report(step: Step) -> None:
             with lock:
                 steps[step.server] = step
-                shown.show(describe([one for one in steps.values() if one.activity]) or first)
+                shown.show(describe([step for step in steps.values() if step.activity]) or first)
 
         yield report
 

@@ -30,11 +30,19 @@ def calibrate_on(stack: str | None) -> Calibration:
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
-    clock, history = SystemClock(), History()
+    clock = SystemClock()
+    history = History()
     topology = parse_topology(found.saved.topology, f"the topology of stack {found.id}")
     say(f"measuring CPU cost per request on stack {found.id}, up to its maximum rate")
     with state.ownership(found.id):
-        runner = ScenarioRunner(topology, found, clock, secrets.randbelow(2**32), history, clock.now_s())
+        runner = ScenarioRunner(
+            topology=topology,
+            stack=found,
+            clock=clock,
+            seed=secrets.randbelow(2**32),
+            history=history,
+            origin_s=clock.now_s(),
+        )
         scenario = capacity_model()
         runner.run((scenario,), lambda *_: None)
     now = datetime.now(UTC)

@@ -87,7 +87,8 @@ def checklist(
     """
     max_age = _max_age(within)
     document = read_topology_file(topology_path)
-    topology, now = document.topology, datetime.now(UTC)
+    topology = document.topology
+    now = datetime.now(UTC)
     if not environment and _GOING_LIVE in topology.environments:
         environment = _GOING_LIVE
     plan = planner(document, StackOptions(topology_path, environment), documented_images(topology))(_ANY_SUBNET)
@@ -115,9 +116,19 @@ def checklist(
             *(("--report", str(reports)) if reports != _REPORTS else ()),
         )
 
-    audits = [audit_manifests(each, Path.cwd()) for each in manifests] or audit_rendered(topology_path, environment)
+    audits = [audit_manifests(manifest, Path.cwd()) for manifest in manifests] or audit_rendered(
+        topology_path, environment
+    )
     runs = tuple(_runs(reports, topology))
-    evidence = Evidence(runs, scenarios, audits, now, max_age, run_options, rendered=not manifests)
+    evidence = Evidence(
+        runs=runs,
+        scenarios=scenarios,
+        manifests=audits,
+        now=now,
+        most_age=max_age,
+        run_options=run_options,
+        rendered=not manifests,
+    )
     ticked = [tick(box, evidence) for box in BOXES if phase in (None, box.phase)]
     if html is not None:
         write_output(html, render_checklist_html(ticked, topology.name, f"{now:%Y-%m-%d}"))
@@ -126,7 +137,7 @@ def checklist(
         click.echo(json.dumps({"schema": 1, "boxes": boxes}, indent=2, ensure_ascii=False))
     else:
         click.echo(printable(checklist_text(ticked)), nl=False)
-    states = {each.state for each in ticked}
+    states = {item.state for item in ticked}
     return EXIT_PLATFORM_FAILED if State.BROKEN in states else EXIT_UNKNOWN if State.OPEN in states else EXIT_PASS
 
 

@@ -17,8 +17,8 @@ from sim.errors import BadInput, SimError
 
 
 def operators_named(names: Sequence[str]) -> list[RealOperator]:
-    """In the order of their installation. Raises BadInput."""
-    for unknown in (each for each in names if each not in REAL_OPERATORS):
+    """Returns the named operators, in the order of their installation. Raises BadInput."""
+    for unknown in (name for name in names if name not in REAL_OPERATORS):
         raise BadInput(f"sim has no operator {unknown!r}.", next_step=f"--with any of {','.join(REAL_OPERATORS)}")
     return [operator for name, operator in REAL_OPERATORS.items() if name in names]
 
@@ -29,7 +29,8 @@ def install_all(running: RunningCluster, under_way: Mapping[str, Future[Prepared
     for name, future in under_way.items():
         try:
             with spinner(f"getting {name}") as shown:
-                prepared, began_s = future.result(), time.monotonic()
+                prepared = future.result()
+                began_s = time.monotonic()
                 shown.show(f"installing {name}")
                 install(running.api, for_cluster(prepared, running.cluster))
             say(f"{name} {prepared.image.version} installed in {elapsed_text(began_s)}")

@@ -126,11 +126,16 @@ def compare_runs(
             environment_limits=limits == "environment",
             enforce_limits=limits != "none",
         )
-        old, new, directory = try_builds(before, after, BuildComparison(wanted, scenarios, repeats, seed, reports))
+        old, new, directory = try_builds(
+            before,
+            after,
+            BuildComparison(wanted=wanted, scenarios=scenarios, repeats=repeats, seed=seed, reports=reports),
+        )
         question = replace(question, scenarios=())  # these were patterns; compare every scenario that ran
     else:
         _reject_unused_options(context, before, after)
-        old, new = read_build(Path(before)), read_build(Path(after))
+        old = read_build(Path(before))
+        new = read_build(Path(after))
     found = compare(old, new, question)
     if directory is not None:
         write_output(directory / JUNIT_FILE, render_comparison_junit(found))

@@ -50,9 +50,9 @@ def is_build(text: str) -> bool:
 
 
 def parse_build(text: str) -> Mapping[str, str]:
-    """``auth-service=registry/auth:1.2,orders-service=`` → images by name; an empty reference means the default image.
+    """Parses ``auth-service=registry/auth:1.2,orders-service=`` → images by name.
 
-    Raises BadInput for anything else, or for a name given twice.
+    An empty reference means the default image. Raises BadInput for anything else, or for a name given twice.
     """
     found: dict[str, str] = {}
     for part in text.split(","):
@@ -85,10 +85,10 @@ def try_builds(before: str, after: str, trial: BuildComparison) -> tuple[Build, 
         replace(_stack(trial.wanted, document.topology, chosen, deployments, small=not trial.scenarios), images=images)
         for images in ({name: ref for name, ref in build.items() if ref} for build in given)
     ]
-    planned = [check_names(document, each) for each in wanted]
+    planned = [check_names(document, build) for build in wanted]
     check_names(document, replace(wanted[0], images=dict.fromkeys(deployments, "any")))
     client = connect()
-    orders = [prepare(client, document, each, say, plan) for each, plan in zip(wanted, planned, strict=True)]
+    orders = [prepare(client, document, build, say, plan) for build, plan in zip(wanted, planned, strict=True)]
     directory = new_run_directory(trial.reports / FOLDER, datetime.now(UTC))
     run = _run(document, trial, chosen, directory)
     say(f"seed {run.seed}")
@@ -123,7 +123,7 @@ def _named(images: Mapping[str, str]) -> str:
 
 
 def _scenarios(patterns: tuple[str, ...], deployments: frozenset[str]) -> tuple[Scenario, ...]:
-    """By default requests to the services that differ, else the scenarios that match.
+    """Selects by default requests to the services that differ, else the scenarios that match.
 
     If the requests scenario matches, it is also limited to those services.
     """

@@ -16,7 +16,7 @@ yes_option = click.option("--yes", is_flag=True, help="Do not ask when a stack o
 
 
 def require_consent(action: str, risks: Sequence[str], *, yes: bool) -> None:
-    """Raises BadInput without a terminal, or if the answer is no."""
+    """Asks the user whether to take these risks. Raises BadInput without a terminal, or if the answer is no."""
     if yes or not risks:
         return
     warning = "\n".join([f"{action} may lose data:", *(wrapped(one_line(risk), "  ", "    ") for risk in risks)])

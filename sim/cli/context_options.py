@@ -63,7 +63,10 @@ def context_options(command: Command) -> Command:
 
 
 def refuse_misuse(name: str | None, others: Iterable[str]) -> None:
-    """``others``: the parameters that make no sense on a cluster of the user's."""
+    """Rejects options that do not go together.
+
+    ``others``: the parameters that make no sense on a cluster of the user's.
+    """
     context = click.get_current_context()
     if name is not None and not name.strip():
         raise BadInput(

@@ -55,7 +55,7 @@ def dev(
     pods = pods_called([service], found.plan)
     if server_called(service, found.plan).kind != "service":
         raise BadInput(f"{pods[0].name} is not a service.", next_step="sim dev orders --command …")
-    if "http" not in {one.name for one in pods[0].ports}:
+    if "http" not in {port.name for port in pods[0].ports}:
         raise BadInput(
             f"{pods[0].app} has no HTTP port to take over.", next_step=f"sim env {service}, for its variables"
         )

@@ -51,16 +51,18 @@ def docs(*, page: str | None) -> None:
 
 
 def _explained(name: str, page_names: list[str]) -> str:
-    """``name`` may also be the key of a cause, as reports print it."""
+    """Returns a rule's explanation. ``name`` may also be the key of a cause, as reports print it."""
     from sim.report.explanation import explanation_text  # noqa: PLC0415
     from sim.verify.causes.edits import EXPLAINED_BY  # noqa: PLC0415 - a page needs none of the checks
     from sim.verify.checks.rules import rules_by_name  # noqa: PLC0415
 
-    rules, kind = rules_by_name(), name.partition("/")[0]
+    rules = rules_by_name()
+    kind = name.partition("/")[0]
     if rule := rules.get(EXPLAINED_BY.get(kind, kind)):
         return explanation_text(rule)
-    names, wanted = [*rules, *page_names], name[:100].lower().replace("_", "-")
-    similar = [*difflib.get_close_matches(wanted, names, cutoff=0.7), *(each for each in names if wanted in each)]
+    names = [*rules, *page_names]
+    wanted = name[:100].lower().replace("_", "-")
+    similar = [*difflib.get_close_matches(wanted, names, cutoff=0.7), *(name for name in names if wanted in name)]
     guesses = ""
     if similar and wanted:
         guesses = f" Did you mean {', '.join(list(dict.fromkeys(similar))[:_MOST_GUESSES])}?"

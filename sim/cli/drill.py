@@ -180,7 +180,7 @@ def _duration(seconds: float) -> str:
 
 
 def _drills(topology_path: Path | None, stack: str | None) -> dict[str, Scenario]:
-    """Those of the stack's topology, or of the file's."""
+    """Returns the drills of the stack's topology, or of the file's."""
     known = SCENARIOS
     if stack or topology_path:
         file = BACKENDS["docker"].find(stack, None, say).file if stack else read_topology_file(topology_path)

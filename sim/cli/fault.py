@@ -51,11 +51,11 @@ def list_faults(*, stack: str | None, as_json: bool) -> None:
     every = (*state.remembered(), *filter(cluster_state.has_manifests, cluster_state.remembered()))
     stacks = (meant_manifests(stack) or resolve_stack_id(stack),) if stack else every
     kinds = ALL_FAULTS if any(map(cluster_state.has_manifests, stacks)) else FAULTS
-    active = [(name, one) for name in stacks for one in active_faults.load(name)]
+    active = [(name, fault) for name in stacks for fault in active_faults.load(name)]
     if as_json:
         document = {
             "faults": [{"name": name, "summary": kind.summary} for name, kind in kinds.items()],
-            "in_force": [_row(name, one) for name, one in active],
+            "in_force": [_row(name, fault) for name, fault in active],
         }
         click.echo(json.dumps(document, indent=2))
         return
@@ -64,8 +64,8 @@ def list_faults(*, stack: str | None, as_json: bool) -> None:
         flags = " ".join(_option(option) for option in kind.options) + (" --against" if kind.takes_peers else "")
         click.echo(f"{name:<{width}}  {kind.summary}" + (f"  [{flags.strip()}]" if flags.strip() else ""))
     click.echo("")
-    for name, one in active:
-        click.echo(f"active on stack {name}: {_described(one)}")
+    for name, active_fault in active:
+        click.echo(f"active on stack {name}: {_described(active_fault)}")
     if not active:
         click.echo("no active faults")
 

@@ -12,7 +12,7 @@ _UNBROKEN = "\0"
 
 
 def fitted(text: str, stream: TextIO, indent: str = "  ") -> str:
-    """``text`` as it is written to ``stream``; ``indent`` stands before the continuation of a line."""
+    """Returns ``text`` as it is written to ``stream``; ``indent`` stands before the continuation of a line."""
     if not stream.isatty():
         return text
     columns = shutil.get_terminal_size().columns

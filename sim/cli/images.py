@@ -169,7 +169,8 @@ def export(*, file: Path, lock_path: Path) -> None:
     from sim.backends.images.archive import export_images, exportable_images  # noqa: PLC0415 - as above
     from sim.backends.images.ensure import resolve_present  # noqa: PLC0415
 
-    lock, client = load_lock(lock_path), connect()
+    lock = load_lock(lock_path)
+    client = connect()
     listed = exportable_images(client, lock, resolve_present(client=client, lock=lock))
     size = export_images(client, listed, file)
     click.echo(f"{file}: {len(listed)} images, {size / _MIB:.0f} MiB")

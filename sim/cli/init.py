@@ -76,7 +76,7 @@ def init(*, paths: tuple[Path, ...], values: tuple[Path, ...], output: Path, for
         not drafted.services
         and not drafted.servers
         and output != _STANDARD_OUTPUT
-        and any(each.manifests.failures for each in units)
+        and any(unit.manifests.failures for unit in units)
     ):
         click.echo(wrapped(f"No topology was written: {origin} has no workload that sim can read.", "", "  "))
         _remember(None, paths, units)
@@ -98,13 +98,16 @@ def init(*, paths: tuple[Path, ...], values: tuple[Path, ...], output: Path, for
 
 def _copy_example(name: str) -> None:
     line = click.get_current_context()
-    if any(line.get_parameter_source(each) is ParameterSource.COMMANDLINE for each in line.params.keys() - {"example"}):
+    if any(
+        line.get_parameter_source(option) is ParameterSource.COMMANDLINE for option in line.params.keys() - {"example"}
+    ):
         raise BadInput("--example takes no PATH and no other option.", next_step=f"sim init --example {name}")
-    source, copy = manual_folder() / "docs" / "examples" / name, Path(name)
-    files = [each.relative_to(source) for each in source.rglob("*") if each.is_file()]
+    source = manual_folder() / "docs" / "examples" / name
+    copy = Path(name)
+    files = [file.relative_to(source) for file in source.rglob("*") if file.is_file()]
     try:
         copy.mkdir()
-        for file in (each for each in files if _NOT_COPIED.isdisjoint(each.parts)):
+        for file in (file for file in files if _NOT_COPIED.isdisjoint(file.parts)):
             (copy / file).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(source / file, copy / file)  # without its mode: an installation may be read-only
     except FileExistsError as error:
@@ -126,8 +129,8 @@ def _units(paths: Sequence[Path], values: tuple[Path, ...], *, has_compose: bool
 
 def _from_manifests(unit: Unit) -> list[Part]:
     unread = unit.manifests.unread
-    for each in unread[:_LISTED]:
-        say(wrapped(f"not read: {each.location.relative_to(unit.base)}: {each.message}", "", "  "))
+    for problem in unread[:_LISTED]:
+        say(wrapped(f"not read: {problem.location.relative_to(unit.base)}: {problem.message}", "", "  "))
     if len(unread) > _LISTED:
         say(f"and {len(unread) - _LISTED} more, which sim verify lists")
     return read_workloads(unit.inventory)
@@ -142,7 +145,7 @@ def _remember(topology: Path | None, paths: Sequence[Path], units: Sequence[Unit
         )
     settings = {
         "topology": topology and os.path.relpath(topology),
-        "verify": [os.path.relpath(each) for each in paths if units],
+        "verify": [os.path.relpath(path) for path in paths if units],
     }
     lines = [f"{key} = {json.dumps(value, ensure_ascii=False)}\n" for key, value in settings.items() if value]
     if units and topology and not applies:
@@ -152,7 +155,7 @@ def _remember(topology: Path | None, paths: Sequence[Path], units: Sequence[Unit
         ]
     if len(units) > 1:
         lines += ["# sim verify checks these, and its live steps run on the first.\n", "units = [\n"]
-        lines += [*(f"  {json.dumps(each.name, ensure_ascii=False)},\n" for each in units), "]\n"]
+        lines += [*(f"  {json.dumps(unit.name, ensure_ascii=False)},\n" for unit in units), "]\n"]
     write_output(Path(project.FILE), "".join(lines))
     with_units = f", with {len(units)} units" if len(units) > 1 else ""
     click.echo(f"{project.FILE}: the project's settings{with_units}")

@@ -71,7 +71,7 @@ def judge(
     shards = []
     if reports is not None or recorded[0].shard:
         shards = [
-            ShardFolder(run, one, read_text(run / TOPOLOGY_FILE)) for run, one in zip(runs, recorded, strict=True)
+            ShardFolder(run, record, read_text(run / TOPOLOGY_FILE)) for run, record in zip(runs, recorded, strict=True)
         ]
         check_mergeable(shards)
     known = known_scenarios()
@@ -85,7 +85,9 @@ def judge(
     page = runs[0] / PAGE_FILE if (runs[0] / PAGE_FILE).exists() else None
     if shards:
         before = merge(shards, known).verdict
-        again = _merged([replace(shard, record=one) for shard, one in zip(shards, judged, strict=True)], known, reports)
+        again = _merged(
+            [replace(shard, record=record) for shard, record in zip(shards, judged, strict=True)], known, reports
+        )
         page = reports and reports / again.run_id / PAGE_FILE
     if as_json:
         document = {
@@ -98,7 +100,10 @@ def judge(
             "reworded": reworded,
         }
         if again.shards:
-            document |= {"missing_shards": [one.number for one in again.missing_shards], "report": page and str(page)}
+            document |= {
+                "missing_shards": [shard.number for shard in again.missing_shards],
+                "report": page and str(page),
+            }
         click.echo(json.dumps(document, sort_keys=True, indent=2, ensure_ascii=False))
     else:
         _print(again, page, changes, reworded)

@@ -71,7 +71,8 @@ def merge_verifications(
 
 def differences(recorded: Iterable[Result], again: Iterable[Result]) -> list[dict[str, str]]:
     """The results whose status or severity differs, or that only one side has."""
-    before, now = _outcomes(recorded), _outcomes(again)
+    before = _outcomes(recorded)
+    now = _outcomes(again)
     return [
         {"name": name, "recorded": before.get(name, "nothing"), "now": now.get(name, "nothing")}
         for name in sorted(before.keys() | now.keys())

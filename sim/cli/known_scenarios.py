@@ -111,7 +111,7 @@ def _in_file(file: Path) -> Iterator[tuple[str, Scenario]]:
 def _listed(code: UserCode, offered: object) -> Iterator[tuple[str, Scenario]]:
     values = offered.values() if isinstance(offered, Mapping) else offered
     listed = tuple(values) if isinstance(values, Iterable) else (values,)
-    if not all(isinstance(one, Scenario) for one in listed):
+    if not all(isinstance(scenario, Scenario) for scenario in listed):
         raise BadInput(f"{code.origin}: {_LIST} is not a list of scenarios.", next_step=f"{_LIST} = [Scenario(…)]")
     for scenario in listed:
         yield code.origin, with_located_errors(scenario, code)

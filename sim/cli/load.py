@@ -136,7 +136,8 @@ def load(
             spec = _prepare(gateway, mix, segment.rate_per_s, run_seed, progress, writing=writing)
             spec = replace(spec, workers=workers or spare_cores(), remote=remote or 0, bind=bind, users=users or 0)
             report, interrupted = _run_load(spec, gateway.url, segment, progress)
-        target, planned = gateway.url, requests_of(spec.mix)
+        target = gateway.url
+        planned = requests_of(spec.mix)
     if hdr is not None:
         _write_histogram(hdr, report)
     verdict = None
@@ -269,7 +270,8 @@ def _rate(value: float) -> float:
 
 def _duration_s(text: str) -> float:
     """Parses ``90``, ``90s``, ``5m`` or ``1h``. Raises BadInput for anything else, and for more than four hours."""
-    number, unit = text.strip().rstrip("smh"), text.strip()[-1:]
+    number = text.strip().rstrip("smh")
+    unit = text.strip()[-1:]
     try:
         seconds = float(number) * {"m": 60.0, "h": 3600.0}.get(unit, 1.0)
     except ValueError:

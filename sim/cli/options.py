@@ -106,7 +106,10 @@ def on_option(command: Command) -> Command:
 
 
 def named_images(given: Sequence[str]) -> Mapping[str, str]:
-    """``("auth-service=registry/auth:1.2",)`` → images by name. Raises BadInput for anything else, or a name twice."""
+    """Parses ``("auth-service=registry/auth:1.2",)`` → images by name.
+
+    Raises BadInput for anything else, or a name twice.
+    """
     found: dict[str, str] = {}
     for pair in given:
         name, _, reference = pair.partition("=")
@@ -134,7 +137,7 @@ def note_stack(context: click.Context, _option: click.Parameter, stack: str | No
 
 
 def hint(text: str) -> str:
-    """``text`` with the ``--stack`` of this command in each command that it suggests."""
+    """Returns ``text`` with the ``--stack`` of this command in each command that it suggests."""
     context = click.get_current_context(silent=True)
     return for_stack(text, context.meta.get(_NAMED_STACK) if context else None)
 
@@ -172,7 +175,7 @@ def json_option(command: Command) -> Command:
 
 
 def split_names(*given: str) -> tuple[str, ...]:
-    """``auth,orders`` → ``("auth", "orders")``; the values of a repeated option add up.
+    """Splits ``auth,orders`` → ``("auth", "orders")``; the values of a repeated option add up.
 
     Raises BadInput for commas alone, which would select everything.
     """

@@ -8,7 +8,7 @@ from sim.errors import BadInput
 
 
 def write_output(path: Path, text: str) -> None:
-    """Raises BadInput when the file cannot be written."""
+    """Writes the text to that file. Raises BadInput when the file cannot be written."""
     try:
         path.write_text(text, encoding="utf-8", errors="replace", newline="\n")
     except OSError as error:

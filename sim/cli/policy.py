@@ -81,14 +81,18 @@ def denied(*, stack: str | None, as_json: bool) -> None:
         )
     answer = found.engine.networking.denied()
     if as_json:
-        click.echo(json.dumps({"schema": 1, "stack": found.id, "denied": [asdict(each) for each in answer]}, indent=2))
+        click.echo(
+            json.dumps(
+                {"schema": 1, "stack": found.id, "denied": [asdict(connection) for connection in answer]}, indent=2
+            )
+        )
         return
     if not answer:
         click.echo("Nothing so far: the policies allow every connection that was made.")
-    for each in answer:
-        ends = f"{_name(each.source)} → {_name(each.destination)}"
-        click.echo(f"{each.times:>6} times  {ends}, {each.protocol} {each.port}")
-        click.echo(wrapped(f"isolated by {', '.join(each.isolated_by)}", " " * 10, " " * 12))
+    for link in answer:
+        ends = f"{_name(link.source)} → {_name(link.destination)}"
+        click.echo(f"{link.times:>6} times  {ends}, {link.protocol} {link.port}")
+        click.echo(wrapped(f"isolated by {', '.join(link.isolated_by)}", " " * 10, " " * 12))
 
 
 def _name(place: str) -> str:

@@ -52,7 +52,8 @@ class PlainProgress:
         else:
             self._starting.pop(name, None)
             note_output()
-        first, more = list(self._starting)[:1], len(self._starting) - 1
+        first = list(self._starting)[:1]
+        more = len(self._starting) - 1
         self._show(f"starting {first[0]}{f' and {more} more' if more else ''}" if first else "setting the servers up")
         if phase == "ready":
             self._ready += 1
@@ -91,7 +92,8 @@ class LiveProgress:
 
     def __rich__(self) -> Text:
         with self._lock:
-            phases, times_s = dict(self._phases), dict(self._times_s)
+            phases = dict(self._phases)
+            times_s = dict(self._times_s)
         ready = sum(phase == "ready" for phase in phases.values())
         width = max(map(len, phases), default=10) + 12
         columns = max(1, self._target.width // width)

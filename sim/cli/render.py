@@ -146,10 +146,14 @@ def kustomize(*, directory: Path, topology_path: Path | None, repository: str, s
 
 
 def _add_checkout_journey(directory: Path, topology: Topology) -> None:
-    """Not below a project's settings either, which it would hide."""
+    """Writes the checkout's journey, unless the folder has settings.
+
+    Not below a project's settings either, which it would hide.
+    """
     from sim.manifests.render.kustomize.checkout import checkout_journey  # noqa: PLC0415 - only this command needs it
 
-    file, journey = directory / project.FILE, checkout_journey(topology)
+    file = directory / project.FILE
+    journey = checkout_journey(topology)
     if journey and not os.path.lexists(file) and project.find_project(directory).file is None:
         _write(file, journey, 0o644)
 

@@ -96,15 +96,15 @@ def _print(stack: str, done: Reset, to: str = _INITIAL_STATE, *, is_documented: 
     for kind, words in _WORDS.items():
         parts = done.of(kind)
         if parts:
-            click.echo(f"{'✗' if any(one.left for one in parts) else '✓'} {words[0]:<10} {_counted(parts, words)}")
+            click.echo(f"{'✗' if any(part.left for part in parts) else '✓'} {words[0]:<10} {_counted(parts, words)}")
             if kind in {POLICIES, LIMITS, SETTINGS}:
-                _list(f"{one.part} {what}" if kind == SETTINGS else what for one in parts for what in one.found)
+                _list(f"{part.part} {what}" if kind == SETTINGS else what for part in parts for what in part.found)
     if done.unknown:
         unrecorded = f"? {'Settings':<10} unknown: an earlier sim started this stack and kept no record"
         click.echo(unrecorded if is_documented else "? Not reset")
         _list(done.unknown)
     click.echo(f"{'✗' if done.unseen else '✓'} {'Canaries':<10} {done.canaries} added, {_described(done)}")
-    left = [f"{one.part}: {what}" for one in done.parts for what in one.left]
+    left = [f"{part.part}: {what}" for part in done.parts for what in part.left]
     left += [f"{part}: its canary was not found, so its reset is not verified" for part in done.unseen]
     if left:
         click.echo("Left:")
@@ -135,9 +135,9 @@ def _described(done: Reset) -> str:
 
 def _counted(parts: tuple[Restored, ...], words: tuple[str, ...]) -> str:
     """Totals of one kind: ``3 rows removed, 0 seeded rows restored (1 of 9 servers)``."""
-    numbers = (sum(one.removed for one in parts), sum(one.returned for one in parts))
+    numbers = (sum(part.removed for part in parts), sum(part.returned for part in parts))
     if parts[0].kind in _WITHOUT_DATA:
-        numbers = (sum(len(one.found) for one in parts), numbers[1])
+        numbers = (sum(len(part.found) for part in parts), numbers[1])
     totals = ", ".join(f"{number} {word}" for number, word in zip(numbers, words[1:], strict=False))
-    changed = sum(1 for one in parts if one.found)
+    changed = sum(1 for part in parts if part.found)
     return f"{totals} ({changed} of {len(parts)} servers)" if len(parts) > 1 else totals

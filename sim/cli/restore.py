@@ -63,7 +63,8 @@ def restore(
     from sim.backends.containers import state  # noqa: PLC0415
 
     before_s = _unix_s(at) if at and at != _LATEST else None
-    key, given = places.backup_key(key_file), Path(backup)
+    key = places.backup_key(key_file)
+    given = Path(backup)
     target = places.running_stack(into or stack)
     place: Place
     if given.is_dir() or len(given.parts) > 1:
@@ -71,15 +72,17 @@ def restore(
     else:
         place = places.bucket_place(places.running_stack(stack) if into else target, create=False)
     made = read_manifest(place, key, given.name)
-    servers = places.databases(target, names or [one.server for one in made.servers])
-    saved = [one for one in made.servers if one.server in servers]
-    if absent := servers.keys() - {one.server for one in saved}:
+    servers = places.databases(target, names or [server.server for server in made.servers])
+    saved = [server for server in made.servers if server.server in servers]
+    if absent := servers.keys() - {database.server for database in saved}:
         raise BadInput(f"Backup {made.id} does not contain {', '.join(sorted(absent))}.", next_step="sim backup --list")
     began_s = time.monotonic()
     with state.ownership(target.id), shown_progress(f"restoring {made.id}") as progress:
-        work = _Restore(target, servers, place, key, made, saved, progress)
+        work = _Restore(target=target, servers=servers, place=place, key=key, made=made, saved=saved, progress=progress)
         recoveries = work.run(before_s, latest=at == _LATEST, copy=not no_copy)
-    instants = ", ".join(sorted({shown(one.before_s) if one.before_s else "the backup" for one in recoveries}))
+    instants = ", ".join(
+        sorted({shown(recovery.before_s) if recovery.before_s else "the backup" for recovery in recoveries})
+    )
     click.echo(f"Stack {target.id}: {len(recoveries)} restored as of {instants}, in {time.monotonic() - began_s:.1f} s")
 
 
@@ -105,21 +108,24 @@ class _Restore:
 
         def select(catalogue: Catalogue) -> tuple[Recovery, ...]:
             if not replays:
-                return tuple(catalogue.recovery(one, None) for one in self.saved)
+                return tuple(catalogue.recovery(database, None) for database in self.saved)
             until_s = catalogue.latest_s(self.made, self.saved) if latest else before_s
             return catalogue.recoveries(self.made, self.saved, until_s)
 
-        catalogue, checked = read_catalogue(place, key), tuple["Recovery", ...]()
+        catalogue = read_catalogue(place, key)
+        checked = tuple["Recovery", ...]()
         with suppress(*([LogsEndError] if copy else [])):  # the copy saves the latest binary logs, too
             checked = select(catalogue)
             restoring.verify(checked, servers, place, key, progress)
-        logs_end_s = max(one.logged_until_s for backup in catalogue.backups for one in backup.servers)
+        logs_end_s = max(server.logged_until_s for backup in catalogue.backups for server in backup.servers)
         try:
             with (
                 guarded_restore(self.target, servers),
                 restoring.all_or_nothing(servers.values(), progress, logs_end_s=logs_end_s),
             ):
-                self._back_up_first([one for one in servers.values() if copy and (not checked or one.tables())])
+                self._back_up_first(
+                    [server for server in servers.values() if copy and (not checked or server.tables())]
+                )
                 recoveries = select(read_catalogue(place, key))
                 if recoveries != checked:
                     restoring.verify(recoveries, servers, place, key, progress)
@@ -132,11 +138,14 @@ class _Restore:
         return recoveries
 
     def _can_replay(self, *, required: bool) -> bool:
-        """Raises SimError when ``mysqlbinlog`` cannot be had, if a point in time was asked for."""
+        """Whether binary logs can be replayed.
+
+        Raises SimError when ``mysqlbinlog`` cannot be had, if a point in time was asked for.
+        """
         try:
-            for one in self.saved:
-                if one.position:
-                    self.servers[one.server].require_replay()
+            for database in self.saved:
+                if database.position:
+                    self.servers[database.server].require_replay()
         except SimError as error:
             if required:
                 raise
@@ -148,7 +157,8 @@ class _Restore:
         from sim.actions.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
 
         if servers:
-            stack, clock = self.target.id, SystemClock()
+            stack = self.target.id
+            clock = SystemClock()
             copy = back_up(servers, self.place, self.key, clock, stack=stack, progress=self.progress, warn=say)
             say(f"The current data is backed up as {copy.id}")
 

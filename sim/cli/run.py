@@ -214,7 +214,10 @@ def run(
 
 
 def _options_to_repeat(context: click.Context) -> Iterator[str]:
-    """Without these, the report's command would try another platform, where the claim may well hold."""
+    """Yields the options that choose the platform.
+
+    Without these, the report's command would try another platform, where the claim may well hold.
+    """
     for folder in given_folders():
         yield from ("--scenarios", click.format_filename(folder))
     for option in context.command.params:

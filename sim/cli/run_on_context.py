@@ -33,7 +33,7 @@ def print_dry_run(backend: NamedContext, request: RunRequest) -> None:
     chosen = selection_for(request, backend.say)
     found = chosen.main.running
     assert found is not None  # noqa: S101 - a context starts nothing
-    reasons = Counter(each.reason for each in chosen.left_out)
+    reasons = Counter(omission.reason for omission in chosen.left_out)
     lines = [
         *own_objects(KubernetesApi(Context(found.name)), backend.remit(found.name, found.plan)),
         "",
@@ -41,7 +41,7 @@ def print_dry_run(backend: NamedContext, request: RunRequest) -> None:
         *(f"  {server.namespace}/{server.name}" for server in found.plan.servers),
         "",
         "Runs these scenarios, in this order",
-        *(f"  {each.name}: {_does(each)}" for batch in chosen.batches for each in batch.scenarios),
+        *(f"  {scenario.name}: {_does(scenario)}" for batch in chosen.batches for scenario in batch.scenarios),
         *(["", f"Skips {len(chosen.left_out)} scenarios"] if reasons else ()),
         *(f"  {count}: {reason}" for reason, count in reasons.items()),
     ]

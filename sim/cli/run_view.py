@@ -46,7 +46,10 @@ class RunView:
             yield progress
 
     def announce(self, scenario: Scenario, number: int, total: int, stack: str = "", /) -> None:
-        """With several stacks, observations stay in the workers' processes, so drills get a spinner, too."""
+        """Shows that a scenario begins.
+
+        With several stacks, observations stay in the workers' processes, so drills get a spinner, too.
+        """
         self.close()
         if self._announces:
             announce(scenario, number, total, stack)
@@ -87,6 +90,6 @@ def run_output(*, announces: bool = True) -> Iterator[Output]:
     view = RunView(announces=announces)
     view.open()
     try:
-        yield Output(say, view.announce, view.startup, view.see, view.verdict)
+        yield Output(say=say, announce=view.announce, startup=view.startup, listen=view.see, verdict=view.verdict)
     finally:
         view.close()

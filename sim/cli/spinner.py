@@ -53,7 +53,8 @@ def note_output() -> None:
 @contextmanager
 def heartbeat(usual: str, silence_s: float = HEARTBEAT_S) -> Iterator[None]:
     """Where nothing is animated, print the newest spinner's text after each silence; without a spinner ``usual``."""
-    began_s, stopped = time.monotonic(), threading.Event()
+    began_s = time.monotonic()
+    stopped = threading.Event()
 
     def beat() -> None:
         while not stopped.wait(_printed_s[0] + silence_s - time.monotonic()):
@@ -123,7 +124,7 @@ def spinner(text: str) -> Iterator[Spinner]:
 
 @contextmanager
 def pausing_spinner() -> Iterator[None]:
-    """For a question. Inside it, do not use :func:`say`."""
+    """Hides the spinner for a question. Inside it, do not use :func:`say`."""
     with _lock:
         _erase()
         yield

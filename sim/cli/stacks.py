@@ -97,8 +97,8 @@ def sweep(*, everything: bool) -> None:
         swept += Swept(containers=remove_finished_tasks(client))
     forget_vanished(client)
     for stack_id in state.remembered():
-        for one in heal_if_unowned(client, stack_id):
-            click.echo(f"healed on stack {stack_id}: {one.fault} of {', '.join(one.targets)}")
+        for fault in heal_if_unowned(client, stack_id):
+            click.echo(f"healed on stack {stack_id}: {fault.fault} of {', '.join(fault.targets)}")
     if swept.nothing:
         click.echo("nothing to sweep")
     else:

@@ -38,7 +38,8 @@ def status_document(stack: StackState, rows: tuple[ServerRow, ...], *, stopped: 
 
 def server_lines(stack: StackState, rows: tuple[ServerRow, ...], *, addresses: bool = False) -> list[str]:
     """A line for each server, and what the marks mean. ``addresses``: the ports are those of the pod's address."""
-    width, lines = max(len(row.name) for row in rows), []
+    width = max(len(row.name) for row in rows)
+    lines = []
     for row in rows:
         ports = " ".join(f"{name}={port}" for name, port in row.ports.items())
         mark = {"ready": "✓", "starting": "…"}.get(row.state, "✗")

@@ -112,7 +112,10 @@ def _print_signals(stack: LiveStack, failed: Trace) -> None:
 
 
 def _print_lists(store: TraceServer, gateways: Sequence[str], *, as_json: bool) -> None:
-    """Of the requests that entered by the gateway; on a stack without one, of whichever service comes first."""
+    """Prints the lists of the requests that entered by the gateway.
+
+    On a stack without one, of whichever service comes first.
+    """
     from sim.cli.trace_view import summary, summary_document  # noqa: PLC0415
 
     known = store.services()
@@ -124,7 +127,7 @@ def _print_lists(store: TraceServer, gateways: Sequence[str], *, as_json: bool) 
         "failed": store.find(entry_service, failed=True, most=_LISTED) if entry_service else (),
     }
     if as_json:
-        document = {name: [summary_document(one) for one in traces] for name, traces in lists.items()}
+        document = {name: [summary_document(trace) for trace in traces] for name, traces in lists.items()}
         click.echo(json.dumps(document, indent=2, ensure_ascii=False))
         return
     if not newest:
@@ -132,6 +135,6 @@ def _print_lists(store: TraceServer, gateways: Sequence[str], *, as_json: bool) 
         return
     for name, traces in lists.items():
         click.echo(f"{name.capitalize()}{'' if traces else ': none'}")
-        for one in traces:
-            click.echo(click.style(summary(one), fg="red") if one.entry.error else summary(one))
+        for found in traces:
+            click.echo(click.style(summary(found), fg="red") if found.entry.error else summary(found))
     click.echo(options.hint(f"One of them: sim trace {newest[0].trace_id}"))

@@ -17,8 +17,9 @@ _MOST_INDENT: Final = 8
 
 
 def waterfall(trace: Trace) -> Iterator[tuple[str, bool]]:
-    """Each span's line, and whether it failed."""
-    began_s, length_s = trace.began_s, max(span.ended_s for span in trace.spans) - trace.began_s
+    """Yields each span's line, and whether it failed."""
+    began_s = trace.began_s
+    length_s = max(span.ended_s for span in trace.spans) - trace.began_s
     for span, depth in in_tree_order(trace.spans):
         service = _cut(" " * min(depth, _MOST_INDENT) + span.service, _SERVICE)
         text = f"{operation(span)}: {span.error}" if span.error else operation(span)
@@ -36,7 +37,7 @@ def summary(trace: Trace) -> str:
 
 
 def trace_document(trace: Trace) -> dict[str, Any]:
-    """For ``--json``. Times in milliseconds, counted from the trace's first span."""
+    """Returns the trace for ``--json``. Times in milliseconds, counted from the trace's first span."""
     return {
         **summary_document(trace),
         "spans": [

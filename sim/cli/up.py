@@ -205,7 +205,10 @@ def _up_documented(
 
 
 def _project_ports(project: Project, part: Plan | None) -> tuple[str, ...]:
-    """As ``--port`` takes them. Where ``--only`` chose a ``part`` of the stack, those of its servers."""
+    """Returns the project's ports as ``--port`` takes them.
+
+    Where ``--only`` chose a ``part`` of the stack, those of its servers.
+    """
     found = []
     for name, port in project.ports.items():
         with suppress(BadInput):

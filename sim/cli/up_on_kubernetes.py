@@ -46,14 +46,16 @@ _HTTPS = 443
 def up_on_kubernetes(document: TopologyFile, options: StackOptions, *, keep_on_failure: bool, as_json: bool) -> int:
     """Returns the exit code."""
     check_options(options)
-    planned, name = checked_plan(document, options), options.name or DEFAULT_ID
+    planned = checked_plan(document, options)
+    name = options.name or DEFAULT_ID
     if cluster_state.is_kept(name):
         _require_same(open_cluster(name), document, options, planned)
     client = connect()
     with spinner("getting the images"):
         plan_on = prepare_plan(client, document, options, say)
     with _cluster(client, ClusterSpec(name, document.text)) as running:
-        plan, earlier = plan_on(running.cluster.subnet), load_platform(running.cluster)
+        plan = plan_on(running.cluster.subnet)
+        earlier = load_platform(running.cluster)
         running.keep = running.keep or keep_on_failure
         if earlier is not None and earlier.state.ready:
             heal_platform(open_platform(client, running))
@@ -70,7 +72,7 @@ def up_on_kubernetes(document: TopologyFile, options: StackOptions, *, keep_on_f
 
 
 def status_on_kubernetes(cluster_id: str, *, as_json: bool, secrets: bool) -> int:
-    """``sim status`` of the platform on a cluster; returns the exit code."""
+    """Prints ``sim status`` of the platform on a cluster; returns the exit code."""
     stack = open_platform(connect(), open_with_real_nodes(cluster_id, say))
     if not secrets:
         return print_platform(stack, as_json=as_json)
@@ -83,13 +85,15 @@ def print_platform(stack: ClusterStack, *, as_json: bool) -> int:
     """Returns the exit code."""
     with spinner("probing the servers"):
         rows = stack.rows()
-    shop, kubeconfig = _shop(stack), str(stack.cluster.running.cluster.kubeconfig)
+    shop = _shop(stack)
+    kubeconfig = str(stack.cluster.running.cluster.kubeconfig)
     status = status_document(stack.saved, rows)
     if as_json:
         https = {"https": {"url": shop.url, "resolve": shop.resolve, "authority": str(shop.authority)}} if shop else {}
         click.echo(json.dumps(status | {"on": "kubernetes", "next": {"kubeconfig": kubeconfig, **https}}, indent=2))
     else:
-        named, real = f"--stack {stack.id}", ", ".join(installed_operators(stack.cluster.api))
+        named = f"--stack {stack.id}"
+        real = ", ".join(installed_operators(stack.cluster.api))
         exceptions = f", except for {real}" if real else ""
         lines = [
             f"cluster {stack.id}: {status['state']} ({status['environment']}, {status['namespace']})",
@@ -130,7 +134,8 @@ def _cluster(client: docker.DockerClient, spec: ClusterSpec) -> Iterator[Running
 
 def _require_same(running: RunningCluster, document: TopologyFile, options: StackOptions, planned: Plan) -> None:
     """Raises BadInput when the cluster has another topology, or another platform than the requested one."""
-    cluster, earlier = running.cluster, load_platform(running.cluster)
+    cluster = running.cluster
+    earlier = load_platform(running.cluster)
     same = earlier is None or (
         (earlier.images, earlier.state.plan.environment) == (options.images, planned.environment)
         and {server.name for server in earlier.state.plan.servers} == {server.name for server in planned.servers}

@@ -46,11 +46,13 @@ class Pods:
 
     def __init__(self, objects: Objects, workloads: Sequence[Workload], beyond: Beyond | None = None) -> None:
         self._objects, self._beyond = objects, beyond or Beyond()
-        self.workloads = (*workloads, *_custom_workloads(objects, {each.id for each in workloads}))
-        self._index = LabelIndex((each.namespace, pod_labels(each), each) for each in self.workloads)
+        self.workloads = (*workloads, *_custom_workloads(objects, {workload.id for workload in workloads}))
+        self._index = LabelIndex((workload.namespace, pod_labels(workload), workload) for workload in self.workloads)
         self._operated: dict[str, set[str]] = defaultdict(set)
         self._filled = {"kube-system"}
-        known_pods = {each.id for each in self.workloads[len(workloads) :]} | {each.created_for for each in workloads}
+        known_pods = {workload.id for workload in self.workloads[len(workloads) :]} | {
+            workload.created_for for workload in workloads
+        }
         for known, data in objects.items():
             if is_custom(known) and known.kind in _INSTALLED_INTO:
                 if known not in self._beyond.followed:
@@ -65,7 +67,7 @@ class Pods:
     def made_elsewhere(self, namespace: str, wanted: LabelSelector) -> bool:
         """Whether something in the manifests may make such pods without showing them."""
         values = [value for _, value in wanted.match_labels]
-        values += [value for each in wanted.match_expressions for value in each.values]
+        values += [value for expression in wanted.match_expressions for value in expression.values]
         return any(self._may_be_made(namespace, value) for value in ("", *values))
 
     def named_by_operator(self, namespace: str, name: str) -> bool:
@@ -103,7 +105,10 @@ class Pods:
         return name in self._operated[namespace]
 
     def under_budgets(self) -> Iterator[tuple[ObjectId, Mapping[str, Plain], Sequence[Workload]]]:
-        """Each PodDisruptionBudget with its spec and its workloads. Unlike an empty selector, none selects nothing."""
+        """Yields each PodDisruptionBudget with its spec and its workloads.
+
+        Unlike an empty selector, none selects nothing.
+        """
         for known, data in self._objects.items():
             if known.kind == "PodDisruptionBudget":
                 spec = mapping(data.get("spec"))
@@ -113,7 +118,7 @@ class Pods:
     def budgets(self) -> dict[ObjectId, Budget]:
         """Pods of Jobs do not count: a drain must also be possible while none runs."""
         return {
-            known: budget_over(spec, sum(each.replicas for each in selected if not each.runs_to_completion))
+            known: budget_over(spec, sum(workload.replicas for workload in selected if not workload.runs_to_completion))
             for known, spec, selected in self.under_budgets()
         }
 
@@ -129,7 +134,7 @@ def _beginnings_and_ends(name: str) -> set[str]:
 
 
 def pod_labels(workload: Workload) -> Mapping[str, str]:
-    """With those that its controller adds, as ``of_workloads`` asks for them."""
+    """Returns its pods' labels, with those that its controller adds, as ``of_workloads`` asks for them."""
     if workload.id.kind == "StatefulSet":
         return {**workload.labels, _POD_NAME: workload.name}
     if workload.id.kind == "Job":
@@ -142,7 +147,9 @@ def of_workloads(wanted: LabelSelector) -> LabelSelector:
     if not names_single_pods(wanted):
         return wanted
     kept = {key: value for key, value in wanted.match_labels if key not in _VARYING}
-    expressions = [each for each in wanted.match_expressions if each.key not in {*_VARYING, _POD_NAME}]
+    expressions = [
+        expression for expression in wanted.match_expressions if expression.key not in {*_VARYING, _POD_NAME}
+    ]
     if _POD_NAME in kept:
         expressions.append(Requirement(_POD_NAME, Operator.IN, (_ORDINAL.sub("", kept.pop(_POD_NAME)),)))
     return LabelSelector.of(kept, *expressions)
@@ -150,7 +157,7 @@ def of_workloads(wanted: LabelSelector) -> LabelSelector:
 
 def names_single_pods(wanted: LabelSelector) -> bool:
     """Whether it may select only some pods of a workload."""
-    keys = (*(key for key, _ in wanted.match_labels), *(each.key for each in wanted.match_expressions))
+    keys = (*(key for key, _ in wanted.match_labels), *(expression.key for expression in wanted.match_expressions))
     return any(key == _POD_NAME or key in _VARYING for key in keys)
 
 
@@ -166,10 +173,13 @@ def _custom_workloads(objects: Objects, known_already: set[ObjectId]) -> Iterato
     ]
     if not found:
         return
-    sources, scaled, path = Sources(objects), fewest_replicas(objects), ("spec", "template", "spec")
+    sources = Sources(objects)
+    scaled = fewest_replicas(objects)
+    path = ("spec", "template", "spec")
     for known, data in found:
-        pod, written = mapping(at(data, *path)), at(data, "spec", "replicas")
+        pod = mapping(at(data, *path))
+        written = at(data, "spec", "replicas")
         replicas = scaled.get((known.created_in, known.kind, known.name), written if isinstance(written, int) else 1)
         containers = read_containers(known.created_in, pod, path, at(data, "spec", "volumeClaimTemplates"), sources)
         own = labels(at(data, "spec", "template", "metadata", "labels"))
-        yield Workload(known, replicas, own, tuple(containers), pod, path)
+        yield Workload(id=known, replicas=replicas, labels=own, containers=tuple(containers), spec=pod, path=path)

@@ -45,7 +45,7 @@ _log = logging.getLogger("sim.backends.kubernetes.agent")
 
 
 def start_parts(context: AgentContext) -> None:
-    """Each part returns once it is started, and goes on in daemon threads."""
+    """Starts the agent's parts. Each part returns once it is started, and goes on in daemon threads."""
     events = Events(context.api)
     serve_pulls(context, events)
     _apply_system_objects(context)
@@ -56,7 +56,8 @@ def start_parts(context: AgentContext) -> None:
 
 
 def _apply_system_objects(context: AgentContext) -> None:
-    applier, cluster = Applier(context.api, "sim"), context.cluster
+    applier = Applier(context.api, "sim")
+    cluster = context.cluster
     for wanted in system_objects(cluster, (cluster.pki / "ca.crt").read_bytes()):
         # A new API server refuses Services until it has created kube-system and the range of their addresses.
         poll(partial(applier.apply, wanted), SystemClock(), deadline_s=_FIRST_WRITES_S, retry=Refused)
@@ -69,11 +70,12 @@ def run(cluster: Cluster) -> None:
     stopping = threading.Event()
     for ending in (signal.SIGTERM, signal.SIGINT):
         signal.signal(ending, lambda *_: os._exit(EXIT_PASS))
-    api, engine = KubernetesApi(cluster.context), connect()
+    api = KubernetesApi(cluster.context)
+    engine = connect()
     threading.Thread(target=_exit_with_api_server, args=(engine, cluster), name="removal", daemon=True).start()
     threading.Thread(target=_exit_with_folder, args=(lock.fileno(), stopping), name="folder", daemon=True).start()
     wait_until(lambda: api_unready(api), "The API server is ready", SystemClock(), deadline_s=_API_DEADLINE_S)
-    start_parts(AgentContext(cluster, api, Cache(api, stopping), engine, stopping))
+    start_parts(AgentContext(cluster=cluster, api=api, cache=Cache(api, stopping), engine=engine, stopping=stopping))
     started_file(cluster).write_text(str(os.getpid()))
     _log.info("started")
     stopping.wait()
@@ -81,7 +83,8 @@ def run(cluster: Cluster) -> None:
 
 def _exit_with_api_server(engine: docker.DockerClient, cluster: Cluster) -> None:
     """Whoever removes the cluster's containers without sim must not find this process left over."""
-    container, clock = ControlPlane(engine, cluster).container(API_SERVER), SystemClock()
+    container = ControlPlane(engine, cluster).container(API_SERVER)
+    clock = SystemClock()
     while True:
         with suppress(OSError):  # the engine may be restarting
             with suppress(NotFound):

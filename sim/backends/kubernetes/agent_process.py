@@ -24,7 +24,10 @@ def started_file(cluster: Cluster) -> Path:
 
 
 def spawn_agent(cluster: Cluster) -> subprocess.Popen[bytes]:
-    """It outlives this process. It waits for the API server itself, so it can load while that starts."""
+    """Starts the agent's process.
+
+    It outlives this process. It waits for the API server itself, so it can load while that starts.
+    """
     with agent_log(cluster).open("ab") as log:
         process = subprocess.Popen(
             [sys.executable, "-m", "sim.backends.kubernetes.agent", cluster.id],
@@ -40,14 +43,15 @@ def spawn_agent(cluster: Cluster) -> subprocess.Popen[bytes]:
 
 
 def agent_unready(cluster: Cluster) -> str | None:
-    pid, started = cluster_state.agent_pid(cluster.id), started_file(cluster)
+    pid = cluster_state.agent_pid(cluster.id)
+    started = started_file(cluster)
     if pid is None:
         return "the agent is not running"
     return None if started.is_file() and started.read_text() == str(pid) else "the agent is starting"
 
 
 def require_not_exited(cluster: Cluster, process: subprocess.Popen[bytes]) -> None:
-    """Raises RigError with the end of the agent's log."""
+    """Checks that the agent runs. Raises RigError with the end of the agent's log."""
     if process.returncode is not None and cluster_state.agent_pid(cluster.id) is None:
         raise RigError(
             f"The agent of cluster {cluster.id} has exited (code {process.returncode}).",

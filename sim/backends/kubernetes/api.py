@@ -92,8 +92,13 @@ class KubernetesApi:
         return str((self._login or self.login()).client.configuration.host)
 
     def persisting(self, send: Callable[[Login], _T], within_s: float = _TIMEOUT_S) -> _T:
-        """As kubectl: it logs in again after a 401, and waits as long as a busy server asks, within a bound."""
-        login, is_renewed, ends_s = self.login(), False, time.monotonic() + min(within_s, _RETRYING_S)
+        """Sends a request as kubectl.
+
+        It logs in again after a 401, and waits as long as a busy server asks, within a bound.
+        """
+        login = self.login()
+        is_renewed = False
+        ends_s = time.monotonic() + min(within_s, _RETRYING_S)
         for _ in range(_RETRIES):
             try:
                 return send(login)
@@ -113,7 +118,7 @@ class KubernetesApi:
         return gated
 
     def admit(self, method: str, path: str, body: Any = None) -> None:
-        """Before anything but a read. Raises Stopped or NotAllowed."""
+        """Asks the gate, before anything but a read. Raises Stopped or NotAllowed."""
         if self._gate is not None:
             self._gate.admit(method, path, body)
         elif self.context.kubeconfig is None:
@@ -162,7 +167,7 @@ class KubernetesApi:
         return self._json("PATCH", resource.path(namespace, name, subresource), change, headers=headers)
 
     def delete(self, resource: Resource, namespace: str, name: str, options: Object | None = None) -> None:
-        """No error when the object is gone already."""
+        """Deletes the object. No error when the object is gone already."""
         try:
             self.request("DELETE", resource.path(namespace, name), options)
         except Refused as error:

@@ -49,7 +49,10 @@ class Applier:
         self._served: dict[tuple[str, str], Served] = {}
 
     def served(self, version: str, kind: str) -> Served:
-        """Raises Refused for a kind that the server does not have (yet), in kubectl's words."""
+        """Returns how that kind is served.
+
+        Raises Refused for a kind that the server does not have (yet), in kubectl's words.
+        """
         if (version, kind) not in self._served:
             self._discover(version)
         if (version, kind) not in self._served:
@@ -89,7 +92,7 @@ class Applier:
             if error.code == NOT_FOUND:
                 return
             raise
-        for each in listed.get("resources") or ():
-            if "/" not in each["name"]:
-                resource = Resource(version, each["name"], each["kind"])
-                self._served[version, each["kind"]] = Served(resource, each["namespaced"])
+        for served in listed.get("resources") or ():
+            if "/" not in served["name"]:
+                resource = Resource(version, served["name"], served["kind"])
+                self._served[version, served["kind"]] = Served(resource, served["namespaced"])

@@ -61,7 +61,8 @@ class Kubernetes(Backend):
         from sim.backends.kubernetes.platform.planning import prepare_plan
         from sim.backends.kubernetes.platform.raising import raise_platform
 
-        client, name = connect(), request.options.name or self.new_name()
+        client = connect()
+        name = request.options.name or self.new_name()
         plan_on = prepare_plan(client, request.file, request.options, say)
         with start_cluster(client, ClusterSpec(name, request.file.text), say) as running:
             plan = plan_on(running.cluster.subnet)
@@ -114,9 +115,17 @@ class Kubernetes(Backend):
 
         states = list(program_states(connect(), load_cluster(name)).values())
         created_at = datetime.fromtimestamp(cluster_state.saved_file(name).stat().st_mtime, UTC)
-        kept, since = cluster_state.is_kept(name), created_at.isoformat(timespec="seconds")
+        kept = cluster_state.is_kept(name)
+        since = created_at.isoformat(timespec="seconds")
         kind = "(manifests)" if cluster_state.developed_in(name) else "(cluster)"
-        return StackSummary(name, kind, len(states), states.count("running"), kept, since)
+        return StackSummary(
+            stack=name,
+            environment=kind,
+            servers=len(states),
+            running=states.count("running"),
+            kept=kept,
+            created_at=since,
+        )
 
     def remove(self, name: str) -> str:
         from sim.backends.containers.sweeping import remove_owned
@@ -133,7 +142,9 @@ class EmptyCluster(Backend):
 
     def lacks(self, topology: Topology) -> Mapping[Capability, str]:
         offered = {Capability.CLUSTER, Capability.EMPTY_CLUSTER}
-        return dict.fromkeys((each for each in Capability if each not in offered), "an empty cluster has no servers")
+        return dict.fromkeys(
+            (capability for capability in Capability if capability not in offered), "an empty cluster has no servers"
+        )
 
     def kinds(self, topology: Topology, environment: EnvironmentName) -> set[ServerKind]:
         return set()

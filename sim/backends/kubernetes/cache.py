@@ -34,7 +34,7 @@ class Store:
         return self._objects.get((namespace, name))
 
     def on_change(self, listener: Callable[[], None]) -> None:
-        """``listener`` is called on the watch's thread, so it must return at once."""
+        """Adds a listener. ``listener`` is called on the watch's thread, so it must return at once."""
         self._listeners.append(listener)
 
     def on_update(self, follower: Callable[[str, Object], None]) -> None:
@@ -82,8 +82,10 @@ class Cache:
         with self._lock:
             if resource not in self._stores:
                 store = self._stores[resource] = Store(resource, self._namespaces)
-                for each in self._namespaces:
-                    threading.Thread(target=self._follow, args=(store, each), name=resource.plural, daemon=True).start()
+                for namespace in self._namespaces:
+                    threading.Thread(
+                        target=self._follow, args=(store, namespace), name=resource.plural, daemon=True
+                    ).start()
             return self._stores[resource]
 
     def _follow(self, store: Store, namespace: str) -> None:

@@ -59,7 +59,7 @@ class Cluster:
 
     @property
     def machine_addresses(self) -> list[str]:
-        """Those from which this machine's connections reach the pods."""
+        """The addresses from which this machine's connections reach the pods."""
         return [self.address(host) for host in (MACHINE_HOST, *(PORT_HOSTS if self.publishes_ports else ()))]
 
     def node_address(self, node: str) -> str:
@@ -108,7 +108,7 @@ def save_cluster(cluster: Cluster) -> None:
 
 
 def load_cluster(cluster_id: str) -> Cluster:
-    """Raises BadInput when there is no such cluster, RigError when its file cannot be read."""
+    """Reads a saved cluster. Raises BadInput when there is no such cluster, RigError when its file cannot be read."""
     try:
         return _SAVED.validate_json(cluster_state.saved_file(cluster_id).read_bytes())
     except FileNotFoundError:

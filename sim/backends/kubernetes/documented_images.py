@@ -53,7 +53,8 @@ def resolve_documented(
     A ``cluster`` keeps the server versions that it was made with. An image that is known only by its path may be on
     anybody's registry, and is pulled only if the reference ``is_trusted``.
     """
-    lock, named = load_lock(), dict(component_images(topology))
+    lock = load_lock()
+    named = dict(component_images(topology))
     component = component_of(reference, lock, topology)
     official = official_image_behind_mirror(reference)
     if component is None and official and not _is_there(client, reference):
@@ -86,14 +87,17 @@ def resolve_documented(
 
 
 def absent_images(client: docker.DockerClient, references: Iterable[str]) -> list[str]:
-    """Those that the engine lacks, and that :func:`resolve_documented` would not pull."""
-    lock, topology = load_lock(), load_topology()
+    """Returns the images that the engine lacks, and that :func:`resolve_documented` would not pull."""
+    lock = load_lock()
+    topology = load_topology()
 
     def is_pulled_anyway(reference: str) -> bool:
         component = component_of(reference, lock, topology)
         return component is not None and not lock.components[component].is_repository_of(reference)
 
-    return [each for each in references if not is_pulled_anyway(each) and not _is_there(client, each)]
+    return [
+        reference for reference in references if not is_pulled_anyway(reference) and not _is_there(client, reference)
+    ]
 
 
 def _is_there(client: docker.DockerClient, reference: str) -> bool:
@@ -132,7 +136,8 @@ def _references(name: str, entry: Component, topology: Topology) -> set[str]:
 
 def _before_the_choice(client: docker.DockerClient, lock: Lock, component: str, named: str) -> ServerVersions:
     """A cluster of an earlier release ran the newer build, unless this machine pulled the image and built none."""
-    local, ways = local_images(client), candidates(lock, component, named)
+    local = local_images(client)
+    ways = candidates(lock, component, named)
     present = [way for way in ways if local.present(way)]
     built = any(way.build and way.build.newer for way in present)
     return "documented" if any(way.pull for way in present) and not built else "newer"

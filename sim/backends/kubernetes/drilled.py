@@ -165,11 +165,14 @@ class DrilledCluster(Protocol):
         ...
 
     def image_for(self, reference: str) -> Provided | None:
-        """None if nothing can run for it. Raises RigError when an image that had to be built could not be."""
+        """Says what runs for that reference.
+
+        None if nothing can run for it. Raises RigError when an image that had to be built could not be.
+        """
         ...
 
     def endpoint(self, address: str, port: int) -> Endpoint | None:
-        """Where this process reaches a pod's port without the API server in between; None if it does not."""
+        """Returns where this process reaches a pod's port without the API server in between; None if it does not."""
         ...
 
     def in_network(self, pod: Object, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
@@ -177,7 +180,7 @@ class DrilledCluster(Protocol):
         ...
 
     def remember(self, undo: Undo) -> None:
-        """Before its fault: it is applied even if this process dies."""
+        """Saves an undo before its fault: it is applied even if this process dies."""
         ...
 
     def forget(self, undo: Undo) -> None: ...
@@ -189,7 +192,10 @@ class DrilledCluster(Protocol):
     def allows(self, effect: Effect, namespace: str) -> bool: ...
 
     def permit(self, effect: Effect, namespace: str) -> None:
-        """Before an action. Raises Stopped if the run has to stop, and NotAllowed unless it ``allows`` the effect."""
+        """Asks for permission before an action.
+
+        Raises Stopped if the run has to stop, and NotAllowed unless it ``allows`` the effect.
+        """
         ...
 
     def cleaning_up(self) -> AbstractContextManager[None]:
@@ -217,15 +223,18 @@ class DrilledCluster(Protocol):
         ...
 
     def cgroup_of(self, pod: Object, status: Object) -> ControlGroup:
-        """That of the container with that status. Raises RigError, always without own nodes."""
+        """Returns the cgroup of the container with that status. Raises RigError, always without own nodes."""
         ...
 
     def file_reader(self) -> FileReader:
-        """For the files that its pods write. Raises RigError without own nodes."""
+        """Returns a reader for the files that its pods write. Raises RigError without own nodes."""
         ...
 
     def process_reader(self) -> ProcessReader:
-        """Without own nodes it runs commands in the pods, which takes ``may_change_workloads``."""
+        """Returns a reader for the pods' processes.
+
+        Without own nodes it runs commands in the pods, which takes ``may_change_workloads``.
+        """
         ...
 
 
@@ -241,7 +250,10 @@ def apply_undo(api: KubernetesApi, undo: Undo) -> bool:
 
 
 def undo_of(resource: Resource, found: Object, what: str, pointer: str, values: tuple[object, object]) -> Undo:
-    """``pointer`` leads to the field; ``values`` are the one before the fault (None: absent) and the fault's."""
+    """Returns the undo of a change to one field.
+
+    ``pointer`` leads to the field; ``values`` are the one before the fault (None: absent) and the fault's.
+    """
     before, during = values
     back = {"op": "remove"} if before is None else {"op": "replace", "value": before}
     tests = [

@@ -19,9 +19,11 @@ class Events:
         self._api = api
 
     def record(self, about: Object, kind: str, reason: str, message: str) -> None:
-        """``kind`` is Normal or Warning. The same words about the same object are one Event."""
+        """Creates an Event. ``kind`` is Normal or Warning. The same words about the same object are one Event."""
         key = hashlib.sha256(f"{uid_of(about)} {reason} {message}".encode()).hexdigest()[:16]
-        name, namespace, now = name_of(about), namespace_of(about), f"{datetime.now(UTC):%FT%TZ}"
+        name = name_of(about)
+        namespace = namespace_of(about)
+        now = f"{datetime.now(UTC):%FT%TZ}"
         involved = {"apiVersion": about["apiVersion"], "kind": about["kind"], "uid": uid_of(about)}
         event = {
             "metadata": {"name": f"{name[:_LONGEST_PREFIX].rstrip('.-')}.{key}", "namespace": namespace},

@@ -20,8 +20,8 @@ def health_of(live: Object | None) -> str:
     if live is None:
         return MISSING
     status = live.get("status") or {}
-    conditions = {each.get("type"): each for each in status.get("conditions") or ()}
-    true = {name for name, each in conditions.items() if each.get("status") == "True"}
+    conditions = {condition.get("type"): condition for condition in status.get("conditions") or ()}
+    true = {name for name, condition in conditions.items() if condition.get("status") == "True"}
     if "Failed" in true or conditions.get("Progressing", {}).get("reason") == "ProgressDeadlineExceeded":
         return DEGRADED
     match live["kind"]:
@@ -49,7 +49,7 @@ def holds_updates_back(controller: Object) -> bool:
 
 
 def _rolled_out(live: Object, wanted: int, counts: Iterable[str]) -> bool:
-    counts = [each for each in counts if not (each.startswith("updated") and holds_updates_back(live))]
+    counts = [count for count in counts if not (count.startswith("updated") and holds_updates_back(live))]
     status = live.get("status") or {}
     observed = status.get("observedGeneration", 0) >= live["metadata"]["generation"]
     return observed and all(status.get(count, 0) == wanted for count in counts)

@@ -17,7 +17,8 @@ from sim.backends.preparing import read_topology_file
 
 def image_ids(references: Iterable[str], say: Callable[[str], None]) -> dict[str, str]:
     """What sim's own nodes run for each; empty for the stand-in. It needs no cluster. Raises SimError."""
-    client, topology = connect(), read_topology_file(None).topology
+    client = connect()
+    topology = read_topology_file(None).topology
 
     def id_of(reference: str) -> str:
         if not reference or is_stand_in(reference):
@@ -31,4 +32,4 @@ def image_ids(references: Iterable[str], say: Callable[[str], None]) -> dict[str
         except (DockerException, RequestException) as error:
             raise no_answer(error) from error
 
-    return {each: id_of(each) for each in set(references)}
+    return {reference: id_of(reference) for reference in set(references)}

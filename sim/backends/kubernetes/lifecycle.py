@@ -135,7 +135,7 @@ def resume_cluster(client: docker.DockerClient, running: RunningCluster, progres
 
 
 def open_with_real_nodes(cluster_id: str, progress: Progress) -> RunningCluster:
-    """As :func:`open_cluster`; one whose nodes were stand-ins is migrated first."""
+    """Opens a cluster as :func:`open_cluster`; one whose nodes were stand-ins is migrated first."""
     running = open_cluster(cluster_id)
     if not running.cluster.node_image:
         resume_cluster(connect(), running, progress)
@@ -193,7 +193,8 @@ def _create(client: docker.DockerClient, spec: ClusterSpec, images: Mapping[str,
 def _start(
     client: docker.DockerClient, running: RunningCluster, progress: Progress, *, new: ClusterSpec | None = None
 ) -> None:
-    cluster, plane = running.cluster, ControlPlane(client, running.cluster)
+    cluster = running.cluster
+    plane = ControlPlane(client, running.cluster)
     progress("starting etcd and the API server")
     plane.start((ETCD, API_SERVER))
     if is_migrating(cluster):
@@ -201,7 +202,9 @@ def _start(
         finish_migration(client, running)
     agent = spawn_agent(cluster) if cluster_state.agent_pid(cluster.id) is None else None
     clock = SystemClock()
-    checked_s, nodes, powered = clock.now_s(), Nodes(client, cluster), list[str]()
+    checked_s = clock.now_s()
+    nodes = Nodes(client, cluster)
+    powered = list[str]()
     if new:
         nodes.create()  # the API server takes seconds
         if new.yields_cpu:

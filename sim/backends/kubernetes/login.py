@@ -47,8 +47,10 @@ class Login:
     renew_at_s: float
 
     def headers(self) -> list[tuple[str, str]]:
-        """Without a token where a certificate says who we are."""
-        tokens = [each["value"] for each in self.client.configuration.auth_settings().values() if each["value"]]
+        """Returns the login's headers, without a token where a certificate says who we are."""
+        tokens = [
+            setting["value"] for setting in self.client.configuration.auth_settings().values() if setting["value"]
+        ]
         return [*(("authorization", token) for token in tokens[:1]), *self.impersonation]
 
 

@@ -43,7 +43,7 @@ class Footprint:
 
 
 def measure_footprint(client: docker.DockerClient, running: RunningCluster) -> Footprint:
-    """Raises RigError."""
+    """Measures what the cluster takes of the machine. Raises RigError."""
     cluster_id = running.cluster.id
     containers = [container["Id"] for container in _containers(client, cluster_id)]
     with ThreadPoolExecutor(len(containers) or 1) as pool:  # the engine takes up to a second for each

@@ -53,11 +53,11 @@ def own_cluster(
     yields_cpu: bool = False,
     name: str = "",
 ) -> Iterator[OwnCluster]:
-    """``topology`` is the topology file's text. If this process is killed, the watchdog removes a new cluster.
+    """Starts a cluster, or opens a kept one.
 
-    ``reuse`` takes the one that was kept for the same ``purpose``, if there is one, and keeps it. It has no
-    metrics-server: a verification applies no autoscaler. With a ``name`` it is that one, new or kept, and no
-    ``reuse`` will take it.
+    ``topology`` is the topology file's text. If this process is killed, the watchdog removes a new cluster. ``reuse``
+    takes the one that was kept for the same ``purpose``, if there is one, and keeps it. It has no metrics-server: a
+    verification applies no autoscaler. With a ``name`` it is that one, new or kept, and no ``reuse`` will take it.
     """
     client = connect()
     with ExitStack() as held:
@@ -72,10 +72,8 @@ def own_cluster(
             spec = ClusterSpec(name or f"verify-{secrets.token_hex(3)}", topology, metrics=False, yields_cpu=yields_cpu)
             running = held.enter_context(start_cluster(client, spec, progress))
         running.api.apply(NAMESPACES, {"metadata": {"name": _HOME}})
-        folder, cluster = (
-            running.cluster.folder,
-            OwnCluster(client, running, progress, stays=keep or running.keep or bool(name)),
-        )
+        folder = running.cluster.folder
+        cluster = OwnCluster(client, running, progress, stays=keep or running.keep or bool(name))
         (folder / _IN_USE).touch()
         cluster.guard()
         yield cluster
@@ -101,7 +99,7 @@ def mark_unused(cluster_id: str) -> None:
 def _kept(client: docker.DockerClient, purpose: str, progress: Progress, held: ExitStack) -> RunningCluster | None:
     """The newest. One whose last run was killed may still have a fault, and is removed."""
     files = (state.folder(name) / _PURPOSE for name in cluster_state.remembered())
-    own = [each for each in files if each.is_file() and each.read_text(encoding="utf-8") == purpose]
+    own = [file for file in files if file.is_file() and file.read_text(encoding="utf-8") == purpose]
     if not own:
         return None
     folder = max(own, key=lambda each: each.stat().st_mtime).parent
@@ -137,11 +135,11 @@ class OwnCluster:
         self._next_look_s = 0.0
 
     def footprint(self) -> Footprint:
-        """Raises RigError."""
+        """Measures what it takes of the machine. Raises RigError."""
         return measure_footprint(self._client, self._running)
 
     def stop_yielding_cpu(self) -> None:
-        """Raises RigError."""
+        """Gives it the usual CPU weight. Raises RigError."""
         set_cpu_weight(self._client, self._running.cluster.id, yields=False)
 
     def guard(self) -> None:
@@ -169,7 +167,13 @@ class OwnCluster:
     def image_for(self, reference: str) -> Provided | None:
         found = None if is_stand_in(reference) else self._images.find(reference)
         if found and (built := found.replacement):
-            return Provided(built.fidelity, built.software, built.version, built.reason, found.manifest)
+            return Provided(
+                fidelity=built.fidelity,
+                software=built.software,
+                version=built.version,
+                reason=built.reason,
+                content=found.manifest,
+            )
         return Provided(content=found.manifest) if found else None
 
     def endpoint(self, address: str, port: int) -> Endpoint | None:

@@ -34,21 +34,25 @@ _OF_THE_NODES = {
 
 def cluster_parts(client: docker.DockerClient) -> tuple[ResolvedImage, ...]:
     present = dict(resolve_present((COMPONENT, NODE_COMPONENT), client=client))
-    lock, local = load_lock(), local_images(client)
+    lock = load_lock()
+    local = local_images(client)
     for part, operator in _on_request().items():
         if image := present_image(operator, lock, local):
             reason = f"only in the scenarios that install it; {image.reason}".removesuffix("; ")
             present[part] = replace(image, component=part, reason=reason)
     node = present.pop(NODE_COMPONENT, None)
     of_nodes = [replace(node, component=name, reason=reason) for name, reason in _OF_THE_NODES.items()] if node else []
-    return (*present.values(), *of_nodes, *(each for each in stand_ins() if each.component not in present))
+    return (*present.values(), *of_nodes, *(stand_in for stand_in in stand_ins() if stand_in.component not in present))
 
 
 def with_installed(parts: Sequence[ResolvedImage], operators: Collection[str]) -> tuple[ResolvedImage, ...]:
-    """For a cluster that has these real operators. RabbitMQ's is always a stand-in, so the fidelity stays."""
+    """Returns the parts for a cluster that has these real operators.
+
+    RabbitMQ's is always a stand-in, so the fidelity stays.
+    """
     reason = f"except for {', '.join(operators)}, which ran for real"
     return tuple(
-        replace(each, reason=reason) if operators and each.component == "operators" else each for each in parts
+        replace(part, reason=reason) if operators and part.component == "operators" else part for part in parts
     )
 
 
@@ -62,6 +66,15 @@ def stand_ins() -> tuple[ResolvedImage, ...]:
         for part, operator in _on_request().items()
     }
     return tuple(
-        ResolvedImage(name, real, "sim's agent", "", "sim", __version__, Fidelity.STAND_IN, reason)
+        ResolvedImage(
+            component=name,
+            documented=real,
+            reference="sim's agent",
+            digest="",
+            software="sim",
+            version=__version__,
+            fidelity=Fidelity.STAND_IN,
+            reason=reason,
+        )
         for name, (real, reason) in (_STAND_INS | absent).items()
     )

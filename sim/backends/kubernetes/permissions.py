@@ -19,7 +19,7 @@ class Right:
 
 
 def permissions(group: str, resources: str, verbs: str, *, cluster_wide: bool = False) -> tuple[Right, ...]:
-    return tuple(Right(group, each, verb, cluster_wide) for each in resources.split() for verb in verbs.split())
+    return tuple(Right(group, resource, verb, cluster_wide) for resource in resources.split() for verb in verbs.split())
 
 
 # A stream is opened with GET, and newer servers ask for create as well.

@@ -17,26 +17,28 @@ _TIMED_OUT = "timeout"
 
 def is_hopeless(pod: Object, earlier_restarts: int = 0) -> bool:
     return any(
-        (_waiting(each).get("reason") in _HOPELESS and _TIMED_OUT not in _waiting(each).get("message", ""))
-        or (each["restartCount"] - earlier_restarts >= _MOST_RESTARTS and not each["ready"])
-        for each in _containers(pod)
+        (_waiting(status).get("reason") in _HOPELESS and _TIMED_OUT not in _waiting(status).get("message", ""))
+        or (status["restartCount"] - earlier_restarts >= _MOST_RESTARTS and not status["ready"])
+        for status in _containers(pod)
     )
 
 
 def restarts_of(pod: Object) -> int:
-    return sum(each["restartCount"] for each in _containers(pod))
+    return sum(status["restartCount"] for status in _containers(pod))
 
 
 def state_of(pod: Object) -> str:
-    reasons = [reason for each in _containers(pod) if (reason := _waiting(each).get("reason"))]
+    reasons = [reason for status in _containers(pod) if (reason := _waiting(status).get("reason"))]
     return f"pod {namespace_of(pod)}/{name_of(pod)}: {reasons[0] if reasons else pod['status'].get('phase')}"
 
 
 def last_events(api: KubernetesApi, namespace: str, prefix: str) -> list[str]:
-    """Of the objects whose names begin so."""
-    found = [each for each in api.items(EVENTS, namespace) if each["involvedObject"].get("name", "").startswith(prefix)]
+    """Returns the last Events of the objects whose names begin so."""
+    found = [
+        event for event in api.items(EVENTS, namespace) if event["involvedObject"].get("name", "").startswith(prefix)
+    ]
     found.sort(key=lambda each: each.get("lastTimestamp") or each.get("eventTime") or "")
-    return [f"  {each.get('type')} {each.get('reason')}: {each.get('message')}" for each in found[-_SHOWN_EVENTS:]]
+    return [f"  {event.get('type')} {event.get('reason')}: {event.get('message')}" for event in found[-_SHOWN_EVENTS:]]
 
 
 def _containers(pod: Object) -> list[Object]:

@@ -36,13 +36,19 @@ def policy_of(found: Object) -> tuple[NetworkPolicy, str]:
 
 def pod_of(found: Object, address: str) -> Pod:
     spec = found["spec"]
-    sidecars = [one for one in spec.get("initContainers", ()) if one.get("restartPolicy") == "Always"]
+    sidecars = [container for container in spec.get("initContainers", ()) if container.get("restartPolicy") == "Always"]
     ports = tuple(
         PodPort(port["containerPort"], Protocol(port["protocol"]), port.get("name"))
         for container in (*spec["containers"], *sidecars)
         for port in container.get("ports", ())
     )
-    return Pod(name_of(found), namespace_of(found), found["metadata"].get("labels") or {}, (address,), ports)
+    return Pod(
+        name=name_of(found),
+        namespace=namespace_of(found),
+        labels=found["metadata"].get("labels") or {},
+        addresses=(address,),
+        ports=ports,
+    )
 
 
 def namespace_from(found: Object) -> Namespace:

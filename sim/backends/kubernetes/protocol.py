@@ -26,7 +26,7 @@ class ClusterUnderTest(Protocol):
 
     @property
     def api(self) -> KubernetesApi:
-        """With the administrator's rights."""
+        """The API, with the administrator's rights."""
         ...
 
     @property
@@ -35,7 +35,7 @@ class ClusterUnderTest(Protocol):
         ...
 
     def endpoint(self, address: str, port: int) -> Endpoint:
-        """Where this machine reaches that port of a pod, whatever the NetworkPolicies say."""
+        """Returns where this machine reaches that port of a pod, whatever the NetworkPolicies say."""
         ...
 
     @property
@@ -52,11 +52,17 @@ class ClusterUnderTest(Protocol):
         ...
 
     def real_controller(self, name: str) -> AbstractContextManager[bool]:
-        """That operator runs during the block; one that was installed before stays. False if an image is missing."""
+        """Installs a real operator.
+
+        That operator runs during the block; one that was installed before stays. False if an image is missing.
+        """
         ...
 
     def keys_out_of_date(self, external: Object) -> list[str] | None:
-        """Where the ExternalSecret's Secret is not what its template makes of the store. None without a Secret."""
+        """Returns where the ExternalSecret's Secret is not what its template makes of the store.
+
+        None without a Secret.
+        """
         ...
 
     def store_secret(self, key: str, property_: str, value: str) -> None:

@@ -20,4 +20,4 @@ def api_unready(api: KubernetesApi) -> str | None:
 
 def has_condition(found: Object, kind: str) -> bool:
     conditions = found.get("status", {}).get("conditions") or ()
-    return any(one["type"] == kind and one["status"] == "True" for one in conditions)
+    return any(condition["type"] == kind and condition["status"] == "True" for condition in conditions)

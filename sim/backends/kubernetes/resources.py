@@ -17,7 +17,7 @@ class Resource:
     kind: str
 
     def path(self, namespace: str = "", name: str = "", subresource: str = "") -> str:
-        """Without a namespace: objects that have none, or those of all namespaces."""
+        """Returns the path in the API. Without a namespace: objects that have none, or those of all namespaces."""
         root = f"/apis/{self.api_version}" if "/" in self.api_version else f"/api/{self.api_version}"
         parts = [*(("namespaces", namespace) if namespace else ()), self.plural, name, subresource]
         return "/".join([root, *(quote(part, safe="") for part in parts if part)])
@@ -28,7 +28,7 @@ def name_of(found: Object) -> str:
 
 
 def namespace_of(found: Object) -> str:
-    """Empty for an object that belongs to no namespace."""
+    """Returns its namespace. Empty for an object that belongs to no namespace."""
     return str(found["metadata"].get("namespace", ""))
 
 

@@ -45,12 +45,15 @@ class RunningCluster:
             ) from None
 
     def kubectl_command(self, *arguments: str) -> list[str]:
-        """For a process of the caller's own, with ``kubectl_environment``."""
+        """Returns the command line for a process of the caller's own, with ``kubectl_environment``."""
         program = str(program_path("kubectl"))
         return [program, "--kubeconfig", str(self.cluster.kubeconfig), *arguments]
 
     def kubectl_environment(self) -> dict[str, str]:
-        """With it, kubectl reads none of the user's configuration, and keeps its cache in the cluster's folder."""
+        """Returns the variables for kubectl.
+
+        With it, kubectl reads none of the user's configuration, and keeps its cache in the cluster's folder.
+        """
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("KUBE")}
         return inherited | {
             "KUBECONFIG": str(self.cluster.kubeconfig),

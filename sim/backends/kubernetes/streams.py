@@ -80,7 +80,7 @@ class Channels:
         return (message[0], message[1:]) if message else None
 
     def close(self) -> None:
-        """From any thread."""
+        """Closes the stream, from any thread."""
         self._connection.close()
 
 
@@ -114,7 +114,8 @@ def execute(
 
     The input is not closed, which API servers before 1.30 cannot: the command has to know where it ends.
     """
-    output, ends_s = bytearray(), time.monotonic() + _COMMAND_S
+    output = bytearray()
+    ends_s = time.monotonic() + _COMMAND_S
     with closing(_command(api, pod, container, argv, with_input=bool(stdin))) as channels:
         if stdin:
             channels.send(stdin)

@@ -86,7 +86,8 @@ class ClusterAccess:
 
     @contextmanager
     def real_controller(self, name: str) -> Iterator[bool]:
-        client, operator = connect(), REAL_OPERATORS[name]
+        client = connect()
+        operator = REAL_OPERATORS[name]
         if name in installed_operators(self.api):
             yield True
         elif present_image(operator, load_lock(), local_images(client)):
@@ -99,7 +100,7 @@ class ClusterAccess:
         made = self.api.get(SECRETS, namespace_of(external), external["spec"]["target"].get("name", name_of(external)))
         if made is None:
             return None
-        keys = {each["remoteRef"]["key"] for each in external["spec"]["data"]}
+        keys = {entry["remoteRef"]["key"] for entry in external["spec"]["data"]}
         wanted = secret_values(target_secret(external, {key: stored_secrets(self.api, key) for key in keys}))
         found = secret_values(made)
         return sorted(key for key in wanted.keys() | found.keys() if wanted.get(key) != found.get(key))
@@ -118,7 +119,7 @@ class ClusterAccess:
         return copy.deepcopy(list(self.manifests(file).objects)) if file.is_file() else []
 
     def manifests(self, folder: Path) -> Manifests:
-        """Of a folder in the tree; built once."""
+        """Returns the manifests of a folder in the tree; built once."""
         if folder not in self._built:
             self._built[folder] = read_manifests(folder, self._tree)
         return self._built[folder]
@@ -144,7 +145,8 @@ class BareCluster:
     """A :class:`sim.backends.stack_under_test.StackUnderTest` whose plan has no servers."""
 
     def __init__(self, access: ClusterAccess, environment: str) -> None:
-        client, cluster = connect(), access.running.cluster
+        client = connect()
+        cluster = access.running.cluster
         self.id = cluster.id
         self.cluster = access
         self.secrets: Mapping[str, str] = {}
@@ -156,7 +158,13 @@ class BareCluster:
             cluster_parts=cluster_parts(client),
         )
         self.control = ClusterControl(client, access.running, self.plan, self.secrets)
-        self.servers = LiveServers(self.plan, self.control.endpoint, {}, self.control.execute, self.control.stream)
+        self.servers = LiveServers(
+            plan=self.plan,
+            endpoint=self.control.endpoint,
+            secrets={},
+            execute=self.control.execute,
+            stream=self.control.stream,
+        )
         # The agent creates that of the secret store on first use, and again whenever it is deleted.
         self._own_namespaces = self._namespaces() | {STORE_NAMESPACE}
 
@@ -168,13 +176,20 @@ class BareCluster:
 
     def reset(self) -> Reset:
         """Remove the namespaces that a scenario has left, with all that is in them."""
-        began_s, found = time.monotonic(), self._namespaces() - self._own_namespaces
+        began_s = time.monotonic()
+        found = self._namespaces() - self._own_namespaces
         for name in found:
             self.cluster.api.delete(NAMESPACES, "", name)
         left = poll(
             lambda: self._namespaces() & found, SystemClock(), deadline_s=_TERMINATED_S, satisfied=lambda now: not now
         )
-        part = Restored("namespaces", "namespaces", tuple(sorted(found)), tuple(sorted(left)), len(found - left))
+        part = Restored(
+            part="namespaces",
+            kind="namespaces",
+            found=tuple(sorted(found)),
+            left=tuple(sorted(left)),
+            removed=len(found - left),
+        )
         return Reset((part,), round(time.monotonic() - began_s, 3))
 
     def _namespaces(self) -> set[str]:

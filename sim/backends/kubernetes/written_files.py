@@ -51,7 +51,7 @@ class FileReader(Protocol):
     def read_files(
         self, paths: Mapping[NodeContainer, Sequence[str]], max_bytes: int, timeout_s: float
     ) -> Mapping[NodeContainer, Mapping[str, bytes]]:
-        """Each file as it was at one moment, with the ``-wal`` and ``-journal`` that it had then.
+        """Returns each file as it was at one moment, with the ``-wal`` and ``-journal`` that it had then.
 
         One that is gone, is longer than ``max_bytes`` or keeps changing is left out.
         """

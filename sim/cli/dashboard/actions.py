@@ -17,7 +17,10 @@ _LASTS = "30s"
 
 
 def _target(plan: Plan, sent: Mapping[str, str], others: Sequence[str] = ()) -> str:
-    """Raises BadInput for a name that this stack does not have: it must not be taken for an option."""
+    """Returns the server that the form names.
+
+    Raises BadInput for a name that this stack does not have: it must not be taken for an option.
+    """
     name = sent.get("target", "")
     if name not in others:
         pods_called([name], plan)

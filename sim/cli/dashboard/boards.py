@@ -39,7 +39,7 @@ def values(stack: LiveStack, board: Mapping[str, Any]) -> tuple[str, tuple[str, 
 
 
 def drawn(stack: LiveStack, board: Mapping[str, Any], chosen: str, minutes: int) -> Sequence[DrawnPanel]:
-    """``chosen`` is a value of the board's variable; all of them if empty."""
+    """Draws a board's panels. ``chosen`` is a value of the board's variable; all of them if empty."""
     name, known = values(stack, board)
     selection = {name: (chosen,) if chosen else known} if name else {}
     to_s = time.time()

@@ -40,7 +40,7 @@ class Commands:
         self._last: _Started | None = None
 
     def start(self, *words: str) -> None:
-        """Raises BadInput while another command runs."""
+        """Starts a sim command in the background. Raises BadInput while another command runs."""
         if self.running:
             raise BadInput(f"{self.running} is still running.", next_step="try again when it has ended")
         arguments = (*words, "--stack", self._stack)

@@ -39,7 +39,10 @@ def trace_store(stack: LiveStack) -> TraceServer | None:
 
 
 def log_view(stack: LiveStack, chosen: Mapping[str, str]) -> Mapping[str, Any]:
-    """``chosen`` may have ``server``, ``trace``, ``level`` and ``text``. A trace is shown above its lines."""
+    """Returns the rows of the log page.
+
+    ``chosen`` may have ``server``, ``trace``, ``level`` and ``text``. A trace is shown above its lines.
+    """
     server, trace_id, level, text = (chosen.get(name, "") for name in ("server", "trace", "level", "text"))
     pods = pods_called([server], stack.plan_with_jobs) if server else stack.plan.servers
     servers = [pod.name for pod in pods if not trace_id or pod.kind in TRACED_KINDS or not stack.is_documented]
@@ -72,4 +75,10 @@ def log_rows(lines: Iterable[LogLine], *, level: str = "", texts: Sequence[str] 
 
 def _row(line: LogLine) -> LogRow:
     text = printable(line.text)
-    return LogRow(line.stamp[11:23], line.server, level_of(text), printable(readable(text))[:_COLUMNS], trace_of(text))
+    return LogRow(
+        time=line.stamp[11:23],
+        server=line.server,
+        level=level_of(text),
+        text=printable(readable(text))[:_COLUMNS],
+        trace_id=trace_of(text),
+    )

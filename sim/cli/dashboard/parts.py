@@ -86,7 +86,8 @@ def _log(view: View, _commands: Commands, chosen: Mapping[str, str]) -> Mapping[
 
 
 def _requests(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
-    store, gateways = trace_store(view.stack), view.stack.plan.of_kind("gateway")
+    store = trace_store(view.stack)
+    gateways = view.stack.plan.of_kind("gateway")
     failed = store.find(gateways[0].app, failed=True, most=_REQUESTS) if store and gateways else ()
     return {"requests": list(map(traced_view, failed))}
 
@@ -108,7 +109,8 @@ def _ports(row: ServerRow) -> Sequence[Port]:
     if kind := KINDS.get(row.kind):
         port, path = kind.web_page or ((kind.console[1], "/") if kind.console else ("", ""))
     else:
-        port, path = next(iter(row.ports), "") if row.kind == "application" else "", "/"
+        port = next(iter(row.ports), "") if row.kind == "application" else ""
+        path = "/"
     return [
         Port(name, number, f"http://127.0.0.1:{number}{path}" if name == port else "")
         for name, number in row.ports.items()

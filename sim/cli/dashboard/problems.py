@@ -37,7 +37,7 @@ class Queue:
 
 
 def worst_first(rows: Iterable[ServerRow]) -> list[ServerRow]:
-    """Those that do not run, then those that are not ready, then the rest; each in their order."""
+    """Sorts the servers: those that do not run, then those that are not ready, then the rest; each in their order."""
     return sorted(rows, key=lambda row: (row.state in {"ready", "checking"}, row.state in _WAITING))
 
 
@@ -49,7 +49,7 @@ def broken_servers(rows: Iterable[ServerRow], plan: Plan) -> list[BrokenServer]:
             name,
             state,
             down=state not in _WAITING,
-            needed_by=tuple(dict.fromkeys(one.app for one in plan.servers if name in one.after)),
+            needed_by=tuple(dict.fromkeys(server.app for server in plan.servers if name in server.after)),
             waits_for=tuple(needed for needed in plan.server(name).after if needed in states),
         )
         for name, state in states.items()

@@ -33,7 +33,7 @@ def dashboard(stack: LiveStack, reports: Path) -> Iterator[Dashboard]:
 
 
 def listen(port: int) -> socket.socket:
-    """``port`` 0 takes any that is free. Raises BadInput when it is taken."""
+    """Opens the dashboard's socket on loopback. ``port`` 0 takes any that is free. Raises BadInput when it is taken."""
     try:
         return socket.create_server((_LOOPBACK, port))
     except OSError as error:

@@ -106,7 +106,8 @@ def run_drill(stack_id: str, name: str, workloads: Sequence[str], *, seed: int |
         report = _verify_live(stack, sources, drill, options, absolute)
     write.write_report(report, folder)
     history = list(read_history(folder / HISTORY_FILE)) if (folder / HISTORY_FILE).exists() else []
-    title, sections = f"Runbook: {drill.name}", drill_runbook(report, drill.name, history)
+    title = f"Runbook: {drill.name}"
+    sections = drill_runbook(report, drill.name, history)
     (folder / MARKDOWN_FILE).write_text(as_markdown(title, sections), encoding="utf-8")
     (folder / HTML_FILE).write_text(as_html(title, sections), encoding="utf-8")
     print_report(report, folder / write.PAGE_FILE, everything=False, command=sources.command())
@@ -129,7 +130,8 @@ def _verify_live(stack: ManifestStack, sources: Sources, drill: Drill, options: 
         fix=False,
     )
     with ExitStack() as preparing:
-        progress, target = preparing.enter_context(showing_progress()), console()
+        progress = preparing.enter_context(showing_progress())
+        target = console()
         view = LiveView(target, before_drawing=preparing.close) if is_live(target) else PlainView(say)
 
         def see(observation: Observation) -> None:

@@ -38,7 +38,10 @@ _LONGEST_NAME = 24
 
 
 def up_manifests(manifests: Mapping[str, Any], name: str, ports: Sequence[str], *, yes: bool, as_json: bool) -> int:
-    """``manifests``: the options that ``sim verify`` has, too. Returns the exit code."""
+    """Starts or updates a stack of manifests.
+
+    ``manifests``: the options that ``sim verify`` has, too. Returns the exit code.
+    """
     defaults = verify_manifests.make_context("verify", ["--only=3", "--keep", "--no-topology"]).params
     plan = make_plan(with_project_defaults(VerifyOptions(**{**defaults, **manifests, "as_json": as_json})))
     project = plan.live.project
@@ -69,15 +72,15 @@ def resume_manifests(name: str) -> ManifestStack:
         stack = ManifestStack(name)
         with attached(stack.running, stack.deployment) as platform:
             platform.say = progress
-            lasting = [each for each in platform.workloads if not each.runs_to_completion]
-            started = [each for each in lasting if str(each.id) not in stack.deployment.failures]
+            lasting = [workload for workload in platform.workloads if not workload.runs_to_completion]
+            started = [workload for workload in lasting if str(workload.id) not in stack.deployment.failures]
             pods_of = stack.workloads.pod_names
             platform.wait_for(started, lambda workload: all(map(stack.engine.ready, pods_of(workload))), "starting")
     return stack
 
 
 def _name_for(sources: Sources, folder: Path) -> str:
-    """That of the stack which has these manifests, or else a free one after the project's folder."""
+    """Returns the name of the stack which has these manifests, or else a free one after the project's folder."""
 
     def identity(of: Sources) -> tuple[object, ...]:
         return [(of.base / path).resolve() for path in of.paths], of.units, of.release, of.namespace

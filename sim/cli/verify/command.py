@@ -125,7 +125,8 @@ def _present(options: VerifyOptions, plan: Plan, finished: _Finished) -> None:
     if options.as_json:
         click.echo(finished.files[write.JSON_FILE], nl=False)
     else:
-        page, command = finished.folder / write.PAGE_FILE, next_command(plan.sources, options)
+        page = finished.folder / write.PAGE_FILE
+        command = next_command(plan.sources, options)
         print_report(finished.report, page, everything=options.everything, command=command)
     if plan.kind_advice:
         say(f"\n{plan.kind_advice}")

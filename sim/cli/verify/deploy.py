@@ -26,7 +26,7 @@ from sim.verify.deployment.requested_claims import requested_claims
 
 
 def site_for(options: VerifyOptions, inventory: Inventory, say: Callable[[str], None]) -> Site | None:
-    """Where the manifests will be deployed, once sim has seen that they can be. Raises BadInput.
+    """Returns where the manifests will be deployed, once sim has seen that they can be. Raises BadInput.
 
     None once ``--print-role`` or ``--dry-run`` has printed its answer.
     """

@@ -50,7 +50,7 @@ class Plan:
 
     @property
     def inventory(self) -> Inventory:
-        """That of the unit which the live steps are about."""
+        """The inventory of the unit which the live steps are about."""
         return self.units[0].inventory
 
 
@@ -136,7 +136,7 @@ def _sources(options: VerifyOptions) -> Sources:
 
 
 def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Project) -> LiveOptions:
-    """Those that are known before the manifests are read."""
+    """Returns the live options that are known before the manifests are read."""
     # A cluster that stays, or that is upgraded, has the manifests' own probes.
     needs_real_probes = options.complete or options.keep or options.reuse or options.against or options.context_name
     return LiveOptions(

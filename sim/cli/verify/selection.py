@@ -25,7 +25,7 @@ _STEPS_BY_NAME = {name: step for step in Step for name in (step.value, str(step.
 
 
 def chosen_steps(options: VerifyOptions) -> tuple[Step, ...]:
-    """Those that ``--only``, ``--skip`` and ``--no-topology`` leave. Raises BadInput if none is left."""
+    """Returns the steps that ``--only``, ``--skip`` and ``--no-topology`` leave. Raises BadInput if none is left."""
     usual = {Step.STARTS, Step.SURVIVES} if NO_DRILLS in split_names(*options.drills) else set(Step)
     left = (_named_steps(options.only) or usual) - _named_steps(options.skip)
     if options.no_topology:
@@ -45,7 +45,7 @@ def _named_steps(values: Sequence[str]) -> set[Step]:
 
 
 def chosen_drills(options: VerifyOptions, steps: Sequence[Step]) -> tuple[str, ...]:
-    """Those that ``--drills`` names; empty for all."""
+    """Returns the drills that ``--drills`` names; empty for all."""
     if not options.drills:
         return ()
     from sim.verify.drills.table import DRILLS  # noqa: PLC0415 - slow to load
@@ -79,7 +79,10 @@ def _require_drill(name: str, drills: Mapping[str, Drill], options: VerifyOption
 
 
 def chosen_workloads(options: VerifyOptions, steps: Sequence[Step], inventory: Inventory) -> frozenset[ObjectId]:
-    """Those that ``--workload`` names, with the monitors of a server, such as its Sentinels; empty for all."""
+    """Returns the workloads that ``--workload`` names, with the monitors of a server, such as its Sentinels.
+
+    Empty for all.
+    """
     if not options.workloads:
         return frozenset()
     if Step.SURVIVES not in steps:

@@ -29,8 +29,9 @@ class Absent:
 
 @lru_cache(maxsize=1)
 def absent_objects(audited: Audited) -> Sequence[Absent]:
-    """Also those that an operator or another unit may make."""
-    known, uses = contents(audited), _uses(audited)
+    """Returns the objects that are needed and absent, also those that an operator or another unit may make."""
+    known = contents(audited)
+    uses = _uses(audited)
     missing = {object_id: used for object_id, used in uses.items() if not _is_there(object_id, audited, known)}
     written = [*(ObjectId(*key) for key in known), *(_in_cluster(object_id) for object_id in audited.objects)]
     neighbours: dict[tuple[str, str], list[ObjectId]] = defaultdict(list)
@@ -62,7 +63,7 @@ def _uses(audited: Audited) -> _Uses:
 
 
 def _references_to_others(workload: Workload, audited: Audited) -> Iterator[Reference]:
-    """Without those to what Kubernetes itself creates for the workload."""
+    """Yields its references, without those to what Kubernetes itself creates for the workload."""
     claims = members(audited.objects[workload.id], (), "spec", "volumeClaimTemplates")
     own = {*_ALWAYS_THERE, *(("PersistentVolumeClaim", str(at(claim, "metadata", "name"))) for _, claim in claims)}
     return (reference for reference in required_by(workload) if (reference.kind, reference.name) not in own)

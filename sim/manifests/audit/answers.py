@@ -82,10 +82,14 @@ _LISTED = 6
 
 
 def causes(words: str, data: Plain) -> Iterator[tuple[str, FieldPath, Facts]]:
-    """Each cause in a message about ``data``, and its field. Where the server names none, the field is looked for."""
+    """Yields each cause in a message about ``data``, and its field.
+
+    Where the server names none, the field is looked for.
+    """
     words = _PREAMBLE.sub("", words.partition("\n")[0])
     for cause in _NEXT_CAUSE.split(words[1:].removesuffix("]") if words.startswith("[") else words):
-        named, text = _NAMED_FIELD.match(cause), _STRUCT.sub("Invalid value", cause)
+        named = _NAMED_FIELD.match(cause)
+        text = _STRUCT.sub("Invalid value", cause)
         text = text if len(text) <= _SHOWN else f"{text[:_SHOWN]}…"
         if named:
             problem = Problem.FIELD_MISSING if text.startswith(f"{named[1]}: Required value") else None

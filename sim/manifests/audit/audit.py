@@ -39,29 +39,32 @@ def audit_units(
     units: Sequence[Unit], ask: Callable[[ManifestSet], ServerAnswers] | None = None, why_not: str = NOT_ASKED
 ) -> Audit:
     """Like ``audit_set``, for each on its own. Raises BadInput if there is nothing to audit."""
-    sets, base = [each.manifests for each in units], units[0].base
-    if not any(each.read or each.unread for each in sets):
+    sets = [unit.manifests for unit in units]
+    base = units[0].base
+    if not any(manifests.read or manifests.unread for manifests in sets):
         raise BadInput(
             f"{', '.join(map(str, sets[0].paths))}: no Kubernetes objects.",
             evidence="; ".join(sets[0].notes),
             next_step="name a folder of manifests",
         )
-    audits = [audit_set(each, base, ask(each) if ask and each.read else None, why_not) for each in sets]
-    results = across([(unit, (*each.findings, *each.unavailable)) for unit, each in zip(units, audits, strict=True)])
-    findings = _in_order(each for each in results if each.status is Status.FAIL)
+    audits = [
+        audit_set(manifests, base, ask(manifests) if ask and manifests.read else None, why_not) for manifests in sets
+    ]
+    results = across([(unit, (*audit.findings, *audit.unavailable)) for unit, audit in zip(units, audits, strict=True)])
+    findings = _in_order(result for result in results if result.status is Status.FAIL)
     failed = {finding.rule for finding in findings}
-    read = [each for each in audits if each.objects] or audits
-    not_checked = {rule: why for each in read for rule, why in each.not_checked.items() if rule not in failed}
+    read = [audit for audit in audits if audit.objects] or audits
+    not_checked = {rule: why for audit in read for rule, why in audit.not_checked.items() if rule not in failed}
     notes = [f"audited one by one: {', '.join(unit.name for unit in units)}"] if len(units) > 1 else []
     return replace(
         audits[0],
-        kinds=Counter(known.kind for known in {known for each in sets for known in each.objects}),
+        kinds=Counter(known.kind for known in {known for manifests in sets for known in manifests.objects}),
         judged=tuple(rule for rule in RULES if rule not in not_checked),
         findings=findings,
-        notes=tuple(dict.fromkeys((*notes, *(note for each in audits for note in each.notes)))),
+        notes=tuple(dict.fromkeys((*notes, *(note for audit in audits for note in audit.notes)))),
         not_checked=not_checked,
-        server=next(filter(None, (each.server for each in audits)), ""),
-        unavailable=[each for each in results if each.status is Status.UNKNOWN],
+        server=next(filter(None, (audit.server for audit in audits)), ""),
+        unavailable=[result for result in results if result.status is Status.UNKNOWN],
     )
 
 
@@ -71,7 +74,7 @@ def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = No
 
 
 def auditor_of(found: ManifestSet, base: Path) -> Callable[[ServerAnswers | None, str], Audit]:
-    """``audit_set`` for before and after an API server has answered. The rules run only once."""
+    """Returns ``audit_set`` for before and after an API server has answered. The rules run only once."""
     audited = Audited(found)
     remarks = {rule: list(dict.fromkeys(rule.check(audited))) if rule.check else [] for rule in RULES}
     return partial(_audit, audited, base, remarks)
@@ -83,8 +86,8 @@ def _audit(
     found = audited.found
     if answers is not None:
         remarks = with_answers(remarks, answers, audited)
-    unread = [_unread(each, base) for each in (*found.unread, *found.ignored)]
-    findings = [each for each in unread if each.status is Status.FAIL]
+    unread = [_unread(source, base) for source in (*found.unread, *found.ignored)]
+    findings = [result for result in unread if result.status is Status.FAIL]
     findings += (_located(rule, remark, found, base) for rule, made in remarks.items() for remark in made)
     failed = {finding.rule for finding in findings}
     not_checked: dict[result.Rule, str] = {
@@ -96,15 +99,15 @@ def _audit(
     if answers is not None and answers.unchecked and REFUSED in failed:
         notes.append(answers.gaps)
     return Audit(
-        found.paths[0],
-        base,
-        Counter(known.kind for known in found.objects),
-        tuple(rule for rule in RULES if rule not in not_checked),
-        _in_order(findings),
-        notes,
-        not_checked,
-        answers.version if answers else "",
-        [each for each in unread if each.status is Status.UNKNOWN],
+        root=found.paths[0],
+        base=base,
+        kinds=Counter(known.kind for known in found.objects),
+        judged=tuple(rule for rule in RULES if rule not in not_checked),
+        findings=_in_order(findings),
+        notes=notes,
+        not_checked=not_checked,
+        server=answers.version if answers else "",
+        unavailable=[result for result in unread if result.status is Status.UNKNOWN],
     )
 
 
@@ -122,7 +125,8 @@ def _not_checked(found: ManifestSet, answers: ServerAnswers | None, why_not: str
 
 
 def _unread(unread: Unread, base: Path) -> Result:
-    rule, place = RULE_OF_CAUSE[unread.cause], Place(unread.location.relative_to(base), unread.location.line)
+    rule = RULE_OF_CAUSE[unread.cause]
+    place = Place(unread.location.relative_to(base), unread.location.line)
     message = unread.message.removesuffix(".") if unread.next_step else unread.message
     facts = Facts(quotes=(message,))
     if unread.cause is Cause.UNAVAILABLE:
@@ -153,7 +157,7 @@ def _severity(rule: Rule, remark: Remark) -> Severity:
 
 
 def _in_order(findings: Iterable[Result]) -> list[Result]:
-    """Each once, and errors first."""
+    """Sorts the findings: each once, and errors first."""
     distinct = {(*finding.key, finding.facts, finding.place, finding.units): finding for finding in findings}
     return sorted(
         distinct.values(),

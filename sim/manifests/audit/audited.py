@@ -28,7 +28,7 @@ Data = Mapping[str, Plain]
 
 def members(value: Plain | Data, path: FieldPath, *keys: str) -> Iterator[tuple[FieldPath, Data]]:
     """The entries of the list under ``keys`` of ``value``, each with its path; ``path`` is that of ``value``."""
-    return (((*path, *keys, index), mapping(each)) for index, each in enumerate(entries(at(value, *keys))))
+    return (((*path, *keys, index), mapping(member)) for index, member in enumerate(entries(at(value, *keys))))
 
 
 class Audited:
@@ -43,7 +43,7 @@ class Audited:
             self._named[known.kind, known.name][known.created_in] = known
 
     def of(self, *kinds: str) -> Iterator[tuple[ObjectId, Data]]:
-        return (each for kind in kinds for each in self._by_kind.get(kind, ()))
+        return (entry for kind in kinds for entry in self._by_kind.get(kind, ()))
 
     def named(self, kind: str, name: Plain) -> Mapping[str, ObjectId]:
         """The objects of this kind and name, by namespace."""
@@ -67,31 +67,33 @@ class Audited:
         """Whether an object that refers to an absent workload may be an add-on to something that is installed apart."""
         part, own = self.found.manifests[known].part, self.pods.workloads
         beside = (
-            each for each in own if each.namespace == known.created_in and self.found.manifests[each.id].part == part
+            workload
+            for workload in own
+            if workload.namespace == known.created_in and self.found.manifests[workload.id].part == part
         )
         is_alone = self.found.assembled and not any(beside)
-        siblings = (each for each, _ in self.of(known.kind) if self.found.manifests[each].part == part)
+        siblings = (object_id for object_id, _ in self.of(known.kind) if self.found.manifests[object_id].part == part)
         elsewhere = self.found.beyond.names | self.found.beyond.without_pods
-        is_for_a_known_one = any(each.name in elsewhere for each in siblings)
-        return is_alone and not is_for_a_known_one and not near(name, [each.name for each in own])
+        is_for_a_known_one = any(sibling.name in elsewhere for sibling in siblings)
+        return is_alone and not is_for_a_known_one and not near(name, [object_id.name for object_id in own])
 
     @cached_property
     def templates(self) -> Sequence[Workload]:
         """The workloads whose pods are written out, not those whose pods an operator designs."""
-        return [each for each in self.pods.workloads if each.path != ("spec",) or each.id.kind == "Pod"]
+        return [workload for workload in self.pods.workloads if workload.path != ("spec",) or workload.id.kind == "Pod"]
 
     @cached_property
     def workloads(self) -> Mapping[tuple[str, str, str], Workload]:
-        """By namespace, kind and name."""
-        return {(each.namespace, each.id.kind, each.name): each for each in self.pods.workloads}
+        """The workloads, by namespace, kind and name."""
+        return {(workload.namespace, workload.id.kind, workload.name): workload for workload in self.pods.workloads}
 
     def containers(self) -> Iterator[tuple[Workload, Container]]:
         return ((workload, container) for workload in self.templates for container in workload.containers)
 
     @cached_property
     def services(self) -> Mapping[tuple[str, str], Service]:
-        """By namespace and name, with those that RabbitMQ's operator makes."""
-        return {(each.id.created_in, each.id.name): each for each in self.inventory.services}
+        """The Services, by namespace and name, with those that RabbitMQ's operator makes."""
+        return {(service.id.created_in, service.id.name): service for service in self.inventory.services}
 
     @cached_property
     def selecting(self) -> Mapping[ObjectId, tuple[LabelSelector, Sequence[Workload]]]:
@@ -112,7 +114,7 @@ class Audited:
 
     @cached_property
     def namespaces(self) -> Mapping[str, Namespace]:
-        """Those that the manifests declare, so that their labels are known."""
+        """The namespaces that the manifests declare, so that their labels are known."""
         return {
             known.name: Namespace.named(known.name, labels(at(data, "metadata", "labels")))
             for known, data in self.of("Namespace")
@@ -132,10 +134,12 @@ class Audited:
                     yield from below(inner, field if is_in_text else (*field, key), (*keys, key))
 
         kinds = (
-            each for each in self.objects if is_custom(each) or each.kind in {"StatefulSet", "PersistentVolumeClaim"}
+            object_id
+            for object_id in self.objects
+            if is_custom(object_id) or object_id.kind in {"StatefulSet", "PersistentVolumeClaim"}
         )
         return [
-            (each, *found) for each in kinds for found in below(self.objects[each].get("spec"), ("spec",), ("spec",))
+            (kind, *found) for kind in kinds for found in below(self.objects[kind].get("spec"), ("spec",), ("spec",))
         ]
 
     @cached_property

@@ -51,7 +51,7 @@ class Isolation:
                         self._isolated.add((workload.id, direction))
 
     def isolating(self, workload: Workload, direction: Direction) -> Sequence[NetworkPolicy]:
-        """Empty if any pod of the workload is open in that direction."""
+        """Returns the policies that isolate it. Empty if any pod of the workload is open in that direction."""
         return self._selecting[workload.id, direction] if (workload.id, direction) in self._isolated else ()
 
     def blocked(self, source: Workload, target: Workload, port: int | None) -> Direction | None:
@@ -73,8 +73,8 @@ class Isolation:
             peers = [(rule, peer) for rule in self.rules(own, direction, None, None) for peer in rule.peers or (None,)]
             wanted = [of_workloads((peer and peer.pod_selector) or EVERYTHING).match_labels for _, peer in peers]
             counts = Counter(label for labels in wanted for label in labels)
-            for each, labels in zip(peers, wanted, strict=True):
-                found[min(labels, key=counts.__getitem__, default=None)].append(each)
+            for pod, labels in zip(peers, wanted, strict=True):
+                found[min(labels, key=counts.__getitem__, default=None)].append(pod)
         for label in (None, *self.pod(other).labels.items()):
             yield from self._peers[own.id, direction].get(label, ())
 
@@ -97,17 +97,19 @@ class Isolation:
         return not self.isolating(target, Direction.INGRESS) or any(
             not rule.peers
             or not namespaces
-            or any(may_be_there(peer, each) for peer in rule.peers for each in namespaces)
+            or any(may_be_there(peer, namespace) for peer in rule.peers for namespace in namespaces)
             for rule in self.rules(target, Direction.INGRESS, target, port)
         )
 
     def may_send(self, namespace: str, labels: Mapping[str, str], port: int, target: Workload | None = None) -> bool:
         """Whether a pod that an operator makes may connect to that port anywhere. It has more than these labels."""
-        own = [each for known, each in self.policies.items() if known.created_in == namespace]
-        own = [each for each in own if Direction.EGRESS in each.policy_types]
-        unknown = [each for each in own if not {key for key, _ in each.pod_selector.match_labels} <= labels.keys()]
-        selecting = [each for each in own if each.pod_selector.matches(labels)]
-        rules = (rule for each in (*selecting, *unknown) for rule in each.rules(Direction.EGRESS))
+        own = [policy for known, policy in self.policies.items() if known.created_in == namespace]
+        own = [policy for policy in own if Direction.EGRESS in policy.policy_types]
+        unknown = [
+            policy for policy in own if not {key for key, _ in policy.pod_selector.match_labels} <= labels.keys()
+        ]
+        selecting = [policy for policy in own if policy.pod_selector.matches(labels)]
+        rules = (rule for policy in (*selecting, *unknown) for rule in policy.rules(Direction.EGRESS))
         return not selecting or any(_has_port(rule, self.pod(target) if target else None, port) for rule in rules)
 
     def rules(self, own: Workload, direction: Direction, target: Workload | None, port: int | None) -> Iterator[Rule]:
@@ -120,8 +122,8 @@ class Isolation:
         if workload.id not in self._pods:
             ports = (
                 PodPort(number, Protocol.TCP, name)
-                for each in workload.containers
-                for number, name in each.ports.items()
+                for container in workload.containers
+                for number, name in container.ports.items()
             )
             self._pods[workload.id] = Pod(workload.name, workload.namespace, pod_labels(workload), ports=tuple(ports))
         return self._pods[workload.id]
@@ -145,21 +147,23 @@ class Isolation:
 def by_name_only(wanted: LabelSelector) -> LabelSelector:
     """What can be decided of a selector for a namespace of which only the name is known."""
     return LabelSelector(
-        tuple(each for each in wanted.match_labels if each[0] == NAMESPACE_NAME_LABEL),
-        tuple(each for each in wanted.match_expressions if each.key == NAMESPACE_NAME_LABEL),
+        tuple(label for label in wanted.match_labels if label[0] == NAMESPACE_NAME_LABEL),
+        tuple(expression for expression in wanted.match_expressions if expression.key == NAMESPACE_NAME_LABEL),
     )
 
 
 def _has_port(rule: Rule, target: Pod | None, port: int | None) -> bool:
-    spans = (span for each in rule.ports if each.protocol is Protocol.TCP for span in port_spans(each, target))
+    spans = (span for port in rule.ports if port.protocol is Protocol.TCP for span in port_spans(port, target))
     return port is None or not rule.ports or any(low <= port <= high for low, high in spans)
 
 
 @cache
 def _may_hold_pods(block: IPBlock) -> bool:
     try:
-        network, *excluded = (ipaddress.ip_network(each, strict=False) for each in (block.cidr, *block.excluded))
+        network, *excluded = (ipaddress.ip_network(cidr, strict=False) for cidr in (block.cidr, *block.excluded))
     except ValueError:
         return True
-    private = [each for each in _POD_NETWORKS if each not in excluded]
-    return any(network.overlaps(each) for each in private) or (network.prefixlen > 0 and not network.is_global)
+    private = [network for network in _POD_NETWORKS if network not in excluded]
+    return any(network.overlaps(private_range) for private_range in private) or (
+        network.prefixlen > 0 and not network.is_global
+    )

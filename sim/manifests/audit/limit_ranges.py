@@ -29,7 +29,7 @@ class LimitRanges:
                     self._ranges[known.created_in].append((known.name, entry))
 
     def resources(self, workload: Workload, container: Container) -> Mapping[str, Mapping[str, Plain]]:
-        """``limits`` and ``requests``. A missing request is first taken from the container's own limit."""
+        """Returns ``limits`` and ``requests``. A missing request is first taken from the container's own limit."""
         limits = dict(mapping(at(container.spec, "resources", "limits")))
         requests = limits | dict(mapping(at(container.spec, "resources", "requests")))
         for _, entry in self._ranges.get(workload.namespace, ()):
@@ -50,9 +50,14 @@ class LimitRanges:
 def _outside(
     entry: Data, container: Container, resources: Mapping[str, Mapping[str, Plain]]
 ) -> Iterator[tuple[str, tuple[str, str], tuple[Plain, ...]]]:
-    """Each value outside the range: why, its field below ``resources``, and the value with the bound that it passes."""
+    """Yields each value outside the range.
+
+    Why, its field below ``resources``, and the value with the bound that it passes.
+    """
     for resource, request in resources["requests"].items():
-        limit, most, least = resources["limits"].get(resource), at(entry, "max", resource), at(entry, "min", resource)
+        limit = resources["limits"].get(resource)
+        most = at(entry, "max", resource)
+        least = at(entry, "min", resource)
         if at(container.spec, "resources", "limits", resource) is None and _above(request, limit):
             why = f"requests {request} {resource}, more than the default limit of {limit}"
             yield why, ("requests", resource), (request, "default", limit)
@@ -65,5 +70,6 @@ def _outside(
 
 
 def _above(first: Plain, second: Plain) -> bool:
-    one, other = quantity(first), quantity(second)
+    one = quantity(first)
+    other = quantity(second)
     return one is not None and other is not None and one > other

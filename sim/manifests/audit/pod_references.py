@@ -26,7 +26,10 @@ class Reference:
 
 
 def contents(audited: Audited) -> Contents:
-    """Also of the Secrets that other objects make. One without data is there for a controller to fill."""
+    """Returns the objects' keys, also of the Secrets that other objects make.
+
+    One without data is there for a controller to fill.
+    """
     found: dict[tuple[str, str, str], frozenset[str] | None] = {}
     for known, data in audited.of("Secret", "ConfigMap"):
         keys = frozenset(key for field in ("data", "stringData", "binaryData") for key in mapping(data.get(field)))
@@ -47,7 +50,7 @@ def _made_secrets(audited: Audited) -> Iterator[tuple[ObjectId, str, frozenset[s
         template = mapping(at(data, "spec", "target", "template"))
         keys = set(mapping(template.get("data")))
         if not keys or template.get("mergePolicy") == "Merge":
-            keys |= {str(each.get("secretKey")) for _, each in members(data, (), "spec", "data")}
+            keys |= {str(entry.get("secretKey")) for _, entry in members(data, (), "spec", "data")}
         unknown = not keys or at(data, "spec", "dataFrom") or template.get("templateFrom")
         yield known, str(at(data, "spec", "target", "name") or known.name), None if unknown else frozenset(keys)
     for known, data in audited.of("SealedSecret"):
@@ -59,10 +62,10 @@ def _made_secrets(audited: Audited) -> Iterator[tuple[ObjectId, str, frozenset[s
         yield known, str(at(data, "spec", "secretName") or known.name), None
     for known, data in audited.of("Ingress"):
         if any("cert-manager.io/" in key or "tls-acme" in key for key in labels(at(data, "metadata", "annotations"))):
-            yield from ((known, str(each.get("secretName")), None) for _, each in members(data, (), "spec", "tls"))
+            yield from ((known, str(entry.get("secretName")), None) for _, entry in members(data, (), "spec", "tls"))
     for known, data in audited.of("SecretProviderClass"):
         yield from (
-            (known, str(each.get("secretName")), None) for _, each in members(data, (), "spec", "secretObjects")
+            (known, str(entry.get("secretName")), None) for _, entry in members(data, (), "spec", "secretObjects")
         )
 
 
@@ -73,13 +76,13 @@ def _required(kind: str, source: Data, path: FieldPath, field: str) -> Iterator[
     if name_key is not None and reference.get("optional") is not True:
         name = str(reference[name_key])
         yield Reference(kind, name, (*path, name_key))
-        for where, each in ((path, reference), *members(reference, path, "items")):
-            if each.get("key"):
-                yield Reference(kind, name, (*where, "key"), str(each["key"]))
+        for where, entry in ((path, reference), *members(reference, path, "items")):
+            if entry.get("key"):
+                yield Reference(kind, name, (*where, "key"), str(entry["key"]))
 
 
 def required_by(workload: Workload) -> Iterator[Reference]:
-    """Each object and key that the pod cannot start without."""
+    """Yields each object and key that the pod cannot start without."""
     for key, kind in (("serviceAccountName", "ServiceAccount"), ("priorityClassName", "PriorityClass")):
         if workload.spec.get(key):
             yield Reference(kind, str(workload.spec[key]), (*workload.path, key))

@@ -21,13 +21,13 @@ def with_answers(
     """On an object the server has the last word. On a pod it names one cause only, so the rules' remarks stay."""
     joined = {rule: list(made) for rule, made in remarks.items()}
     # For a kind that the server does not have, the rules know what was meant.
-    kindless = {each.subject for each in answers.refusals if each.words.startswith("no matches for kind")}
+    kindless = {refusal.subject for refusal in answers.refusals if refusal.words.startswith("no matches for kind")}
     joined[REFUSED] = [
-        each for each in joined[REFUSED] if each.subject in kindless or each.subject in answers.unchecked
+        remark for remark in joined[REFUSED] if remark.subject in kindless or remark.subject in answers.unchecked
     ]
-    explained = kindless & {each.subject for each in (*joined[REFUSED], *joined[NOT_SERVED])}
-    refused_pods = {each.subject for each in joined[POD_REFUSED]}
-    full = {each.subject.created_in for each in joined[QUOTA_EXCEEDED] if not each.doubtful}
+    explained = kindless & {remark.subject for remark in (*joined[REFUSED], *joined[NOT_SERVED])}
+    refused_pods = {remark.subject for remark in joined[POD_REFUSED]}
+    full = {remark.subject.created_in for remark in joined[QUOTA_EXCEEDED] if not remark.doubtful}
     for answer in answers.refusals:
         if " quota: " in answer.words:
             joined[QUOTA_EXCEEDED] += () if answer.subject.created_in in full else _remarks(answer, audited)
@@ -42,11 +42,13 @@ def with_answers(
 
 def _without_effects_of_typos(remarks: Sequence[Remark]) -> list[Remark]:
     """A misspelt key is an unknown field, and all that is required below the right one is missing, too."""
-    unknown = [each for each in remarks if each.path and "".join(each.facts.quotes).startswith("unknown field")]
+    unknown = [remark for remark in remarks if remark.path and "".join(remark.facts.quotes).startswith("unknown field")]
 
     def follows(remark: Remark) -> bool:
         absent = remark.facts.field.removeprefix(spell_path(remark.path)).lstrip(".").partition(".")[0]
-        beside = (each.path[-1] for each in unknown if (each.subject, each.path[:-1]) == (remark.subject, remark.path))
+        beside = (
+            other.path[-1] for other in unknown if (other.subject, other.path[:-1]) == (remark.subject, remark.path)
+        )
         return bool(absent and difflib.get_close_matches(absent, list(map(str, beside)), cutoff=0.75))
 
     return [remark for remark in remarks if not follows(remark)]

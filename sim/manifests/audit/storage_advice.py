@@ -126,7 +126,10 @@ def _use_a_subdirectory(server: Server) -> str:
 
 
 def _mount_path(server: Server) -> str:
-    """Where the PVC belongs: above the data directory where the image expects that, so that the server creates it."""
+    """Returns where the PVC belongs.
+
+    Above the data directory where the image expects that, so that the server creates it.
+    """
     directory = PurePosixPath(server.data_path)
     if server.data:
         return server.data.path

@@ -14,7 +14,10 @@ from sim.topology.model import Environment, Topology
 
 
 def budget_findings(topology: Topology, environment: Environment, text: str, file: str) -> Iterator[Result]:
-    """``text`` and ``file`` are the topology's. A budget that another environment can use is a warning."""
+    """Reports the PDBs that block a drain.
+
+    ``text`` and ``file`` are the topology's. A budget that another environment can use is a warning.
+    """
     document = read_marked(text)
     blocked_in: Counter[tuple[int, str]] = Counter()
     for other in topology.environments.values():

@@ -54,19 +54,23 @@ def compare_manifests(old: Path, new: Path) -> ManifestChanges:
 
 
 def compare_sets(old: ManifestSet, new: ManifestSet) -> ManifestChanges:
-    """Raises BadInput with all errors of the first version that has any: what is unread would look removed."""
-    before, after = connected(old), connected(new)
+    """Compares two versions.
+
+    Raises BadInput with all errors of the first version that has any: what is unread would look removed.
+    """
+    before = connected(old)
+    after = connected(new)
     objects = tuple(_object_changes(old.objects, new.objects))
     granted, revoked = permission_changes(old.objects, new.objects)
     return ManifestChanges(
-        objects,
-        len(new.objects) - sum(change.new is not None for change in objects),
-        connection_changes(before, after),
-        granted,
-        revoked,
-        budget_changes(old.objects, new.objects),
-        tuple(dict.fromkeys((*old.notes, *before.left_out, *new.notes, *after.left_out))),
-        tuple(refused_updates(old.objects, new, None)),
+        objects=objects,
+        unchanged=len(new.objects) - sum(change.new is not None for change in objects),
+        connections=connection_changes(before, after),
+        granted=granted,
+        revoked=revoked,
+        budgets=budget_changes(old.objects, new.objects),
+        notes=tuple(dict.fromkeys((*old.notes, *before.left_out, *new.notes, *after.left_out))),
+        refused=tuple(refused_updates(old.objects, new, None)),
     )
 
 

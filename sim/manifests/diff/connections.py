@@ -45,7 +45,7 @@ def connection_changes(old: Manifests, new: Manifests) -> ConnectionChanges:
         node_addresses=new.cluster.node_addresses,
     )
     outside = outside_address(both)
-    addresses = {each.address: each.name for each in address_ranges(both)} | {outside: f"outside ({outside})"}
+    addresses = {block.address: block.name for block in address_ranges(both)} | {outside: f"outside ({outside})"}
     workloads = _workload_of(old) | _workload_of(new)
     resolved = [resolve(cluster) for cluster in clusters]
     places = [{pod.full_name for pod in cluster.pods} | set(addresses) for cluster in clusters]
@@ -53,11 +53,18 @@ def connection_changes(old: Manifests, new: Manifests) -> ConnectionChanges:
     affected = {pod for pod in places[0] | places[1] if workloads.get(pod, pod) in touched}
     ports = cache(lambda place: _ports(place, resolved, places))
     before, after = (
-        _allowed(Oracle(each), _names(each.cluster, addresses, workloads), ports, affected) for each in resolved
+        _allowed(Oracle(policies), _names(policies.cluster, addresses, workloads), ports, affected)
+        for policies in resolved
     )
     alone = _single(clusters[0], workloads) ^ _single(clusters[1], workloads)
     opened, closed = (
-        tuple(sorted(each for each in some - others if each.source != each.destination or each.source not in alone))
+        tuple(
+            sorted(
+                connection
+                for connection in some - others
+                if connection.source != connection.destination or connection.source not in alone
+            )
+        )
         for some, others in ((after, before), (before, after))
     )
     compared = {workloads.get(place, addresses.get(place, place)) for place in places[0] | places[1]}
@@ -88,9 +95,9 @@ def _ports(place: str, resolved: Sequence[Resolved], places: Sequence[Collection
     """The ports to compare on ``place``, with the names that they are shown by."""
     asked = {
         port
-        for each, known in zip(resolved, places, strict=True)
+        for policies, known in zip(resolved, places, strict=True)
         if place in known
-        for port in asked_ports(each, place)
+        for port in asked_ports(policies, place)
     }
     return {
         (port.protocol, port.port): str(port) if port.declared else f"other {port.protocol} ports"
@@ -99,7 +106,10 @@ def _ports(place: str, resolved: Sequence[Resolved], places: Sequence[Collection
 
 
 def _with_placeholders(cluster: Cluster, other: Cluster) -> Cluster:
-    """``cluster`` with the pods that only the policies of ``other`` mention: they exist elsewhere, in both versions."""
+    """Returns ``cluster`` with the pods that only the policies of ``other`` mention.
+
+    They exist elsewhere, in both versions.
+    """
     known = {pod.full_name for pod in cluster.pods}
     missing = [pod for pod in other.pods if is_implied(pod) and pod.full_name not in known]
     present = {namespace.name for namespace in cluster.namespaces}
@@ -110,7 +120,11 @@ def _with_placeholders(cluster: Cluster, other: Cluster) -> Cluster:
 
 def _workload_of(manifests: Manifests) -> dict[str, str]:
     """Pod → its workload, both with their namespace."""
-    return {pod.full_name: f"{each.namespace}/{each.name}" for each in manifests.workloads for pod in each.pods}
+    return {
+        pod.full_name: f"{workload.namespace}/{workload.name}"
+        for workload in manifests.workloads
+        for pod in workload.pods
+    }
 
 
 def _single(cluster: Cluster, workloads: Mapping[str, str]) -> set[str]:

@@ -67,7 +67,8 @@ def _compare_lists(path: tuple[str, ...], old: list[Plain], new: list[Plain]) ->
     if key is None:
         yield from _compare_sequences(path, old, new)
         return
-    before, after = _by_key(key, old), _by_key(key, new)
+    before = _by_key(key, old)
+    after = _by_key(key, new)
     for entry in {**before, **after}:
         yield from _compare((*path, f"[{entry}]"), before.get(entry), after.get(entry))
     kept = [entry for entry in before if entry in after]
@@ -110,12 +111,12 @@ def _is_quantity(path: tuple[str, ...]) -> bool:
 
 
 def _same_quantity(old: Plain, new: Plain) -> bool:
-    """``1000m`` is ``1``, and ``1Gi`` is ``1024Mi``."""
+    """Whether they are equal as quantities: ``1000m`` is ``1``, and ``1Gi`` is ``1024Mi``."""
     return str(old) == str(new) or (amount(old) is not None and amount(old) == amount(new))
 
 
 def _spelt(path: tuple[str, ...]) -> str:
-    """``spec.template.spec.containers[web].image``; a key with a dot of its own is in quotes."""
+    """Writes a path as ``spec.template.spec.containers[web].image``; a key with a dot of its own is in quotes."""
     spelt = ""
     for number, part in enumerate(path):
         if part.startswith("["):

@@ -48,7 +48,8 @@ class Grant:
 
 def permission_changes(old: Objects, new: Objects) -> tuple[tuple[Grant, ...], tuple[Grant, ...]]:
     """The grants that only ``new`` has, and those that only ``old`` has."""
-    before, after = _grants(old), _grants(new)
+    before = _grants(old)
+    after = _grants(new)
     return _beyond(after, before), _beyond(before, after)
 
 
@@ -57,11 +58,11 @@ def _beyond(some: Mapping[str, set[Grant]], others: Mapping[str, set[Grant]]) ->
     found = []
     for subject, grants in some.items():
         theirs = others.get(subject, set())
-        wide = [each for each in theirs if ANY in (each.namespace, each.group, each.verb) or ANY in each.resource]
+        wide = [held for held in theirs if ANY in (held.namespace, held.group, held.verb) or ANY in held.resource]
         found += [
             grant
             for grant in grants - theirs
-            if replace(grant, name=ANY) not in theirs and not any(each.covers(grant) for each in wide)
+            if replace(grant, name=ANY) not in theirs and not any(held.covers(grant) for held in wide)
         ]
     return tuple(sorted(found))
 
@@ -86,12 +87,15 @@ def _grants(objects: Objects) -> dict[str, set[Grant]]:
             if role in roles:
                 grants[name].update(_granted(name, namespace, _rules(roles[role], roles)))
             else:
-                grants[name].add(Grant(name, namespace, f"{role.kind} {role.name}", "", ROLE))
+                grants[name].add(
+                    Grant(subject=name, namespace=namespace, resource=f"{role.kind} {role.name}", group="", verb=ROLE)
+                )
     return grants
 
 
 def _subject(subject: Mapping[str, Plain], namespace: str) -> str:
-    kind, name = subject.get("kind"), subject.get("name")
+    kind = subject.get("kind")
+    name = subject.get("name")
     return f"{kind} {subject.get('namespace') or namespace}/{name}" if kind == "ServiceAccount" else f"{kind} {name}"
 
 
@@ -104,7 +108,9 @@ def _granted(subject: str, namespace: str, rules: Iterable[Mapping[str, Plain]])
         for resource, group in resources:
             for verb in texts(rule.get("verbs")):
                 for name in texts(rule.get("resourceNames")) or [ANY]:
-                    yield Grant(subject, namespace, resource, group, verb, name)
+                    yield Grant(
+                        subject=subject, namespace=namespace, resource=resource, group=group, verb=verb, name=name
+                    )
 
 
 def _rules(role: Mapping[str, Plain], roles: Mapping[ObjectId, Mapping[str, Plain]]) -> Iterator[Mapping[str, Plain]]:
@@ -112,8 +118,8 @@ def _rules(role: Mapping[str, Plain], roles: Mapping[ObjectId, Mapping[str, Plai
     selectors = entries(mapping(role.get("aggregationRule")).get("clusterRoleSelectors"))
     if not selectors:
         yield from map(mapping, entries(role.get("rules")))
-    for each in map(selector, selectors):
+    for aggregated in map(selector, selectors):
         for known, other in roles.items():
             theirs = labels(mapping(other.get("metadata")).get("labels"))
-            if known.kind == "ClusterRole" and other is not role and each.matches(theirs):
+            if known.kind == "ClusterRole" and other is not role and aggregated.matches(theirs):
                 yield from map(mapping, entries(other.get("rules")))

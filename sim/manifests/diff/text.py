@@ -47,16 +47,16 @@ def _summary(changes: ManifestChanges) -> str:
     new = sum(change.old is None for change in changes.objects)
     gone = sum(change.new is None for change in changes.objects)
     changed = len(changes.objects) - new - gone
-    refused = len({each.object for each in changes.refused})
+    refused = len({refusal.object for refusal in changes.refused})
     verdict = f"; {refused} rejected" if refused else ""
     verdict += f"; API server {changes.server}" if changes.server else ""
     return f"{changed} changed, {new} new, {gone} removed, {changes.unchanged} unchanged{verdict}"
 
 
 def _refused(refused: Iterable[RefusedUpdate]) -> Iterator[str]:
-    for each in refused:
-        yield wrapped(f"! {each.object}: {each.message}")
-        yield f"      {each.file}:{each.line}"
+    for refusal in refused:
+        yield wrapped(f"! {refusal.object}: {refusal.message}")
+        yield f"      {refusal.file}:{refusal.line}"
 
 
 def _objects(changes: Sequence[ObjectChange]) -> Iterator[str]:
@@ -78,14 +78,17 @@ def _objects(changes: Sequence[ObjectChange]) -> Iterator[str]:
 
 def _named(sign: str, objects: Iterable[ObjectId]) -> Iterator[str]:
     names: dict[str, list[str]] = defaultdict(list)
-    for each in objects:
-        names[each.kind].append(f"{each.namespace}/{each.name}" if each.namespace else each.name)
+    for object_id in objects:
+        names[object_id.kind].append(
+            f"{object_id.namespace}/{object_id.name}" if object_id.namespace else object_id.name
+        )
     for kind, members in names.items():
         yield wrapped(f"{sign} {kind} {listed(members) if '/' in members[0] else ', '.join(members)}")
 
 
 def _field(change: FieldChange) -> Iterator[str]:
-    old, new = _shown(change.old), _shown(change.new)
+    old = _shown(change.old)
+    new = _shown(change.new)
     if "\n" in f"{change.old}{change.new}" and isinstance(change.old, str) and isinstance(change.new, str):
         yield f"      {change.path}"
         compared = difflib.unified_diff(change.old.splitlines(), change.new.splitlines(), lineterm="", n=0)
@@ -114,8 +117,8 @@ def _connections(connections: Iterable[Connection], places: Collection[str]) -> 
     """Destinations that the same sources reach on the same ports share a line."""
     members = by_namespace(places)
     sources: dict[tuple[str, str], set[str]] = defaultdict(set)
-    for each in connections:
-        sources[each.destination, each.port].add(each.source)
+    for connection in connections:
+        sources[connection.destination, connection.port].add(connection.source)
     alike: dict[tuple[str, str], list[str]] = defaultdict(list)
     for (destination, port), reaching in sources.items():
         alike[port, _sources(reaching, destination, members)].append(destination)
@@ -132,7 +135,7 @@ def _sources(reaching: Collection[str], destination: str, members: Mapping[str, 
     for namespace, names in by_namespace(sorted(reaching)).items():
         others = sorted({*members[namespace]} - {*names, destination})
         if namespace and len(names) >= _MANY and len(others) <= _FEW:
-            but = f" but {', '.join(split_place(each)[1] for each in others)}" if others else ""
+            but = f" but {', '.join(split_place(other)[1] for other in others)}" if others else ""
             told.append(f"all of {namespace}{but}")
         else:
             told.append(listed(names))

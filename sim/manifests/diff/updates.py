@@ -63,7 +63,7 @@ def _changed(known: ObjectId, old: Objects, new: Objects) -> Iterator[tuple[str,
     for path in _IMMUTABLE.get(known.kind, ()):
         fields = changed_fields({"field": at(old[known], *path)}, {"field": at(new[known], *path)})
         exported = at(old[known], "metadata", "uid") is not None and path != _SELECTOR
-        if any(each.new is not None or not exported for each in fields):
+        if any(field.new is not None or not exported for field in fields):
             yield path
 
 
@@ -75,6 +75,6 @@ def _by_server(old: Objects, new: Objects, answers: ServerAnswers) -> Iterator[t
                 yield known, f"its pods: {message}", ("spec", "template")
             elif path == ("spec",) and known in old and (fields := list(_changed(known, old, new))):
                 # The server lists the fields that may change, not the one that has.
-                yield from ((known, f"{'.'.join(each)}: field is immutable", each) for each in fields)
+                yield from ((known, f"{'.'.join(field)}: field is immutable", field) for field in fields)
             else:
                 yield known, message, path

@@ -166,7 +166,8 @@ def _of_keywords(text: str) -> list[Address]:
     forms = (_pairs(text, _ADO_PAIR), _pairs(text, _LIBPQ_PAIR))
     written = max(forms, key=len)
     options = {name: _unquoted(value, has_backslashes=written is forms[1]) for name, value in written.items()}
-    hosts, account = _first(options, _HOST_KEYS), _account_in(options)
+    hosts = _first(options, _HOST_KEYS)
+    account = _account_in(options)
     if not hosts or "://" in hosts or not (driver or account.database or account.password):
         return []
     address = Address(

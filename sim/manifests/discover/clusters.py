@@ -58,33 +58,42 @@ class Written:
 
     @property
     def clients(self) -> list[str]:
-        return sorted({f"{each.variable} of {each.workload.name}" for each in self.hosts})
+        return sorted({f"{host.variable} of {host.workload.name}" for host in self.hosts})
 
     def without_clients_of(self, to_primary: Sequence[Written]) -> Written:
         """A client that also names the primary alone uses this Service for reading."""
-        knowing = {host.workload.id for each in to_primary for host in each.hosts}
-        return replace(self, hosts=tuple(each for each in self.hosts if each.workload.id not in knowing))
+        knowing = {host.workload.id for service in to_primary for host in service.hosts}
+        return replace(self, hosts=tuple(host for host in self.hosts if host.workload.id not in knowing))
 
 
 def clusters_of(inventory: Inventory) -> list[Cluster]:
-    """Those with two pods or more, as far as their settings or their running pods show it."""
-    servers = [each for each in inventory.servers if each.workload.replicas and each.store.ledger]
-    texts = {each.workload.id: _text_of(each.workload, inventory) for each in servers}
-    followed = {each.workload.id: _followed(each, texts[each.workload.id], inventory) for each in servers}
+    """Returns the clusters with two pods or more, as far as their settings or their running pods show it."""
+    servers = [server for server in inventory.servers if server.workload.replicas and server.store.ledger]
+    texts = {server.workload.id: _text_of(server.workload, inventory) for server in servers}
+    followed = {server.workload.id: _followed(server, texts[server.workload.id], inventory) for server in servers}
     found = []
     for server in servers:
         known, own, text = server.workload.id, server.store.clustering, texts[server.workload.id]
-        alike = [each for each in servers if each.software == server.software and each is not server]
-        if any(each.workload in (followed[known] or ()) for each in alike):
+        alike = [member for member in servers if member.software == server.software and member is not server]
+        if any(member.workload in (followed[known] or ()) for member in alike):
             continue
-        followers = tuple(each for each in alike if server.workload in (followed[each.workload.id] or ()))
+        followers = tuple(member for member in alike if server.workload in (followed[member.workload.id] or ()))
         has_own_replicas = server.workload.replicas > 1 and (followed[known] is not None or server.has_own_replicas)
         has_peers = bool(followers) or server.workload.replicas > 1
-        manages = any(_matches(own.manages_itself, texts[each.workload.id]) for each in (server, *followers))
+        manages = any(_matches(own.manages_itself, texts[member.workload.id]) for member in (server, *followers))
         manages |= server.fails_over_by_operator
         if followers or has_own_replicas or (has_peers and manages):
-            found.append(Cluster(server, followers, (), has_own_replicas, manages, text))
-    return [replace(each, watchers=tuple(_watchers(each, found, inventory))) for each in found]
+            found.append(
+                Cluster(
+                    server=server,
+                    followers=followers,
+                    watchers=(),
+                    has_own_replicas=has_own_replicas,
+                    manages_itself=manages,
+                    text=text,
+                )
+            )
+    return [replace(cluster, watchers=tuple(_watchers(cluster, found, inventory))) for cluster in found]
 
 
 def _matches(pattern: str, text: str) -> list[re.Match[str]]:
@@ -92,10 +101,12 @@ def _matches(pattern: str, text: str) -> list[re.Match[str]]:
 
 
 def _text_of(workload: Workload, inventory: Inventory) -> str:
-    """With the variables that are no secrets put in."""
+    """Returns its settings as one text, with the variables that are no secrets put in."""
 
     def of(container: Container) -> str:
-        known = {name: each.text for name, each in container.variables.items() if each.text and not each.from_secret}
+        known = {
+            name: value.text for name, value in container.variables.items() if value.text and not value.from_secret
+        }
         written = "\n".join((container.command_line, *map(text_of, container.files_in_use.values())))
         expanded = _VARIABLE.sub(lambda found: known.get(found[1] or found[2], found[0]), _COMMENT.sub("", written))
         return "\n".join((expanded, *(f"{name}={value}" for name, value in known.items())))
@@ -108,33 +119,36 @@ def _text_of(workload: Workload, inventory: Inventory) -> str:
 
 def _followed(server: Server, text: str, inventory: Inventory) -> list[Workload] | None:
     """The workloads that its settings name as its primary. None if they make no pod a replica."""
-    named = [next(filter(None, each.groups()), "") for each in _matches(server.store.clustering.follows, text)]
-    behind = [each for host in named for each in _behind(host, server.workload.namespace, inventory)]
+    named = [next(filter(None, match.groups()), "") for match in _matches(server.store.clustering.follows, text)]
+    behind = [target for host in named for target in _behind(host, server.workload.namespace, inventory)]
     return ([server.workload] if server.workload in behind else behind) if named else None
 
 
 def _behind(host: str, namespace: str, inventory: Inventory) -> list[Workload]:
-    services = {(each.id.created_in, each.id.name): each for each in inventory.services}
+    services = {(service.id.created_in, service.id.name): service for service in inventory.services}
     host = host.strip("\"'\\;)")
     if (service := resolve(host, namespace, services)) is None:
         return []
     pod = host.partition(".")[0]
-    beside = (each for each in inventory.workloads if each.namespace == service.id.created_in)
-    owners = [each for each in beside if re.fullmatch(rf"{re.escape(each.name)}-\d+", pod)]
+    beside = (workload for workload in inventory.workloads if workload.namespace == service.id.created_in)
+    owners = [target for target in beside if re.fullmatch(rf"{re.escape(target.name)}-\d+", pod)]
     return owners or list(service.workloads)
 
 
 def _watchers(cluster: Cluster, clusters: Sequence[Cluster], inventory: Inventory) -> Iterator[Watcher]:
     """One that learns the address when it starts watches the server beside it, or its namespace's only one."""
-    server, own = cluster.server, [each.workload for each in cluster.members]
-    alike = [each.server.workload.namespace for each in clusters if each.server.software == server.software]
-    for workload in (each for each in inventory.workloads if each.replicas and not each.runs_to_completion):
+    server = cluster.server
+    own = [member.workload for member in cluster.members]
+    alike = [cluster.server.workload.namespace for cluster in clusters if cluster.server.software == server.software]
+    for workload in (
+        workload for workload in inventory.workloads if workload.replicas and not workload.runs_to_completion
+    ):
         is_only = workload.namespace == server.workload.namespace and alike.count(workload.namespace) == 1
         text = _text_of(workload, inventory)
         for container in workload.containers:
             for monitor in server.store.clustering.monitors(container, text):
                 behind = _behind(monitor.host, workload.namespace, inventory)
-                if any(each in own for each in behind or [workload]) or (is_only and not monitor.host):
+                if any(target in own for target in behind or [workload]) or (is_only and not monitor.host):
                     yield Watcher(workload, container, monitor)
                     break
 
@@ -145,10 +159,10 @@ def writers_to(server: Server, inventory: Inventory, *, with_readers: bool = Fal
     An operator's Service for reading is no such evidence if nobody names the one for writes.
     """
     trusts_service_names = not server.has_write_service or _has_another_writer(server, inventory)
-    no_writers = {each.workload.id for each in inventory.servers if each.software == server.software}
+    no_writers = {other.workload.id for other in inventory.servers if other.software == server.software}
     # One that names a pod writes to that.
     no_writers |= {
-        each.workload.id for each in inventory.hosts if _names_a_pod(each) and server.workload in each.targets
+        host.workload.id for host in inventory.hosts if _names_a_pod(host) and server.workload in host.targets
     }
     found: dict[ObjectId, Written] = {}
     for host in inventory.hosts:
@@ -156,10 +170,10 @@ def writers_to(server: Server, inventory: Inventory, *, with_readers: bool = Fal
         if service is None or client.id in no_writers or client.runs_to_completion or _names_a_pod(host):
             continue
         ports = (
-            each for each in service.ports if host.port in {None, server.port if service.headless else each.number}
+            port for port in service.ports if host.port in {None, server.port if service.headless else port.number}
         )
-        port = next((each for each in ports if each.target_in(server.workload) == server.port), None)
-        container = next(each for each in client.containers if each.name == host.container)
+        port = next((port for port in ports if port.target_in(server.workload) == server.port), None)
+        container = next(container for container in client.containers if container.name == host.container)
         only_reads = _only_reads(host, service.id.name if trusts_service_names else "", container)
         if port and (with_readers or not only_reads) and not _finds_the_primary(container, server):
             before = found[service.id].hosts if service.id in found else ()
@@ -175,14 +189,22 @@ def _has_another_writer(server: Server, inventory: Inventory) -> bool:
     )
     if any(other.kind == "Pooler" for other in beside):
         return True
-    for_writes = [each.id.name for each in server.services if not _READING.fullmatch(each.id.name.rpartition("-")[2])]
-    containers = (each for workload in inventory.workloads if not workload.created_for for each in workload.containers)
-    values = (value for each in containers for value in (*each.words, *each.variables.values(), *each.files.values()))
+    for_writes = [
+        service.id.name for service in server.services if not _READING.fullmatch(service.id.name.rpartition("-")[2])
+    ]
+    containers = (
+        container for workload in inventory.workloads if not workload.created_for for container in workload.containers
+    )
+    values = (
+        value
+        for container in containers
+        for value in (*container.words, *container.variables.values(), *container.files.values())
+    )
     return any(name in text_of(value) for value in values for name in for_writes)
 
 
 def _names_a_pod(host: HostReference) -> bool:
-    """As ``db-0.db`` does, and ``db.db`` in the namespace db does not."""
+    """Whether it names a single pod, as ``db-0.db`` does, and ``db.db`` in the namespace db does not."""
     service = host.service
     return bool(
         service and service.headless and re.match(rf"[^.]+-\d+\.{re.escape(service.id.name)}(?:\.|$)", host.host)

@@ -10,7 +10,7 @@ from sim.servers.container import Container, Value
 from sim.servers.kinds import STORES
 
 _CLIENT = re.compile(
-    rf"(?:^|[\s;&|(/])({'|'.join(re.escape(tool) for each in STORES.values() for tool in each.tools)})\s([^\n;|]*)"
+    rf"(?:^|[\s;&|(/])({'|'.join(re.escape(tool) for store in STORES.values() for tool in store.tools)})\s([^\n;|]*)"
 )
 _WORD = r"""("[^"]*"|'[^']*'|[^\s"';&)]+)"""
 _HOST, _USER, _PASSWORD = (
@@ -30,9 +30,9 @@ class CommandLogin:
 
 
 def logins_in(container: Container) -> Iterator[CommandLogin]:
-    """Only those with a host that is written there, or in a variable."""
+    """Yields the logins in its command, but only those with a host that is written there, or in a variable."""
     for tool, arguments in _CLIENT.findall(container.command_line.replace("\\\n", " ")):
-        host, user, password = (_value(container, each.search(arguments)) for each in (_HOST, _USER, _PASSWORD))
+        host, user, password = (_value(container, pattern.search(arguments)) for pattern in (_HOST, _USER, _PASSWORD))
         if host and host.text and host.text != "localhost" and _NAME.fullmatch(host.text):
             yield CommandLogin(tool, host.text, user, password)
 

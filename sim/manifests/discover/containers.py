@@ -39,14 +39,15 @@ class Sources:
         self._sizes: dict[tuple[str, str], int | None] = {}
         for known, data in objects.items():
             if known.kind in {"Secret", "ConfigMap"}:
-                written, unknown = content_of(known.kind, data), generated_keys(data)
+                written = content_of(known.kind, data)
+                unknown = generated_keys(data)
                 content = {key: Value(None if key in unknown else text, known, key) for key, text in written.items()}
                 self._contents[known.created_in, known.kind, known.name] = content
             elif known.kind == "PersistentVolumeClaim":
                 self._sizes[known.created_in, known.name] = requested_bytes(data)
             elif known.kind == "ExternalSecret":
                 made = ObjectId(known.namespace, "Secret", str(at(data, "spec", "target", "name") or known.name))
-                keys = [str(at(each, "secretKey")) for each in entries(at(data, "spec", "data"))]
+                keys = [str(at(entry, "secretKey")) for entry in entries(at(data, "spec", "data"))]
                 keys += mapping(at(data, "spec", "target", "template", "data"))
                 promised = {key: Value(None, made, key) for key in keys}
                 self._contents.setdefault((known.created_in, "Secret", made.name), promised)
@@ -66,51 +67,73 @@ def read_containers(
     namespace: str, pod: Mapping[str, Plain], pod_path: FieldPath, claim_templates: Plain, sources: Sources
 ) -> Iterator[Container]:
     """The containers of a pod, then its init containers."""
-    volumes = {str(at(each, "name")): mapping(each) for each in entries(pod.get("volumes"))}
-    templates = {str(at(each, "metadata", "name")): requested_bytes(each) for each in entries(claim_templates)}
+    volumes = {str(at(volume, "name")): mapping(volume) for volume in entries(pod.get("volumes"))}
+    templates = {
+        str(at(template, "metadata", "name")): requested_bytes(template) for template in entries(claim_templates)
+    }
     for key in ("containers", "initContainers"):
         for index, spec in enumerate(map(mapping, entries(pod.get(key)))):
             variables = _variables(namespace, spec, sources)
             mounts, files = [], {}
             for mount in map(mapping, entries(spec.get("volumeMounts"))):
-                name, path = str(mount.get("name")), str(mount.get("mountPath")).rstrip("/") or "/"
-                volume, sub_path = volumes.get(name, {}), _text(mount.get("subPath") or mount.get("subPathExpr"))
+                name = str(mount.get("name"))
+                path = str(mount.get("mountPath")).rstrip("/") or "/"
+                volume = volumes.get(name, {})
+                sub_path = _text(mount.get("subPath") or mount.get("subPathExpr"))
                 if name in templates:
-                    mounts.append(Mount(path, name, "persistentVolumeClaim", name, templates[name], sub_path))
+                    mounts.append(
+                        Mount(
+                            path=path,
+                            volume=name,
+                            kind="persistentVolumeClaim",
+                            claim=name,
+                            size_bytes=templates[name],
+                            sub_path=sub_path,
+                        )
+                    )
                     continue
                 claim = _text(at(volume, "persistentVolumeClaim", "claimName"))
-                kind = next((each for each in volume if each != "name"), "emptyDir" if volume else "")
-                mounts.append(Mount(path, name, kind, claim, sources.claim_bytes(namespace, claim), sub_path))
+                kind = next((source for source in volume if source != "name"), "emptyDir" if volume else "")
+                mounts.append(
+                    Mount(
+                        path=path,
+                        volume=name,
+                        kind=kind,
+                        claim=claim,
+                        size_bytes=sources.claim_bytes(namespace, claim),
+                        sub_path=sub_path,
+                    )
+                )
                 for file, value in _files(namespace, volume, sources).items():
                     if mount.get("subPath") in (None, "", file):
                         files[path if mount.get("subPath") else join(path, file)] = value
-            ports = ((at(each, "containerPort"), _text(at(each, "name"))) for each in entries(spec.get("ports")))
+            ports = ((at(port, "containerPort"), _text(at(port, "name"))) for port in entries(spec.get("ports")))
             yield Container(
-                _text(spec.get("name")),
-                _text(spec.get("image")),
-                {number: name for number, name in ports if isinstance(number, int)},
-                variables,
-                tuple(_words((*texts(spec.get("command")), *texts(spec.get("args"))), variables)),
-                files,
-                tuple(mounts),
-                spec,
-                (*pod_path, key, index),
+                name=_text(spec.get("name")),
+                image=_text(spec.get("image")),
+                ports={number: name for number, name in ports if isinstance(number, int)},
+                variables=variables,
+                words=tuple(_words((*texts(spec.get("command")), *texts(spec.get("args"))), variables)),
+                files=files,
+                mounts=tuple(mounts),
+                spec=spec,
+                path=(*pod_path, key, index),
                 init=key == "initContainers" and spec.get("restartPolicy") != "Always",
             )
 
 
 def _variables(namespace: str, spec: Mapping[str, Plain], sources: Sources) -> dict[str, Value]:
     found: dict[str, Value] = {}
-    for each in map(mapping, entries(spec.get("envFrom"))):
+    for entry in map(mapping, entries(spec.get("envFrom"))):
         for field, kind in (("configMapRef", "ConfigMap"), ("secretRef", "Secret")):
-            content = sources.content(namespace, kind, at(each, field, "name"))
-            found |= {_text(each.get("prefix")) + key: value for key, value in content.items()}
-    for each in map(mapping, entries(spec.get("env"))):
-        value = Value(None) if each.get("valueFrom") else _expanded(_text(each.get("value")), found)
+            content = sources.content(namespace, kind, at(entry, field, "name"))
+            found |= {_text(entry.get("prefix")) + key: value for key, value in content.items()}
+    for declared in map(mapping, entries(spec.get("env"))):
+        value = Value(None) if declared.get("valueFrom") else _expanded(_text(declared.get("value")), found)
         for field, kind in (("configMapKeyRef", "ConfigMap"), ("secretKeyRef", "Secret")):
-            if reference := mapping(at(each, "valueFrom", field)):
+            if reference := mapping(at(declared, "valueFrom", field)):
                 value = sources.value(namespace, kind, reference.get("name"), reference.get("key"))
-        found[_text(each.get("name"))] = value
+        found[_text(declared.get("name"))] = value
     return found
 
 
@@ -128,8 +151,8 @@ def _expanded(text: str, variables: Mapping[str, Value]) -> Value:
     used = [variables[name] for name in _REFERENCE.findall(text) if name in variables]
     if not used:
         return Value(text)
-    origin = next((each for each in used if each.from_secret), used[0])
-    if any(each.text is None for each in used):
+    origin = next((value for value in used if value.from_secret), used[0])
+    if any(value.text is None for value in used):
         return Value(None, origin.source, origin.key)
 
     def replaced(found: re.Match[str]) -> str:
@@ -148,7 +171,7 @@ def _files(namespace: str, volume: Mapping[str, Plain], sources: Sources) -> dic
         for field, kind in (("configMap", "ConfigMap"), ("secret", "Secret")):
             source = mapping(part.get(field))
             content = sources.content(namespace, kind, source.get("secretName") or source.get("name"))
-            paths = {str(at(each, "key")): str(at(each, "path")) for each in entries(source.get("items"))}
+            paths = {str(at(item, "key")): str(at(item, "path")) for item in entries(source.get("items"))}
             found |= {paths.get(key, key): value for key, value in content.items() if key in paths or not paths}
     return found
 

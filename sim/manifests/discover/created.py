@@ -33,28 +33,38 @@ def with_created_workloads(
     workloads: Iterable[Workload], created: Sequence[Created], sources: Sources
 ) -> Iterator[Workload]:
     """Each with its custom resource if it has one, and then a workload for each resource's bare pods."""
-    resources = {controller: each.resource for each in created for controller in each.pods}
+    resources = {controller: operand.resource for operand in created for controller in operand.pods}
     for workload in workloads:
         yield replace(workload, created_for=resources.get(workload.id))
-    for each in created:
-        if pods := each.pods.get(each.resource):
-            spec, path = mapping(pods[0].get("spec")), ("spec",)
+    for made in created:
+        if pods := made.pods.get(made.resource):
+            spec = mapping(pods[0].get("spec"))
+            path = ("spec",)
             shared = set.intersection(*(set(_labels_of(pod).items()) for pod in pods))
-            containers = tuple(read_containers(each.resource.created_in, spec, path, None, sources))
+            containers = tuple(read_containers(made.resource.created_in, spec, path, None, sources))
             yield Workload(
-                each.resource, len(pods), dict(sorted(shared)), containers, spec, path, created_for=each.resource
+                id=made.resource,
+                replicas=len(pods),
+                labels=dict(sorted(shared)),
+                containers=containers,
+                spec=spec,
+                path=path,
+                created_for=made.resource,
             )
 
 
 def with_created_backends(
     service: Service, objects: Objects, workloads: Sequence[Workload], created: Sequence[Created]
 ) -> Service:
-    """With the workloads of which it selects only some pods: an operator moves a label to the primary."""
+    """Returns the Service with the workloads of which it selects only some pods.
+
+    An operator moves a label to the primary.
+    """
     wanted = labels(at(objects.get(service.id, {}), "spec", "selector")).items()
     selected = {
         controller
-        for each in created
-        for controller, pods in each.pods.items()
+        for operand in created
+        for controller, pods in operand.pods.items()
         if controller.created_in == service.id.created_in
         if wanted and any(wanted <= _labels_of(pod).items() for pod in pods)
     }
@@ -63,7 +73,7 @@ def with_created_backends(
 
 
 def as_its_operator_runs_it(server: Server, objects: Objects, sources: Sources) -> Server:
-    """With the account and the Service for writes that sim's record of its operator names."""
+    """Returns the server with the account and the Service for writes that sim's record of its operator names."""
     resource = server.workload.created_for
     if resource is None or (operator := operator_of(resource)) is None:
         return server
@@ -79,12 +89,12 @@ def as_its_operator_runs_it(server: Server, objects: Objects, sources: Sources) 
 
 def as_written(created: Sequence[Created], object_id: ObjectId, path: FieldPath) -> tuple[ObjectId, FieldPath]:
     """The object and field of the manifests that stand for a field of a created object; else the same."""
-    for each in created:
-        if object_id in each.objects or object_id in each.pods:
-            operator = operator_of(each.resource)
+    for operand in created:
+        if object_id in operand.objects or object_id in operand.pods:
+            operator = operator_of(operand.resource)
             if path == ("spec", "replicas"):
-                return each.resource, ("spec", *operator.replicas.split(".")) if operator else path
-            return each.resource, ()
+                return operand.resource, ("spec", *operator.replicas.split(".")) if operator else path
+            return operand.resource, ()
     return object_id, path
 
 

@@ -31,7 +31,7 @@ _SIDECAR = re.compile(r"exporter|metrics|reloader|fluent-?bit|filebeat|promtail"
 
 def is_program(workload: Workload, inventory: Inventory) -> bool:
     """Neither a server nor one's companion, such as a Sentinel. A sidecar does not count."""
-    servers = {each.container.name for each in inventory.servers if each.workload.id == workload.id}
+    servers = {server.container.name for server in inventory.servers if server.workload.id == workload.id}
     if all(container.init for container in workload.containers):
         return False
     main = main_container(workload)
@@ -49,16 +49,16 @@ def main_container(workload: Workload) -> Container:
 def named_in(text: str, workload: Workload, container: Container, inventory: Inventory) -> set[ObjectId]:
     """The other workloads that a command of this container names, itself or by a variable."""
     variables = set(_VARIABLE.findall(text))
-    own = (each for each in inventory.hosts if (each.workload.id, each.container) == (workload.id, container.name))
-    found = {target.id for each in own if each.variable in variables for target in each.targets}
+    own = (host for host in inventory.hosts if (host.workload.id, host.container) == (workload.id, container.name))
+    found = {target.id for host in own if host.variable in variables for target in host.targets}
     return (found | _hosts_in([text], workload, inventory)) - {workload.id}
 
 
 def probe_text(container: Container, probe: str) -> str:
-    """Its command with the mounted scripts that it runs, or the host that it asks in place of the pod."""
+    """Returns its command with the mounted scripts that it runs, or the host that it asks in place of the pod."""
     hosts = (at(container.spec, probe, kind, "host") for kind in ("httpGet", "tcpSocket"))
     command = " ".join(texts(at(container.spec, probe, "exec", "command")))
-    return " ".join([with_scripts(command, container), *(f"host={each}" for each in hosts if each)]).strip()
+    return " ".join([with_scripts(command, container), *(f"host={host}" for host in hosts if host)]).strip()
 
 
 def probe_paths(container: Container) -> Iterator[str]:
@@ -77,9 +77,9 @@ def with_scripts(command: str, container: Container) -> str:
 
 
 def dependencies(inventory: Inventory) -> dict[ObjectId, set[ObjectId]]:
-    found = {each.id: _hosts_in(_texts(each), each, inventory) for each in inventory.workloads}
+    found = {workload.id: _hosts_in(_texts(workload), workload, inventory) for workload in inventory.workloads}
     for host in inventory.hosts:
-        found[host.workload.id] |= {each.id for each in host.targets}
+        found[host.workload.id] |= {target.id for target in host.targets}
     return {known: named - {known} for known, named in found.items()}
 
 
@@ -111,21 +111,23 @@ def awaited_servers(inventory: Inventory, servers: Collection[ObjectId]) -> dict
     Else those that it or the workloads it names do name, those in all their namespaces, and those that nobody names.
     """
     named = dependencies(inventory)
-    ids, edges = {str(known): known for known in named}, {str(k): list(map(str, v)) for k, v in named.items()}
+    ids = {str(known): known for known in named}
+    edges = {str(k): list(map(str, v)) for k, v in named.items()}
     unnamed = set(servers).difference(*named.values())
 
     def awaited(known: ObjectId) -> set[ObjectId]:
-        reached = {ids[each] for each in reachable(str(known), edges) if each in ids}
-        namespaces = {each.created_in for each in (known, *reached)}
-        near = {each for each in servers if each.created_in in namespaces}
+        reached = {ids[name] for name in reachable(str(known), edges) if name in ids}
+        namespaces = {workload.created_in for workload in (known, *reached)}
+        near = {server for server in servers if server.created_in in namespaces}
         return near | unnamed if reached.intersection(servers) else set(servers)
 
     return {known: awaited(known) for known in named}
 
 
 def reachable(start: str, edges: Mapping[str, Collection[str]]) -> set[str]:
-    """With ``start`` itself only if it is on a cycle."""
-    found, waiting = set[str](), [start]
+    """Returns all that the edges lead to, with ``start`` itself only if it is on a cycle."""
+    found = set[str]()
+    waiting = [start]
     while waiting:
         new = set(edges.get(waiting.pop(), ())) - found
         found |= new
@@ -136,9 +138,9 @@ def reachable(start: str, edges: Mapping[str, Collection[str]]) -> set[str]:
 def _texts(workload: Workload) -> Iterable[str]:
     for container in workload.containers:
         yield container.command_line
-        yield from (_COMMENT.sub("", text_of(each)) for each in container.files.values())
-        yield from (probe_text(container, each) for each in _PROBES)
-        yield from (each.text or "" for each in container.variables.values())
+        yield from (_COMMENT.sub("", text_of(file)) for file in container.files.values())
+        yield from (probe_text(container, probe) for probe in _PROBES)
+        yield from (variable.text or "" for variable in container.variables.values())
 
 
 def _hosts_in(written: Iterable[str], workload: Workload, inventory: Inventory) -> set[ObjectId]:
@@ -149,8 +151,10 @@ def _hosts_in(written: Iterable[str], workload: Workload, inventory: Inventory) 
     named = by_name(inventory.services) if hosts else {}
     services = [resolve(host, workload.namespace, named) for host in hosts]
     # The name of a host outside is no ordinary word, so it counts wherever it stands.
-    services += (each for each in inventory.services if any(_has_name(text, name) for name in each.outside_names))
-    return {each.id for service in services if service for each in service.workloads}
+    services += (
+        service for service in inventory.services if any(_has_name(text, name) for name in service.outside_names)
+    )
+    return {workload.id for service in services if service for workload in service.workloads}
 
 
 def _has_name(text: str, host: str) -> bool:

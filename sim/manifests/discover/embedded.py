@@ -55,22 +55,22 @@ def _of_connection_strings(text: str) -> list[str]:
 
 
 def secrets_inside(text: str, *, is_secret: bool, depth: int = 0) -> set[str]:
-    """Of .env, JSON, YAML, INI, URLs and DSNs, also within one another or in base64.
+    """Returns the secrets in a text of .env, JSON, YAML, INI, URLs and DSNs, also within one another or in base64.
 
     ``is_secret``: the text is a Secret's, so a value that looks random counts too, whatever its name.
     """
-    found = {*_of_connection_strings(text), *(each for form in _FORMS for each in form.findall(text))}
+    found = {*_of_connection_strings(text), *(match for form in _FORMS for match in form.findall(text))}
     inner = set(decoded(text)) if is_secret else set()
     for name, value in (*_assignments(text), *leaves(text)):
         words = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", name)
         if names_a_secret(words) or (is_secret and (name == "auth" or _RANDOM.fullmatch(value))):
             found.add(value)
         if name == "auth":  # a registry's: user and password in base64
-            found.update(each.partition(":")[2] for each in decoded(value))
+            found.update(login.partition(":")[2] for login in decoded(value))
         inner.add(value)
-    for each in inner - {text} if depth < _DEEPEST else ():
-        found |= secrets_inside(each, is_secret=is_secret, depth=depth + 1)
-    return {form for each in found for form in (each, unquote(each)) if form and not _NO_VALUE.fullmatch(form)}
+    for secret in inner - {text} if depth < _DEEPEST else ():
+        found |= secrets_inside(secret, is_secret=is_secret, depth=depth + 1)
+    return {form for secret in found for form in (secret, unquote(secret)) if form and not _NO_VALUE.fullmatch(form)}
 
 
 def _assignments(text: str) -> Iterator[tuple[str, str]]:
@@ -83,12 +83,15 @@ def _assignments(text: str) -> Iterator[tuple[str, str]]:
 
 
 def leaves(text: str) -> Iterator[tuple[str, str]]:
-    """Of JSON and YAML, each with the nearest key above it. In a list of ``name`` and ``value``, with that name."""
+    """Yields the texts of JSON and YAML, each with the nearest key above it.
+
+    In a list of ``name`` and ``value``, with that name.
+    """
     pending: list[tuple[str, object]] = []
     if ":" in text and len(text) <= _LARGEST_FILE_BYTES:
         with suppress(yaml.YAMLError, RecursionError):
             loader = getattr(yaml, "CBaseLoader", yaml.BaseLoader)  # every scalar as it is written, and no tags
-            pending += [("", each) for each in yaml.load_all(text, loader) if not isinstance(each, str)]
+            pending += [("", document) for document in yaml.load_all(text, loader) if not isinstance(document, str)]
     if not pending and text.lstrip().startswith(("{", "[")):
         with suppress(ValueError, RecursionError):
             pending.append(("", json.loads(text, parse_int=str, parse_float=str)))
@@ -99,7 +102,7 @@ def leaves(text: str) -> Iterator[tuple[str, str]]:
         elif isinstance(node, dict | list) and id(node) not in seen:
             seen.add(id(node))
             if isinstance(node, list):
-                pending += [(name, each) for each in node]
+                pending += [(name, item) for item in node]
             else:
                 pending += [(str(node.get("name", key) if key == "value" else key), its) for key, its in node.items()]
 

@@ -25,7 +25,7 @@ _OWN_ADDRESS = re.compile(r"ROOT_HOST|ALLOWED|TRUSTED|BIND|LISTEN|ORIGIN|PUBLIC|
 _OTHER_MEANING = re.compile(r"VIRTUAL_?HOSTS?$|(?:^|_)(?:OCTANE|[AW]SGI|RACK|PHP)_SERVER$", re.IGNORECASE)
 _NO_HOST = re.compile(r"localhost|true|false|yes|no|on|off|null|none|[\d.]+")
 _SCHEME_PORTS = {"http": 80, "https": 443} | {
-    name: port for each in STORES.values() for name, port in each.schemes.items()
+    name: port for store in STORES.values() for name, port in store.schemes.items()
 }
 _MOST_ALIASES = 8
 
@@ -67,10 +67,20 @@ def host_references(workload: Workload, services: Services, namespaces: frozense
             usual = int(beside.text) if beside and beside.text and re.fullmatch(r"[0-9]{1,5}", beside.text) else None
             for host, port in hosts_in(name, value.text or ""):
                 if host in aliases:
-                    service, inside = services.get(("", host)), False
+                    service = services.get(("", host))
+                    inside = False
                 else:
                     service, inside = _destination(host, workload.namespace, services, namespaces)
-                yield HostReference(workload, container.name, name, host, port or usual, inside, service, value.source)
+                yield HostReference(
+                    workload=workload,
+                    container=container.name,
+                    variable=name,
+                    host=host,
+                    port=port or usual,
+                    in_cluster=inside,
+                    service=service,
+                    source=value.source,
+                )
 
 
 def _destination(
@@ -88,7 +98,7 @@ def _destination(
 def host_aliases(workload: Workload) -> set[str]:
     """The names in its pods' ``/etc/hosts``, for which DNS is never asked."""
     aliases = map(mapping, entries(workload.spec.get("hostAliases")))
-    return {name for each in aliases for name in texts(each.get("hostnames"))}
+    return {name for alias in aliases for name in texts(alias.get("hostnames"))}
 
 
 def resolve(host: str, namespace: str, services: Services) -> Service | None:
@@ -118,9 +128,10 @@ def _named(host: str, namespace: str, services: Services) -> Service | None:
 
 
 def is_in_cluster(host: str, services: Services, namespaces: frozenset[str]) -> bool:
-    """For a name that leads to no Service. ``api.acme.shop`` is a public one, even beside a namespace ``shop``.
+    """Whether a host is meant to be in the cluster, for a name that leads to no Service.
 
-    A Service's name with a misspelt namespace or domain only looks like a public one.
+    ``api.acme.shop`` is a public one, even beside a namespace ``shop``. A Service's name with a misspelt namespace or
+    domain only looks like a public one.
     """
     name, _, domain = host.partition(".")
     if not domain or host.endswith((".svc", ".cluster.local")) or domain in namespaces:

@@ -74,7 +74,11 @@ def ingress_routes(inventory: Inventory) -> list[IngressRoute]:
             for port in service.ports if service else ():
                 is_named = at(backend, "port", "number") == port.number or at(backend, "port", "name") == port.name
                 if service and is_named and port.protocol == "TCP":
-                    routes.append(_Rule(inventory, ingress_id, field, host, entry).route_to(service, port))
+                    routes.append(
+                        _Rule(inventory=inventory, ingress=ingress_id, field=field, host=host, entry=entry).route_to(
+                            service, port
+                        )
+                    )
     return routes
 
 

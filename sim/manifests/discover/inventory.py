@@ -58,11 +58,11 @@ class Inventory:
         return ((known, data) for known, data in self.objects.items() if known.kind in kinds)
 
     def locate(self, known: ObjectId, *path: str | int) -> Place:
-        """Where an object is written; with ``path``, where that field is, or the nearest above it."""
+        """Returns where an object is written; with ``path``, where that field is, or the nearest above it."""
         return self.locator(*as_written(self.created, known, path))
 
     def locate_variable(self, workload: Workload, container: Container, variable: str) -> Place:
-        """Where the variable is written; the container, if it is not in its ``env``."""
+        """Returns where the variable is written; the container, if it is not in its ``env``."""
         names = [at(entry, "name") for entry in entries(container.spec.get("env"))]
         path = ("env", names.index(variable)) if variable in names else ()
         return self.locate(workload.id, *container.path, *path)
@@ -71,17 +71,17 @@ class Inventory:
         """Discovered again with core objects that a cluster has made, such as the Secrets of operators."""
         added = {
             ObjectId(
-                str(at(each, "metadata", "namespace") or ""),
-                str(each.get("kind") or "Secret"),  # the items of an API server's list have no kind
-                str(at(each, "metadata", "name")),
-            ): each
-            for each in more
+                str(at(body, "metadata", "namespace") or ""),
+                str(body.get("kind") or "Secret"),  # the items of an API server's list have no kind
+                str(at(body, "metadata", "name")),
+            ): body
+            for body in more
         }
         return self._discovered_again(added, self.created)
 
     def with_created(self, more: Sequence[Created]) -> Inventory:
         """Discovered again with what operators have created for its custom resources."""
-        added = {object_id: body for each in more for object_id, body in each.objects.items()}
+        added = {object_id: body for operand in more for object_id, body in operand.objects.items()}
         return self._discovered_again(added, (*self.created, *more))
 
     def _discovered_again(self, added: Objects, created: tuple[Created, ...]) -> Inventory:
@@ -89,7 +89,10 @@ class Inventory:
         return replace(discovered, beyond=self.beyond).with_observed(self.observed)
 
     def with_observed(self, more: Iterable[Observed]) -> Inventory:
-        """With its servers as they run. A later observation of a container replaces an earlier one."""
+        """Returns the inventory with its servers as they run.
+
+        A later observation of a container replaces an earlier one.
+        """
         observed = tuple({(seen.workload, seen.container): seen for seen in (*self.observed, *more)}.values())
         if not observed:
             return self
@@ -111,12 +114,23 @@ def discover(
             selecting[workload.id].append(service)
     servers = tuple(
         as_its_operator_runs_it(server, objects, sources)
-        for each in workloads
-        for server in servers_of(each, selecting[each.id])
+        for workload in workloads
+        for server in servers_of(workload, selecting[workload.id])
     )
-    named, namespaces = by_name(services), namespaces_of(objects)
-    hosts = tuple(host for each in workloads for host in host_references(each, named, namespaces))
+    named = by_name(services)
+    namespaces = namespaces_of(objects)
+    hosts = tuple(host for workload in workloads for host in host_references(workload, named, namespaces))
     secrets = frozenset(filter(None, secret_values(objects, workloads, servers)))
     running = {server.workload.created_for for server in servers} | {workload.id for workload in workloads}
     operated = tuple(server for server in operated_servers(objects) if server.workload.id not in running)
-    return Inventory(objects, workloads, services, servers, hosts, secrets, locator, operated, created=created)
+    return Inventory(
+        objects=objects,
+        workloads=workloads,
+        services=services,
+        servers=servers,
+        hosts=hosts,
+        secrets=secrets,
+        locator=locator,
+        operated=operated,
+        created=created,
+    )

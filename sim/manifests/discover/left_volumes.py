@@ -35,16 +35,17 @@ class LeftVolume:
 
 
 def application_successions(old: Inventory, new: Inventory) -> Iterator[tuple[Workload, Workload]]:
-    """Each old application with its new version. One that was removed and has no successor is left out."""
-    before, after = list(_applications(old)), list(_applications(new))
-    removed = [each for each in before if each.id not in new.objects]
-    added = [each for each in after if each.id not in old.objects]
+    """Yields each old application with its new version. One that was removed and has no successor is left out."""
+    before = list(_applications(old))
+    after = list(_applications(new))
+    removed = [workload for workload in before if workload.id not in new.objects]
+    added = [workload for workload in after if workload.id not in old.objects]
     for application in before:
-        alike = [each for each in after if each.id == application.id]
+        alike = [workload for workload in after if workload.id == application.id]
         for marks in _MARKS if application in removed else ():
             own = marks(application, old)
-            is_only_one = sum(bool(marks(each, old) & own) for each in removed) == 1
-            alike = [each for each in added if is_only_one and marks(each, new) & own]
+            is_only_one = sum(bool(marks(workload, old) & own) for workload in removed) == 1
+            alike = [workload for workload in added if is_only_one and marks(workload, new) & own]
             if len(alike) == 1:
                 break
         if len(alike) == 1:
@@ -52,8 +53,8 @@ def application_successions(old: Inventory, new: Inventory) -> Iterator[tuple[Wo
 
 
 def _applications(inventory: Inventory) -> Iterator[Workload]:
-    running = (each for each in inventory.workloads if each.replicas and not each.runs_to_completion)
-    return (each for each in running if is_program(each, inventory))
+    running = (workload for workload in inventory.workloads if workload.replicas and not workload.runs_to_completion)
+    return (workload for workload in running if is_program(workload, inventory))
 
 
 def _name(workload: Workload, _inventory: Inventory) -> set[object]:
@@ -61,7 +62,11 @@ def _name(workload: Workload, _inventory: Inventory) -> set[object]:
 
 
 def _services(workload: Workload, inventory: Inventory) -> set[object]:
-    return {service.id for service in inventory.services if any(each.id == workload.id for each in service.workloads)}
+    return {
+        service.id
+        for service in inventory.services
+        if any(selected.id == workload.id for selected in service.workloads)
+    }
 
 
 def _image_and_mounts(workload: Workload, _inventory: Inventory) -> set[object]:
@@ -91,24 +96,27 @@ def data_mounts(workload: Workload, inventory: Inventory) -> Iterator[tuple[Cont
 
 
 def left_volumes(before: Workload, after: Workload, old: Inventory, new: Inventory) -> Iterator[LeftVolume]:
-    """Only those of which the manifests leave no doubt: nothing in them can fill the new place from the old."""
+    """Yields the volumes whose data stays behind.
+
+    Only those of which the manifests leave no doubt: nothing in them can fill the new place from the old.
+    """
     for old_container, old_mount in data_mounts(before, old):
-        namesakes = [each for each in after.containers if each.name == old_container.name]
+        namesakes = [container for container in after.containers if container.name == old_container.name]
         container = next(iter(namesakes or after.containers))
         mount = _mount_in_place_of(old_mount, container)
         old_place = place_on(old_mount, old_mount.path, before, old)
         new_place = place_on(mount, _path_in(mount, old_mount), after, new) if mount else None
         if old_place is None or _is_found_again(old_place, new_place):
             continue
-        left = LeftVolume(old_mount.path, old_place, new_place, container, mount)
+        left = LeftVolume(path=old_mount.path, old=old_place, new=new_place, container=container, mount=mount)
         if not _is_named(left) and not _is_mounted_elsewhere(left, after, new):
             yield left
 
 
 def _mount_in_place_of(old: Mount, container: Container) -> Mount | None:
     """The one that covers its path, or else one of the same volume."""
-    covering = [each for each in container.mounts if PurePosixPath(old.path).is_relative_to(each.path)]
-    renamed = (each for each in container.mounts if each.volume == old.volume)
+    covering = [mount for mount in container.mounts if PurePosixPath(old.path).is_relative_to(mount.path)]
+    renamed = (mount for mount in container.mounts if mount.volume == old.volume)
     return max(covering, key=lambda each: len(each.path), default=None) or next(renamed, None)
 
 
@@ -126,7 +134,8 @@ def _is_named(left: LeftVolume) -> bool:
     """Whether the old directory is still below the mount, and a variable or an argument leads there."""
     if not (left.mount and left.new and left.old.is_on_pvc_of(left.new)):
         return False
-    root, directory = PurePosixPath("/", left.mount.sub_path), PurePosixPath(left.old.directory)
+    root = PurePosixPath("/", left.mount.sub_path)
+    directory = PurePosixPath(left.old.directory)
     if not directory.is_relative_to(root):
         return False
     path = str(PurePosixPath(left.mount.path, directory.relative_to(root)))
@@ -136,7 +145,7 @@ def _is_named(left: LeftVolume) -> bool:
 
 def _is_mounted_elsewhere(left: LeftVolume, workload: Workload, inventory: Inventory) -> bool:
     """Whether the application has it under another path, or an init container or a Job may move its files."""
-    jobs = (each for each in inventory.workloads if each.id.kind == "Job")
+    jobs = (workload for workload in inventory.workloads if workload.id.kind == "Job")
     for owner in (workload, *jobs):
         for container in owner.containers:
             for mount in container.mounts:
@@ -147,7 +156,8 @@ def _is_mounted_elsewhere(left: LeftVolume, workload: Workload, inventory: Inven
 
 
 def _may_reach(place: DataPlace, left: LeftVolume, mount: Mount) -> bool:
-    old, mounted = PurePosixPath(left.old.directory), PurePosixPath(place.directory)
+    old = PurePosixPath(left.old.directory)
+    mounted = PurePosixPath(place.directory)
     if mounted.is_relative_to(old):  # the same directory, or a part of it at the same path as before
         return mounted == old or PurePosixPath(mount.path) == PurePosixPath(left.path, mounted.relative_to(old))
     return old.is_relative_to(mounted) and mount != left.mount

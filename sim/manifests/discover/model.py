@@ -76,7 +76,12 @@ class ServicePort:
         """The pod's port; None if it has no port of the target's name."""
         if isinstance(self.target, int):
             return self.target
-        named = (number for each in workload.containers for number, name in each.ports.items() if name == self.target)
+        named = (
+            number
+            for container in workload.containers
+            for number, name in container.ports.items()
+            if name == self.target
+        )
         return next(named, None)
 
 
@@ -156,15 +161,16 @@ class Server:
     @property
     def has_unread_settings(self) -> bool:
         """Also where its image may have some of its own, or an init container writes them."""
-        inits = (each for each in self.workload.containers if each.init)
-        written = {mount.volume for each in inits for mount in each.mounts if mount.kind == "emptyDir"}
+        inits = (container for container in self.workload.containers if container.init)
+        written = {mount.volume for init in inits for mount in init.mounts if mount.kind == "emptyDir"}
         is_written = any(e.volume in written and _CONFIG_DIRECTORY.search(e.path) for e in self.container.mounts)
         return self.container.has_unread_settings or not self.known_image or is_written
 
     @property
     def shares_data_directory(self) -> bool:
         """Whether its pods all have one directory of one PVC for their data."""
-        data, volumes = self.data, (at(each, "name") for each in entries(self.workload.spec.get("volumes")))
+        data = self.data
+        volumes = (at(volume, "name") for volume in entries(self.workload.spec.get("volumes")))
         if not data or not data.claim or data.volume not in volumes or self.data_path_is_guess or "$(" in data.sub_path:
             return False
         return self.workload.replicas > 1 and self.store.is_database
@@ -172,8 +178,8 @@ class Server:
     @property
     def has_no_persistent_volume(self) -> bool:
         """Neither over its data directory, nor at a place in it."""
-        inside = (each for each in self.container.mounts if each.path.startswith(f"{self.data_path}/"))
-        return not (self.data and self.data.persistent) and not any(each.persistent for each in inside)
+        inside = (mount for mount in self.container.mounts if mount.path.startswith(f"{self.data_path}/"))
+        return not (self.data and self.data.persistent) and not any(mount.persistent for mount in inside)
 
     @property
     def misplaced_volume(self) -> Mount | None:

@@ -78,7 +78,10 @@ def _with_login(server: Server, seen: Observed, selecting: Sequence[Service], so
 
 
 def with_sources(credentials: Credentials, objects: Objects, namespace: str) -> Credentials:
-    """Each password with the key of a Secret that has nothing but it, preferably its own source; or with none."""
+    """Returns each password with the key of a Secret that has nothing but it, preferably its own source.
+
+    Or with none.
+    """
     secrets = (object_id for object_id in objects if (object_id.kind, object_id.created_in) == ("Secret", namespace))
     keys = [(secret, key, text) for secret in secrets for key, text in content_of("Secret", objects[secret]).items()]
 
@@ -92,7 +95,10 @@ def with_sources(credentials: Credentials, objects: Objects, namespace: str) -> 
 
 
 def _as_in(sources: Sources, credentials: Credentials) -> Credentials:
-    """With the passwords that their Secrets have now: an upgrade may keep other values than a new installation got."""
+    """Returns the credentials with the passwords that their Secrets have now.
+
+    An upgrade may keep other values than a new installation got.
+    """
 
     def current(password: Value | None) -> Value | None:
         if password is None or (source := password.source) is None:
@@ -102,7 +108,8 @@ def _as_in(sources: Sources, credentials: Credentials) -> Credentials:
             return password
         return replace(password, text=text.strip())
 
-    password, root_password = current(credentials.password), current(credentials.root_password)
+    password = current(credentials.password)
+    root_password = current(credentials.root_password)
     return replace(credentials, password=password, root_password=root_password)
 
 

@@ -15,7 +15,9 @@ from sim.servers.store import Durability, Store
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 
-_OPERATORS = {(each.group, each.kind): (store, each) for store in STORES.values() for each in store.operators}
+_OPERATORS = {
+    (operator.group, operator.kind): (store, operator) for store in STORES.values() for operator in store.operators
+}
 
 
 def operator_of(resource: ObjectId | None) -> Operator | None:
@@ -39,7 +41,14 @@ def _server(known: ObjectId, spec: Plain, store: Store, operator: Operator) -> S
     return Server(
         kind=store.kind,
         software=store.name,
-        workload=Workload(known, sum(counts) if counts else 1, {}, (container,), {}, container.path),
+        workload=Workload(
+            id=known,
+            replicas=sum(counts) if counts else 1,
+            labels={},
+            containers=(container,),
+            spec={},
+            path=container.path,
+        ),
         container=container,
         port=store.port,
         services=(),

@@ -46,7 +46,8 @@ def _bound_roles(inventory: Inventory, workload: Workload, namespace: str) -> li
             continue
         subjects = entries(body.get("subjects"))
         if account in (
-            (at(each, "kind"), at(each, "namespace") or binding.created_in, at(each, "name")) for each in subjects
+            (at(subject, "kind"), at(subject, "namespace") or binding.created_in, at(subject, "name"))
+            for subject in subjects
         ):
             references.append(body.get("roleRef"))
     return references

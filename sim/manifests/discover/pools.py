@@ -41,28 +41,38 @@ class Pool:
 
 def pools_in(inventory: Inventory) -> Iterator[Pool]:
     """One whose server is in doubt is left out."""
-    servers = {each.workload.id: each for each in reversed(inventory.servers)}
+    servers = {server.workload.id: server for server in reversed(inventory.servers)}
     named: dict[tuple[object, str], list[tuple[HostReference, Server]]] = {}
     for host in inventory.hosts:
         if (server := servers.get(host.targets[0].id) if host.targets else None) and host.workload.id not in servers:
             named.setdefault((host.workload.id, host.container), []).append((host, server))
     for hosts in named.values():
         workload, name = hosts[0][0].workload, hosts[0][0].container
-        container = next(each for each in workload.containers if each.name == name)
+        container = next(container for container in workload.containers if container.name == name)
         if not container.init:
             yield from _pools_of(workload, container, hosts)
 
 
 def _pools_of(workload: Workload, container: Container, hosts: Sequence[tuple[HostReference, Server]]) -> list[Pool]:
-    numbers = {name: int(text) for name, each in container.variables.items() if _is_number(text := text_of(each))}
+    numbers = {name: int(text) for name, value in container.variables.items() if _is_number(text := text_of(value))}
     forking = _FORKING.search(container.command_line)
-    processes = int(forking[1]) if forking else next((numbers[each] for each in _PROCESSES if each in numbers), 1)
+    processes = (
+        int(forking[1]) if forking else next((numbers[process] for process in _PROCESSES if process in numbers), 1)
+    )
     found: dict[str, Pool] = {}
 
     def add(host: HostReference, server: Server, variable: str, size: int) -> None:
         """Two settings for one address are the same pool. A size of 0 stands for no bound, or for a default."""
         if size > (found[host.variable].size if host.variable in found else 0):
-            found[host.variable] = Pool(workload, container, server, host, variable, size, processes or 1)
+            found[host.variable] = Pool(
+                workload=workload,
+                container=container,
+                server=server,
+                host=host,
+                variable=variable,
+                size=size,
+                processes=processes or 1,
+            )
 
     for host, server in hosts:
         for parameter, size in _SIZE_PARAMETER.findall(text_of(container.variables[host.variable])):
@@ -70,15 +80,15 @@ def _pools_of(workload: Workload, container: Container, hosts: Sequence[tuple[Ho
                 add(host, server, host.variable, int(size))
     for settings in (numbers, _in_flags(container), _in_files(container)):
         taken = set[str]() if settings is numbers else set(found)  # a variable or a flag overrides a file
-        for name in (each for each, size in settings.items() if size and _is_size(each)):
+        for name in (name for name, size in settings.items() if size and _is_size(name)):
             if (meant := _meant(name, hosts)) and meant[0].variable not in taken:
                 add(*meant, name, settings[name] + _overflow(name, settings))
     return list(found.values())
 
 
 def _in_flags(container: Container) -> dict[str, int]:
-    """Also those for a JVM."""
-    options = (text_of(each) for name, each in container.variables.items() if name.endswith(("_OPTS", "_OPTIONS")))
+    """Returns the sizes in its flags, also those for a JVM."""
+    options = (text_of(value) for name, value in container.variables.items() if name.endswith(("_OPTS", "_OPTIONS")))
     return {name: int(size) for name, size in _FLAG.findall(" ".join((*options, container.command_line)))}
 
 
@@ -88,7 +98,7 @@ def _in_files(container: Container) -> dict[str, int]:
     for file in (file for path, file in container.files.items() if path.endswith(_SETTINGS_FILES)):
         above: list[tuple[int, str]] = []
         for indent, key, value in _KEY.findall(text_of(file)):
-            above = [*(each for each in above if each[0] < len(indent)), (len(indent), key)]
+            above = [*(parent for parent in above if parent[0] < len(indent)), (len(indent), key)]
             found.setdefault(".".join(name for _, name in above), set()).add(value)
     return {name: int(text) for name, values in found.items() if len(values) == 1 and _is_number(text := min(values))}
 
@@ -112,19 +122,22 @@ def _overflow(name: str, numbers: Mapping[str, int]) -> int:
 
 
 def _meant(name: str, hosts: Sequence[tuple[HostReference, Server]]) -> tuple[HostReference, Server] | None:
-    """``DB_POOL_SIZE`` goes with ``DB_HOST``, else with the only database; ``POOL_SIZE`` with the only server."""
+    """Returns the server that a pool's setting is for.
+
+    ``DB_POOL_SIZE`` goes with ``DB_HOST``, else with the only database; ``POOL_SIZE`` with the only server.
+    """
     words = set(_words(name))
 
     def prefix(host: HostReference) -> set[str]:
         return set(_words(host.variable)) - _NOT_A_PREFIX
 
-    by_prefix = [each for each in hosts if prefix(each[0]) and prefix(each[0]) <= words]
+    by_prefix = [host for host in hosts if prefix(host[0]) and prefix(host[0]) <= words]
     longest = max((len(prefix(host)) for host, _ in by_prefix), default=0)
-    databases = [each for each in hosts if each[1].store.is_database]
+    databases = [host for host in hosts if host[1].store.is_database]
     is_bare = _SIZE_VARIABLE.fullmatch("".join(_words(name)))
     candidates = (
-        [each for each in by_prefix if len(prefix(each[0])) == longest]
-        or [each for each in hosts if words & {image.upper() for image in each[1].store.images}]
+        [setting for setting in by_prefix if len(prefix(setting[0])) == longest]
+        or [host for host in hosts if words & {image.upper() for image in host[1].store.images}]
         or (databases if words & _OF_ANY_DATABASE else [])
         or ((databases or list(hosts)) if is_bare and "POOL" in name.upper() else [])
     )

@@ -87,7 +87,7 @@ class PossibleAddress:
 
 
 def possible_addresses(container: Container) -> list[PossibleAddress]:
-    """Those in its variables, arguments and files, without the pod's own."""
+    """Returns the addresses in its variables, arguments and files, without the pod's own."""
     settings = list(dict.fromkeys(settings_of(container)))
     found = [address for setting in settings for address in _addresses_in(setting)]
     if not any(setting.text and _OWN_ENDPOINT.search(setting.name) for setting in settings):

@@ -38,7 +38,7 @@ def recognize(container: Container, labels: Mapping[str, str] | None = None, nam
 
 def _by_image(container: Container) -> Recognition | None:
     image_name = parse_image(container.image).name.lower()
-    store = next((each for each in STORES.values() if image_name in each.images), None)
+    store = next((store for store in STORES.values() if image_name in store.images), None)
     return Recognition(store, f"image {container.image}", by_image=True) if store else None
 
 
@@ -54,13 +54,16 @@ def _by_signs(container: Container, labels: Mapping[str, str], name: str) -> Rec
         named = [by for by, words in naming.items() if words.intersection(store.images)]
         if by := _two_signs(container, store, named):
             return Recognition(store, by)
-    alone = (each for each in STORES.values() if each.port_suffices and set(container.ports) == {each.port})
-    return next((Recognition(each, f"port {each.port}") for each in alone), None)
+    alone = (store for store in STORES.values() if store.port_suffices and set(container.ports) == {store.port})
+    return next((Recognition(store, f"port {store.port}") for store in alone), None)
 
 
 def _two_signs(container: Container, store: Store, named: Sequence[str]) -> str:
-    """``named``: the image, labels and name that mention the store, in that order."""
-    marked = [f"variable {each}" for each in store.marks if container.variable(each)]
+    """Says which two signs show that it is this store; empty without them.
+
+    ``named``: the image, labels and name that mention the store, in that order.
+    """
+    marked = [f"variable {mark}" for mark in store.marks if container.variable(mark)]
     volume = [f"a volume at {path}" for path in filter(None, [_data_volume(container, store)])]
     if store.ledger is None and container.ports.keys().isdisjoint(store.other_ports):
         named = ()  # a client may be named after it, and nothing that sim tries would show the mistake
@@ -74,13 +77,13 @@ def _two_signs(container: Container, store: Store, named: Sequence[str]) -> str:
 
 
 def _data_volume(container: Container, store: Store) -> str:
-    """Not one at /data, where any program may have one."""
+    """Returns the mount at the store's data directory, but not one at /data, where any program may have one."""
     directory = store.data_directory(container)
     is_moved = store.data_directory_variable in container.variables
     if is_moved and (above := container.mount_over(directory.path)):
         return above.path
     own = {directory.path, directory.image_volume} - {"/data"}
-    return next((each.path for each in container.mounts if each.path in own), "")
+    return next((mount.path for mount in container.mounts if mount.path in own), "")
 
 
 def _runs_something_else(container: Container, store: Store) -> bool:

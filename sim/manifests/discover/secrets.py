@@ -32,20 +32,24 @@ def secret_values(objects: Objects, workloads: Sequence[Workload], servers: Sequ
                 if names_a_secret(key) or (known.kind == "Secret" and text not in shown):
                     yield from (text, text.strip())
                 yield from secrets_inside(text, is_secret=known.kind == "Secret") - shown | set(passwords_in(text))
-    for container in (each for workload in workloads for each in workload.containers):
+    for container in (container for workload in workloads for container in workload.containers):
         for name, value in container.variables.items():
             yield from [value.text or ""] if names_a_secret(name) else ()
             yield from () if value.from_secret else secrets_inside(value.text or "", is_secret=False)
         yield from passwords_in(" ".join(word.text or "" for word in container.words))
     for server in servers:
-        yield from (each.text or "" for each in (server.credentials.password, server.credentials.root_password) if each)
+        yield from (
+            password.text or ""
+            for password in (server.credentials.password, server.credentials.root_password)
+            if password
+        )
 
 
 def secrets_in_text(text: str) -> Iterator[str]:
     """What looks like a secret in a file that did not parse or build, or in the message that says so and quotes it."""
     yield from passwords_in(text)
     for listed in _LITERALS.findall(text):
-        yield from (each.partition("=")[2] or each for each in listed.split())
+        yield from (word.partition("=")[2] or word for word in listed.split())
     in_secret = False
     for line in text.splitlines():
         in_secret = line.startswith(("data:", "stringData:")) or (in_secret and line[:1] in " \t#")

@@ -15,13 +15,13 @@ from sim.topology.plain import at
 
 
 def servers_of(workload: Workload, services: Sequence[Service]) -> Iterator[Server]:
-    """``services`` are those that select the workload."""
+    """Yields the servers among its containers. ``services`` are those that select the workload."""
     if workload.runs_to_completion:
         return
     running = [container for container in workload.containers if not container.init]
     alone = len(running) == 1  # otherwise the pod's labels and name may be about another container
     named = (workload.labels, workload.name) if alone else ({}, "")
-    recognised = [(found, each) for each in running if (found := recognize(each, *named))]
+    recognised = [(found, container) for container in running if (found := recognize(container, *named))]
     seen = set()
     # A sidecar may have the server's variables and volume, but not its image.
     for found, container in sorted(recognised, key=lambda each: not each[0].by_image):
@@ -38,7 +38,7 @@ def server_in(found: Recognition, workload: Workload, container: Container, serv
     if not found.by_image:
         directory = replace(directory, image_volume="", is_guess=True)
     data = _volume_of(directory, container)
-    if data is None and any(each.persistent for each in container.mounts) and not _is_from_its_makers(container):
+    if data is None and any(mount.persistent for mount in container.mounts) and not _is_from_its_makers(container):
         directory = replace(directory, is_guess=True)
     return Server(
         kind=store.kind,
@@ -76,9 +76,9 @@ def _is_unused_pvc(mount: Mount, container: Container, workload: Workload) -> bo
 
 
 def services_leading_to(workload: Workload, port: int, services: Sequence[Service]) -> tuple[Service, ...]:
-    """Those of its Services that lead to that port of all its pods, the most usual first."""
-    of_all_pods = (each for each in services if not each.selects_one_pod)
-    leading = [each for each in of_all_pods if any(own.target_in(workload) == port for own in each.ports)]
+    """Returns those of its Services that lead to that port of all its pods, the most usual first."""
+    of_all_pods = (service for service in services if not service.selects_one_pod)
+    leading = [pod for pod in of_all_pods if any(own.target_in(workload) == port for own in pod.ports)]
     return tuple(sorted(leading, key=lambda each: (each.headless, each.id.name != workload.name, each.id.name)))
 
 
@@ -107,7 +107,10 @@ def keeps_hostname(workload: Workload) -> bool:
 
 
 def _listener(found: Recognition, container: Container) -> tuple[Listener, bool]:
-    """Also whether it is a guess: a setting that sim has not understood may have moved the port."""
+    """Returns its listener, and also whether it is a guess.
+
+    A setting that sim has not understood may have moved the port.
+    """
     store = found.store
     if given := store.listener(container):
         return given, False
@@ -129,7 +132,8 @@ def _is_from_its_makers(container: Container) -> bool:
 
 def _volume_of(directory: DataDirectory, container: Container) -> Mount | None:
     """A pod gets a temporary directory at the image's volume, unless something is mounted just there."""
-    mount, declared = container.mount_over(directory.path), directory.image_volume
+    mount = container.mount_over(directory.path)
+    declared = directory.image_volume
     if mount and declared and PurePosixPath(directory.path).is_relative_to(declared):
         return mount if PurePosixPath(mount.path).is_relative_to(declared) else None
     return mount

@@ -41,14 +41,19 @@ class Setting:
 
 
 def settings_of(container: Container) -> Iterator[Setting]:
-    """Each value as a whole, and then the settings inside it."""
+    """Yields each value as a whole, and then the settings inside it."""
     for name, value in container.variables.items():
         yield from _with_parts(Setting(name, _capitals(name), text_of(value), value.from_secret), container)
     preceding = ""
     for flag, word in pairwise((Value(""), *container.words)):
         name = _capitals(text_of(flag)) if re.fullmatch(r"--?[\w.-]+", text_of(flag)) else ""
         is_source = bool(_INLINE_SOURCE.search(preceding))
-        yield from _with_parts(Setting("args", name, text_of(word), word.from_secret, is_source), container)
+        yield from _with_parts(
+            Setting(
+                origin="args", name=name, text=text_of(word), from_secret=word.from_secret, in_source_code=is_source
+            ),
+            container,
+        )
         preceding += f"{text_of(word)} "
     for path, file in container.files.items():
         if not _NO_SETTINGS.search(path):
@@ -56,7 +61,10 @@ def settings_of(container: Container) -> Iterator[Setting]:
             names = [name for name, value in container.variables.items() if value.text == path] or [path]
             name = "" if "\n" in text else _capitals(names[0]).removesuffix("_FILE")
             is_source = bool(_SOURCE_FILE.search(path))
-            yield from _with_parts(Setting(path, name, text, file.from_secret, is_source), container)
+            yield from _with_parts(
+                Setting(origin=path, name=name, text=text, from_secret=file.from_secret, in_source_code=is_source),
+                container,
+            )
 
 
 def _with_parts(whole: Setting, container: Container) -> Iterator[Setting]:
@@ -75,7 +83,10 @@ def _with_parts(whole: Setting, container: Container) -> Iterator[Setting]:
 
 
 def _expanded(setting: Setting, container: Container) -> Setting:
-    """With the values of ``$NAME`` and ``${NAME:-default}``. A variable that is not known stays as it is."""
+    """Returns the setting with the values of ``$NAME`` and ``${NAME:-default}``.
+
+    A variable that is not known stays as it is.
+    """
     from_secret = setting.from_secret
 
     def value_of(reference: re.Match[str]) -> str:

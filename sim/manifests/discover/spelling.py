@@ -20,7 +20,8 @@ def _is_one_slip(first: str, second: str) -> bool:
         return False
     if _SEPARATORS.sub("", first) == _SEPARATORS.sub("", second):
         return True
-    first_words, second_words = _SEPARATORS.split(first), _SEPARATORS.split(second)
+    first_words = _SEPARATORS.split(first)
+    second_words = _SEPARATORS.split(second)
     if len(first_words) != len(second_words):
         return False
     different = [pair for pair in zip(first_words, second_words, strict=True) if pair[0] != pair[1]]

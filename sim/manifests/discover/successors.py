@@ -59,12 +59,20 @@ class Succession:
 
 def successions(old: Inventory, new: Inventory) -> Iterator[Succession]:
     """A server that was removed and has no successor is left out: that was the intention."""
-    kept = {(each.workload.id, each.kind) for each in old.servers}
-    added = [each for each in new.servers if (each.workload.id, each.kind) not in kept]
+    kept = {(server.workload.id, server.kind) for server in old.servers}
+    added = [server for server in new.servers if (server.workload.id, server.kind) not in kept]
     for server in old.servers:
-        alike = [each for each in new.servers if (each.workload.id, each.kind) == (server.workload.id, server.kind)]
+        alike = [
+            candidate
+            for candidate in new.servers
+            if (candidate.workload.id, candidate.kind) == (server.workload.id, server.kind)
+        ]
         for marks in _MARKS if not alike else ():
-            alike = [each for each in added if each.kind == server.kind and marks(each, new) & marks(server, old)]
+            alike = [
+                candidate
+                for candidate in added
+                if candidate.kind == server.kind and marks(candidate, new) & marks(server, old)
+            ]
             if len(alike) == 1:
                 break
         if len(alike) == 1 and server.workload.replicas and alike[0].workload.replicas:
@@ -72,7 +80,7 @@ def successions(old: Inventory, new: Inventory) -> Iterator[Succession]:
 
 
 def _services(server: Server, _inventory: Inventory) -> set[object]:
-    return {each.id for each in server.services}
+    return {service.id for service in server.services}
 
 
 def _name(server: Server, _inventory: Inventory) -> set[object]:
@@ -85,8 +93,8 @@ def _pvc(server: Server, inventory: Inventory) -> set[object]:
 
 
 def _clients(server: Server, inventory: Inventory) -> set[object]:
-    naming = (each for each in inventory.hosts if any(one.id == server.workload.id for one in each.targets))
-    return {(each.workload.id, each.variable) for each in naming}
+    naming = (host for host in inventory.hosts if any(target.id == server.workload.id for target in host.targets))
+    return {(host.workload.id, host.variable) for host in naming}
 
 
 def _account(server: Server, _inventory: Inventory) -> set[object]:
@@ -104,14 +112,14 @@ def _data_place(server: Server, inventory: Inventory) -> DataPlace | None:
 
 
 def place_on(mount: Mount, path: str, workload: Workload, inventory: Inventory) -> DataPlace | None:
-    """Where a path below that mount is; None unless it is a PVC's."""
+    """Returns where a path below that mount is; None unless it is a PVC's."""
     if not mount.claim:
         return None
     templates = entries(at(inventory.objects[workload.id], "spec", "volumeClaimTemplates"))
-    claim: Plain = next((each for each in templates if at(each, "metadata", "name") == mount.volume), None)
+    claim: Plain = next((template for template in templates if at(template, "metadata", "name") == mount.volume), None)
     name = f"{mount.volume}-{workload.name}-0" if claim else mount.claim
     for known, pvc in inventory.of("PersistentVolumeClaim"):
         if (known.created_in, known.name) == (workload.namespace, name):
             claim = dict(pvc)
     directory = PurePosixPath("/", mount.sub_path, PurePosixPath(path).relative_to(mount.path))
-    return DataPlace(workload.namespace, name, str(directory), any(at(claim, "spec", each) for each in _FILLED_FROM))
+    return DataPlace(workload.namespace, name, str(directory), any(at(claim, "spec", field) for field in _FILLED_FROM))

@@ -29,7 +29,7 @@ def shared_pvcs_in(objects: Objects) -> set[tuple[str, str]]:
 def traits_of(
     workload: Workload, data: Mapping[str, Plain], shared_pvcs: set[tuple[str, str]], *, is_autoscaled: bool
 ) -> Traits:
-    """``data`` is the workload's manifest."""
+    """Reads the workload's traits. ``data`` is the workload's manifest."""
     pvcs = {mount.claim for container in workload.containers for mount in container.mounts}
     return Traits(
         shared_pvcs=tuple(sorted(pvc for pvc in pvcs if (workload.namespace, pvc) in shared_pvcs)),

@@ -13,7 +13,7 @@ from sim.topology.object_id import ObjectId
 
 
 def mounted_pvcs(inventory: Inventory, workload: Workload) -> list[ObjectId]:
-    """Those that the manifests define, without the ones that a StatefulSet creates."""
+    """Returns its PVCs that the manifests define, without the ones that a StatefulSet creates."""
     used = {mount.claim for container in workload.containers for mount in container.mounts}
     defined = (known for known, _ in inventory.of("PersistentVolumeClaim"))
     return [known for known in defined if known.created_in == workload.namespace and known.name in used]
@@ -24,7 +24,7 @@ def node_bound_volume(inventory: Inventory, workload: Workload) -> str:
     volumes = list(inventory.of("PersistentVolume")) if workload.id.kind != "DaemonSet" else []
     claims = _claims(inventory, workload) if volumes else []
     for known, volume in volumes:
-        kind = next((each for each in ("local", "hostPath") if at(volume, "spec", each)), "")
+        kind = next((kind for kind in ("local", "hostPath") if at(volume, "spec", kind)), "")
         if kind and any(_may_bind(claim, known.name, volume) for claim in claims):
             return f"the {kind} PersistentVolume {known.name}"
     return ""

@@ -23,20 +23,30 @@ _POD_NAME, _POD_INDEX = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.i
 
 
 def read_workloads(objects: Objects) -> Iterator[Workload]:
-    sources, scaled = Sources(objects), fewest_replicas(objects)
+    sources = Sources(objects)
+    scaled = fewest_replicas(objects)
     shared_pvcs = shared_pvcs_in(objects)
     for known, data in objects.items():
         if operand := OPERANDS.get(known.kind):
             template, claims = operand.templates(known.name, data.get("spec"))
         elif known.kind in WORKLOADS and known.group in {"", "apps", "batch", "extensions"}:
-            template, claims = at(data, *WORKLOADS[known.kind].template), at(data, "spec", "volumeClaimTemplates")
+            template = at(data, *WORKLOADS[known.kind].template)
+            claims = at(data, "spec", "volumeClaimTemplates")
         else:
             continue
-        written, pod = at(data, "spec", "replicas"), mapping(at(template, "spec"))
+        written = at(data, "spec", "replicas")
+        pod = mapping(at(template, "spec"))
         replicas = scaled.get((known.created_in, known.kind, known.name), written if isinstance(written, int) else 1)
         path = (*WORKLOADS[known.kind].template, "spec") if known.kind in WORKLOADS else ("spec",)
         containers = tuple(read_containers(known.created_in, pod, path, claims, sources))
-        workload = Workload(known, replicas, labels(at(template, "metadata", "labels")), containers, pod, path)
+        workload = Workload(
+            id=known,
+            replicas=replicas,
+            labels=labels(at(template, "metadata", "labels")),
+            containers=containers,
+            spec=pod,
+            path=path,
+        )
         is_autoscaled = (known.created_in, known.kind, known.name) in scaled
         yield replace(workload, traits=traits_of(workload, data, shared_pvcs, is_autoscaled=is_autoscaled))
 
@@ -61,15 +71,15 @@ def read_services(objects: Objects, workloads: Sequence[Workload]) -> Iterator[S
             candidates = [e for e in workloads if e.namespace == known.created_in and _has_pod(e, of_pod, objects)]
         else:
             candidates = min((labelled[known.created_in, *label] for label in wanted.items()), key=len, default=[])
-        selected = tuple(each for each in candidates if wanted.items() <= each.labels.items())
+        selected = tuple(candidate for candidate in candidates if wanted.items() <= candidate.labels.items())
         yield Service(
-            known,
-            str(spec.get("type") or "ClusterIP"),
-            tuple(_ports(spec.get("ports"))),
-            selected,
-            str(spec.get("externalName") or ""),
+            id=known,
+            type=str(spec.get("type") or "ClusterIP"),
+            ports=tuple(_ports(spec.get("ports"))),
+            workloads=selected,
+            external_name=str(spec.get("externalName") or ""),
             headless=spec.get("clusterIP") == "None",
-            selects_one_pod=bool(of_pod) and any(each.replicas > 1 for each in selected),
+            selects_one_pod=bool(of_pod) and any(workload.replicas > 1 for workload in selected),
             outside_names=tuple(re.findall("[^,]+", str(at(data, "metadata", "annotations", OUTSIDE_NAMES) or ""))),
         )
 
@@ -86,7 +96,9 @@ def _has_pod(workload: Workload, wanted: Mapping[str, str], objects: Objects) ->
 
 def _ports(written: Plain) -> Iterator[ServicePort]:
     for port in map(mapping, entries(written)):
-        number, target = port.get("port"), port.get("targetPort")
+        number = port.get("port")
+        target = port.get("targetPort")
         if isinstance(number, int):
-            name, protocol = str(port.get("name") or ""), str(port.get("protocol") or "TCP")
+            name = str(port.get("name") or "")
+            protocol = str(port.get("protocol") or "TCP")
             yield ServicePort(number, target if target and isinstance(target, int | str) else number, name, protocol)

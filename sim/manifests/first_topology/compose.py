@@ -56,12 +56,14 @@ def compose_file(path: Path) -> Path | None:
 
 
 def compose_files(path: Path) -> list[Path]:
-    """As ``docker compose`` finds them: in a folder, also the file that overrides the usual one."""
+    """Lists the files as ``docker compose`` finds them: in a folder, also the file that overrides the usual one."""
     file = compose_file(path)
     overrides = (
-        (file.with_name(f"{file.stem}.override{each}") for each in (".yaml", ".yml")) if file and file != path else ()
+        (file.with_name(f"{file.stem}.override{suffix}") for suffix in (".yaml", ".yml"))
+        if file and file != path
+        else ()
     )
-    return [file, *[each for each in overrides if each.is_file()][:1]] if file else []
+    return [file, *[override for override in overrides if override.is_file()][:1]] if file else []
 
 
 def read_compose(files: Sequence[Path], above: tuple[Path, ...] = ()) -> list[Part]:
@@ -73,38 +75,40 @@ def read_compose(files: Sequence[Path], above: tuple[Path, ...] = ()) -> list[Pa
         document = _document(file)
         included += _included(file, document, above)
         own = mapping(mapping(_with_merge_keys(document.data)).get("services"))
-        services = merged(services, {name: _with_mappings(mapping(one)) for name, one in own.items()})
+        services = merged(services, {name: _with_mappings(mapping(service)) for name, service in own.items()})
         sources = {name: f"{file.name}:{document.position(('services', name)).key.line}" for name in own} | sources
     reader = _Reader(files[0].absolute().parent)
-    found = {name: mapping(one) for name, one in mapping(services).items()}
-    inner = {each.name for each in included}
-    found = {name: one for name, one in found.items() if name not in inner or {"image", "build"} & one.keys()}
-    for name in (name for name, one in found.items() if not {"image", "build", "extends"} & one.keys()):
+    found = {name: mapping(service) for name, service in mapping(services).items()}
+    inner = {part.name for part in included}
+    found = {
+        name: service for name, service in found.items() if name not in inner or {"image", "build"} & service.keys()
+    }
+    for name in (name for name, service in found.items() if not {"image", "build", "extends"} & service.keys()):
         raise BadInput(
             f"{sources[name]}: {name} has neither an image nor a build.",
             next_step="if this file overrides another, name that one before it",
         )
     awaited = {
         name
-        for one in found.values()
-        for name, how in mapping(one.get("depends_on")).items()
+        for service in found.values()
+        for name, how in mapping(service.get("depends_on")).items()
         if mapping(how).get("condition") == "service_completed_successfully"
     }
     parts = [
-        *(each for each in included if each.name not in found),
-        *(reader.part(name, one, sources[name]) for name, one in found.items()),
+        *(part for part in included if part.name not in found),
+        *(reader.part(name, service, sources[name]) for name, service in found.items()),
     ]
-    return [replace(each, runs_once=each.runs_once or each.name in awaited) for each in parts]
+    return [replace(part, runs_once=part.runs_once or part.name in awaited) for part in parts]
 
 
 def _included(file: Path, document: MarkedDocument, above: tuple[Path, ...]) -> Iterator[Part]:
-    """Each is a project of its own, with its own folder and ``.env``."""
+    """Yields the parts of the included files. Each is a project of its own, with its own folder and ``.env``."""
     for entry in entries(mapping(document.data).get("include")):
         given = mapping(entry).get("path", entry)
-        files = [file.parent / str(each) for each in entries(given) or [given]]
-        if any(each.resolve() in {file.resolve(), *above} for each in files):
+        files = [file.parent / str(name) for name in entries(given) or [given]]
+        if any(included.resolve() in {file.resolve(), *above} for included in files):
             raise BadInput(f"{file}: it includes itself.", next_step="remove the cycle from 'include'")
-        if missing := next((each for each in files if not each.is_file()), None):
+        if missing := next((file for file in files if not file.is_file()), None):
             raise BadInput(
                 f"{file}: it includes {missing}, which does not exist.", next_step="name each file as a PATH"
             )
@@ -152,31 +156,36 @@ class _Reader:
         self._dotenv = _env_file(folder / ".env")
 
     def part(self, name: str, service: Mapping[str, Plain], source: str) -> Part:
-        image, build = self._text(service.get("image")), self._build(service.get("build"))
+        image = self._text(service.get("image"))
+        build = self._build(service.get("build"))
         variables = self._variables(service)
-        command, args = self._words(service.get("entrypoint")), self._words(service.get("command"))
+        command = self._words(service.get("entrypoint"))
+        args = self._words(service.get("command"))
         readiness, probed = self._readiness(mapping(service.get("healthcheck")))
-        mounted = next((each for each in _mounted(service) if each in str(readiness.get("command"))), "")
+        mounted = next((path for path in _mounted(service) if path in str(readiness.get("command"))), "")
         ports = tuple(dict.fromkeys((*probed, *self._ports(service), *_exposed(build))))
         container = Container(name, image, dict.fromkeys(ports, ""))
         # A folder that is built is the team's own program, whichever port it has.
         server = recognize(container, name=name) if image and not build else None
         networks = map(mapping, mapping(service.get("networks")).values())
-        hosts = (service.get("container_name"), *(alias for one in networks for alias in entries(one.get("aliases"))))
+        hosts = (
+            service.get("container_name"),
+            *(alias for network in networks for alias in entries(network.get("aliases"))),
+        )
         limits = mapping(mapping(mapping(service.get("deploy")).get("resources")).get("limits"))
         part = Part(
-            name,
-            source,
-            image,
-            build,
-            command,
-            args,
-            variables,
-            ports,
+            name=name,
+            source=source,
+            image=image,
+            build=build,
+            command=command,
+            args=args,
+            variables=variables,
+            ports=ports,
             hosts=tuple(filter(None, map(self._text, hosts))),
             depends_on=(
                 *mapping(service.get("depends_on")),
-                *(str(one).split(":")[0] for one in entries(service.get("links"))),
+                *(str(link).split(":")[0] for link in entries(service.get("links"))),
             ),
             readiness=({"tcpPort": ports[0]} if ports else {}) if mounted else readiness,
             guesses=(f"its health check was skipped, because it needs {mounted} from a volume",) if mounted else (),
@@ -204,11 +213,12 @@ class _Reader:
         return [path for entry in entries(given) or [given] if (path := self._text(mapping(entry).get("path", entry)))]
 
     def _is_active(self, service: Mapping[str, Plain]) -> bool:
-        own, active = entries(service.get("profiles")), (self._dotenv.get("COMPOSE_PROFILES") or "").split(",")
-        return not own or "*" in active or any(each in active for each in own)
+        own = entries(service.get("profiles"))
+        active = (self._dotenv.get("COMPOSE_PROFILES") or "").split(",")
+        return not own or "*" in active or any(profile in active for profile in own)
 
     def _value(self, given: Plain) -> Variable:
-        """With Compose's interpolation."""
+        """Reads a value, with Compose's interpolation."""
         unknown, private = False, False
 
         def value(found: re.Match[str]) -> str:
@@ -242,7 +252,7 @@ class _Reader:
         except ValueError:
             words = [given]
         values = ((str(word), self._value(word)) for word in words)
-        return tuple(written if one.private or one.text is None else one.text for written, one in values)
+        return tuple(written if value.private or value.text is None else value.text for written, value in values)
 
     def _build(self, given: Plain) -> Build | None:
         if not given:
@@ -252,7 +262,7 @@ class _Reader:
         return Build(
             self._folder / (self._text(build.get("context")) or "."),
             self._text(build.get("dockerfile")) or "Dockerfile",
-            {name: one.text for name, one in values.items() if one.text and not one.private},
+            {name: value.text for name, value in values.items() if value.text and not value.private},
             self._text(build.get("target")),
         )
 
@@ -275,11 +285,11 @@ class _Reader:
 
 def _mounted(service: Mapping[str, Plain]) -> Iterator[str]:
     """The places in the container that come from the team's own files."""
-    for each in entries(service.get("volumes")):
+    for volume in entries(service.get("volumes")):
         source, target, *_ = (
-            (*str(each).split(":"), "")
-            if isinstance(each, str)
-            else (mapping(each).get("source"), mapping(each).get("target"))
+            (*str(volume).split(":"), "")
+            if isinstance(volume, str)
+            else (mapping(volume).get("source"), mapping(volume).get("target"))
         )
         if str(source).startswith((".", "/", "~", "$")) and len(str(target or "")) > 1:
             yield str(target)

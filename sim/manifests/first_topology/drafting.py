@@ -45,7 +45,7 @@ class Drafted:
 
 
 def draft_topology(parts: Sequence[Part], origin: str, folder: Path) -> Drafted:
-    """``folder`` is where the file will be: paths in it are relative to that."""
+    """Drafts a topology from these parts. ``folder`` is where the file will be: paths in it are relative to that."""
     return _Drafter(linked(parts), folder).drafted(origin)
 
 
@@ -71,7 +71,9 @@ class _Drafter:
     def __init__(self, platform: Platform, folder: Path) -> None:
         self._platform, self._folder, base = platform, folder, load_topology()
         programs = platform.programs
-        self._gateway = next((n for n, one in programs.items() if "gateway" in one.part.label and one.speaks_http), "")
+        self._gateway = next(
+            (n for n, program in programs.items() if "gateway" in program.part.label and program.speaks_http), ""
+        )
         services = [service.name for service in base.services.values()]
         if self._gateway:
             services.insert(0, base.gateway.name)
@@ -83,11 +85,15 @@ class _Drafter:
             base.monitoring.kube_state_metrics,
         )
         more = (*others, base.security.vault, base.observability.grafana)
-        self._names = _Names({*server_names(base), *(one.name for one in more if one)} - documented)
-        self._deployments = {name: self._names.take(one.part.label) for name, one in programs.items()}
+        self._names = _Names({*server_names(base), *(part.name for part in more if part)} - documented)
+        self._deployments = {name: self._names.take(program.part.label) for name, program in programs.items()}
         self._taken_keys = keys = _Names({"gateway", "others"})
         self._keys = {name: keys.take(self._deployments[name].removesuffix("-service")) for name in programs}
-        urls = {name: url_name(Part(self._deployments[name], "")) for name, one in programs.items() if one.speaks_http}
+        urls = {
+            name: url_name(Part(self._deployments[name], ""))
+            for name, program in programs.items()
+            if program.speaks_http
+        }
         self._rewriter = Rewriter(platform.by_host, urls)
         self._cache_args = base.cache.args if base.cache else ()
         self._databases: list[Entry] = []
@@ -217,9 +223,9 @@ class _Drafter:
         servers = [server for server in self._platform.servers if server.kind is kind]
         images = Counter(server.image for server in servers if server.image)
         by_repository = (
-            (parse_image(one).repository.removeprefix("docker.io/"), one) for one, _ in images.most_common()
+            (parse_image(image).repository.removeprefix("docker.io/"), image) for image, _ in images.most_common()
         )
-        known = [one for repository, one in by_repository if repository in repositories]
+        known = [image for repository, image in by_repository if repository in repositories]
         comments = []
         if others := [image for image in images if image not in known[:1]]:
             comments.append(f"{GUESS}{known[0] if known else 'the documented image'} will do for {', '.join(others)}")

@@ -69,7 +69,7 @@ def linked(parts: Sequence[Part]) -> Platform:
         _link(program, programs, servers, by_host)
     _link_unused(programs, servers)
     for job in (part for part in parts if part.name in left_out and _migrates(part)):
-        if owner := next((one for one in programs.values() if _same_image(one.part, job)), None):
+        if owner := next((program for program in programs.values() if _same_image(program.part, job)), None):
             owner.part = replace(owner.part, migration=(*job.command, *job.args))
             left_out[job.name] = f"it is the migration of {owner.part.name}"
     return Platform(programs, servers, by_host, left_out)
@@ -108,13 +108,13 @@ def _program(part: Part, asked_at: int | None) -> Program:
 
 def _link_unused(programs: Mapping[str, Program], servers: Sequence[Part]) -> None:
     """Host names are often in a program's source, where the files do not show them."""
-    others = [one.part for one in programs.values() if one.part.ports and not one.speaks_http]
-    users = [one for one in programs.values() if one.part not in others]
-    used = {server.name for one in programs.values() for server in one.uses.values()}
-    used |= {name for one in programs.values() for name in one.calls}
+    others = [program.part for program in programs.values() if program.part.ports and not program.speaks_http]
+    users = [program for program in programs.values() if program.part not in others]
+    used = {server.name for program in programs.values() for server in program.uses.values()}
+    used |= {name for program in programs.values() for name in program.calls}
     for server in (server for server in (*servers, *others) if server.name not in used):
         # A database and a bucket have one owner, and orders-db is that of orders.
-        owners = [one for one in users if server.label.startswith(f"{one.part.label}-")][-1:]
+        owners = [user for user in users if server.label.startswith(f"{user.part.label}-")][-1:]
         is_shared = server.kind not in {Section.DATABASE, Section.OBJECT_STORE} and len(users) <= _FEW
         for user in owners or (users if len(users) == 1 or is_shared else ()):
             if server.kind is None:
@@ -130,7 +130,7 @@ def _link(
     part = program.part
     named = [target for name, value in part.variables.items() for target, _ in named_parts(name, value, by_host)]
     named += [by_host[name] for name in part.depends_on if name in by_host]
-    named += [one.part for one in programs.values() if url_name(one.part) in part.variables]
+    named += [program.part for program in programs.values() if url_name(program.part) in part.variables]
     for target in named:
         if target.kind:
             program.uses.setdefault(target.kind, target)

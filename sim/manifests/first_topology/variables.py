@@ -119,7 +119,7 @@ class Rewriter:
             return _of_server(target.kind, text, url)
         if (kind := kind_in(name)) in uses and (given := _given_for(kind, name)):
             return f"${{{given}}}"
-        if name in {self.urls.get(one) for one in called} or name == _TOKEN_KEY:
+        if name in {self.urls.get(name) for name in called} or name == _TOKEN_KEY:
             return f"${{{name}}}"
         if url and target and (address := self._of_program(target, url, called)):
             return address

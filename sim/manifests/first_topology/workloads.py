@@ -27,16 +27,23 @@ def read_workloads(inventory: Inventory) -> list[Part]:
 
 
 def _part(inventory: Inventory, workload: Workload) -> Part | None:
-    server = next((one for one in inventory.servers if one.workload.id == workload.id), None)
-    main = [one for one in workload.containers if not one.init]
+    server = next((server for server in inventory.servers if server.workload.id == workload.id), None)
+    main = [container for container in workload.containers if not container.init]
     if not main:
         return None
-    container, place = server.container if server else main[0], inventory.locate(workload.id)
-    services = [one for one in inventory.services if any(each.id == workload.id for each in one.workloads)]
-    targets = [port.target_in(workload) for one in services for port in one.ports if port.name != "metrics"]
+    container = server.container if server else main[0]
+    place = inventory.locate(workload.id)
+    services = [
+        service for service in inventory.services if any(selected.id == workload.id for selected in service.workloads)
+    ]
+    targets = [port.target_in(workload) for service in services for port in service.ports if port.name != "metrics"]
     readiness, probed = _readiness(container)
     declared = [number for number, name in container.ports.items() if name != "metrics"]
-    migrating = [one for one in workload.containers if one.init and MIGRATES in " ".join((one.name, *_line(one)))]
+    migrating = [
+        container
+        for container in workload.containers
+        if container.init and MIGRATES in " ".join((container.name, *_line(container)))
+    ]
     migration = migrating[0] if migrating and migrating[0].image == container.image else None
     return Part(
         workload.name,
@@ -46,7 +53,7 @@ def _part(inventory: Inventory, workload: Workload) -> Part | None:
         args=_words(container.spec.get("args")),
         variables={name: Variable(value.text, value.from_secret) for name, value in container.variables.items()},
         ports=tuple(dict.fromkeys(port for port in (probed, *targets, *declared) if port and 0 < port < 2**16)),
-        hosts=tuple(one.id.name for one in services),
+        hosts=tuple(service.id.name for service in services),
         readiness=readiness,
         migration=_line(migration) if migration else (),
         memory_bytes=_memory_bytes(container),

@@ -25,7 +25,8 @@ def fewest_replicas(objects: Objects) -> dict[tuple[str, str, str], int]:
     for known, data in objects.items():
         if known.kind == "HorizontalPodAutoscaler":
             spec = mapping(data.get("spec"))
-            target, fewest = mapping(spec.get("scaleTargetRef")), spec.get("minReplicas", 1)
+            target = mapping(spec.get("scaleTargetRef"))
+            fewest = spec.get("minReplicas", 1)
             scaled = (known.created_in, str(target.get("kind")), str(target.get("name")))
             found[scaled] = fewest if isinstance(fewest, int) else 1
     return found

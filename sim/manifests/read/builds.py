@@ -54,8 +54,10 @@ def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, file
         refusal = replace(_failure(built, inputs, files), doubtful=True, names=frozenset())
         return replace(found, failures=[refusal, *found.failures])
     absent = [
-        Unread(Cause.UNAVAILABLE, Location(each.file, each.line), each.why, inputs.next_step, names=each.names)
-        for each in inputs.absent
+        Unread(
+            Cause.UNAVAILABLE, Location(missing.file, missing.line), missing.why, inputs.next_step, names=missing.names
+        )
+        for missing in inputs.absent
     ]
     if not built.error:
         found = _read(built, inputs, files, prepare)
@@ -78,7 +80,7 @@ def _problems(inputs: BuildInputs) -> Iterator[Unread]:
 
 def _outside(recipe: Recipe, inputs: BuildInputs) -> Iterator[Unread]:
     root = Repository.around(recipe.folder).root
-    for file in (each for each in inputs.files if not each.is_relative_to(root)):
+    for file in (file for file in inputs.files if not file.is_relative_to(root)):
         message = f"{file.name} is outside the repository, and is not read"
         yield Unread(Cause.NOT_BUILT, Location(inputs.first), message, "move it into the repository")
 
@@ -100,20 +102,29 @@ class _Files:
 
 def _read(output: Build, inputs: BuildInputs, files: _Files, prepare: Prepare) -> ManifestSet:
     parsed = parse_objects(output.text, prepare)
-    origins = [_pop_origin(each) for each in parsed.objects]
+    origins = [_pop_origin(document) for document in parsed.objects]
     tracer = _Tracer(inputs, files, frozenset(filter(None, origins)))
     manifests = [
-        Manifest(each.id, each.data, output.folder, each.top, partial(tracer.locate, each, origin), file=origin)
-        for each, origin in zip(parsed.objects, origins, strict=True)
+        Manifest(
+            id=document.id,
+            data=document.data,
+            part=output.folder,
+            top=document.top,
+            origin=partial(tracer.locate, document, origin),
+            file=origin,
+        )
+        for document, origin in zip(parsed.objects, origins, strict=True)
     ]
     own = Location(inputs.first)
-    failures = [Unread(Cause.INVALID, own, f"in what kustomize builds: {each.message}") for each in parsed.errors]
+    failures = [Unread(Cause.INVALID, own, f"in what kustomize builds: {error.message}") for error in parsed.errors]
     namespaces: set[str] = set()
     for file in inputs.files:
         text = files.text(file)
         namespaces.update(_NAMESPACE.findall(text))
         if _NAMESPACE_OBJECT.search(text):
-            namespaces.update(each.id.name for each in files.parsed(file).objects if each.id.kind == "Namespace")
+            namespaces.update(
+                document.id.name for document in files.parsed(file).objects if document.id.kind == "Namespace"
+            )
     return ManifestSet([output.folder], manifests, failures, written_namespaces=frozenset(namespaces))
 
 
@@ -136,7 +147,7 @@ def _failure(output: Build, inputs: BuildInputs, files: _Files) -> Unread:
     if _YAML_ERROR.search(output.error):
         for file in (*inputs.files, *inputs.kustomizations):
             if file.suffix in SUFFIXES and (file.name in output.error or file in inputs.kustomizations):
-                errors = [each for each in files.parsed(file).errors if not each.message.endswith(": required")]
+                errors = [error for error in files.parsed(file).errors if not error.message.endswith(": required")]
                 if errors:
                     return Unread(Cause.NOT_BUILT, Location(file, errors[0].line), errors[0].message)
     named = {word.rpartition("/")[2] for word in _WORD.findall(reason)}
@@ -145,7 +156,10 @@ def _failure(output: Build, inputs: BuildInputs, files: _Files) -> Unread:
         file.name
         for file in inputs.files
         if file.name in output.error
-        or ("patch" in output.error.lower() and any(each.id.name in named for each in files.parsed(file).objects))
+        or (
+            "patch" in output.error.lower()
+            and any(document.id.name in named for document in files.parsed(file).objects)
+        )
     }
     file_names = {word for word in named if word.endswith((*SUFFIXES, ".env"))}
     for words in (
@@ -186,15 +200,17 @@ class _Tracer:
         """The object in its file. Kustomize may have changed its namespace, and added to both ends of its name."""
         if file not in self._named:
             self._named[file] = defaultdict(list)
-            for each in self._files.parsed(file).objects:
-                self._named[file][each.id.kind, each.id.name].append(each)
+            for document in self._files.parsed(file).objects:
+                self._named[file][document.id.kind, document.id.name].append(document)
         named, kind, name = self._named[file], built.id.kind, built.id.name
         parts = (
             name[start : start + size] for size in range(len(name), 0, -1) for start in range(len(name) - size + 1)
         )
         alike = next((named[kind, part] for part in parts if (kind, part) in named), None)
-        alike = alike or [each for each in self._files.parsed(file).objects if each.id.kind == kind]
-        return next((each for each in alike if each.id.namespace == built.id.namespace), alike[0] if alike else None)
+        alike = alike or [document for document in self._files.parsed(file).objects if document.id.kind == kind]
+        return next(
+            (document for document in alike if document.id.namespace == built.id.namespace), alike[0] if alike else None
+        )
 
     def _generator(self, built: Parsed, file: Path) -> Location:
         name = _HASH.sub("", built.id.name)
@@ -208,13 +224,16 @@ class _Tracer:
         found = defaultdict(list)
         for file in self._inputs.files:
             if file not in self._resources and file.suffix in SUFFIXES:
-                for each in self._files.parsed(file).objects:
-                    found[each.id.kind, each.id.name].append((file, each))
+                for document in self._files.parsed(file).objects:
+                    found[document.id.kind, document.id.name].append((file, document))
         return found
 
 
 def _follow(built: Plain, written: Plain, path: FieldPath) -> tuple[FieldPath, bool]:
-    """As much of ``path`` as is written, with the list indexes of ``written``; and whether the values are equal."""
+    """Returns as much of ``path`` as is written, with the list indexes of ``written``.
+
+    And whether the values are equal.
+    """
     found: list[str | int] = []
     for part in path:
         if isinstance(part, str) and isinstance(written, dict) and part in written:
@@ -235,4 +254,4 @@ def _entry(built: Plain, written: Sequence[Plain], index: int) -> int | None:
     key = next((key for key in _MERGE_KEYS if key in mapping(built)), None)
     if key is None:
         return index if index < len(written) else None
-    return next((at for at, each in enumerate(written) if mapping(each).get(key) == mapping(built)[key]), None)
+    return next((at for at, item in enumerate(written) if mapping(item).get(key) == mapping(built)[key]), None)

@@ -39,13 +39,13 @@ class Chart:
 def with_dependencies(
     folder: Path, values: Sequence[Path], helm: Helm | None, *, always_copies: bool = False
 ) -> Iterator[Chart]:
-    """Without ``helm`` nothing is downloaded. Raises BadInput."""
+    """Yields the chart with its dependencies in place. Without ``helm`` nothing is downloaded. Raises BadInput."""
     if not always_copies and not any(_missing(folder)):
         yield Chart(folder)
         return
     with tempfile.TemporaryDirectory(prefix="sim-chart-") as name:
         chart = Chart(Path(name, folder.name))
-        given = [document_of(each).data for each in (folder / "values.yaml", *values)]
+        given = [document_of(file).data for file in (folder / "values.yaml", *values)]
         _Copy(chart, Repository.around(folder), helm, given).add(folder, chart.folder)
         yield chart
 
@@ -75,15 +75,15 @@ def is_downloaded_dependency(chart: Path) -> bool:
 def _listed(folder: Path) -> Iterator[tuple[Path, int, Mapping[str, Plain]]]:
     for file in (folder / name for name in _LISTS):
         document = document_of(file)
-        for index, each in enumerate(entries(at(document.data, "dependencies"))):
-            yield file, document.position(("dependencies", index)).value.line, mapping(each)
+        for index, dependency in enumerate(entries(at(document.data, "dependencies"))):
+            yield file, document.position(("dependencies", index)).value.line, mapping(dependency)
 
 
 def _missing(folder: Path) -> Iterator[tuple[Path, int, Mapping[str, Plain]]]:
     kept = list(folder.glob("charts/*"))
-    names = {re.sub(r"-v?\d+\.\d.*\.tgz$", "", each.name) for each in kept}
-    names |= {str(at(document_of(each / CHART_FILE).data, "name")) for each in kept if each.is_dir()}
-    return (each for each in _listed(folder) if str(each[2].get("name")) not in names)
+    names = {re.sub(r"-v?\d+\.\d.*\.tgz$", "", path.name) for path in kept}
+    names |= {str(at(document_of(path / CHART_FILE).data, "name")) for path in kept if path.is_dir()}
+    return (dependency for dependency in _listed(folder) if str(dependency[2].get("name")) not in names)
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,19 +102,23 @@ class _Copy:
             raise BadInput(f"{source.name} cannot be copied: {str(error)[:200]}.") from error
         dropped: dict[Path, set[str]] = {}
         for file, line, dependency in _missing(source):
-            name, alias = str(dependency.get("name")), str(dependency.get("alias") or dependency.get("name"))
+            name = str(dependency.get("name"))
+            alias = str(dependency.get("alias") or dependency.get("name"))
             why = self._supply(source, target / "charts", dependency, depth)
             if why:
                 dropped.setdefault(file, set()).add(name)
             if why and (depth or self._is_enabled(dependency)):
                 next_step = "" if self.helm else f"--pull, or helm dependency build {source.name}"
-                message, names = f"the dependency {name} {why}", frozenset({name, alias})
+                message = f"the dependency {name} {why}"
+                names = frozenset({name, alias})
                 self.chart.absent.append(
                     Unread(Cause.UNAVAILABLE, Location(file, line), message, next_step, names=names)
                 )
         for file, gone in dropped.items():
             data = dict(mapping(document_of(file).data))
-            data["dependencies"] = [each for each in entries(data["dependencies"]) if str(at(each, "name")) not in gone]
+            data["dependencies"] = [
+                dependency for dependency in entries(data["dependencies"]) if str(at(dependency, "name")) not in gone
+            ]
             (target / file.name).write_text(json.dumps(data), encoding="utf-8")
 
     def _not_copied(self, folder: str, names: list[str]) -> list[str]:
@@ -128,7 +132,8 @@ class _Copy:
 
     def _supply(self, source: Path, charts: Path, dependency: Mapping[str, Plain], depth: int) -> str:
         """Why it could not be; else empty."""
-        name, origin = str(dependency.get("name")), str(dependency.get("repository") or "")
+        name = str(dependency.get("name"))
+        origin = str(dependency.get("repository") or "")
         if not origin.startswith("file://"):
             return _pull(self.helm, dependency, charts) if self.helm and origin else "is not downloaded"
         folder = self.repository.inside(source, os.path.relpath(source / origin.removeprefix("file://"), source))
@@ -142,14 +147,15 @@ class _Copy:
         return ""
 
     def _is_enabled(self, dependency: Mapping[str, Plain]) -> bool:
-        paths = (each.strip().split(".") for each in str(dependency.get("condition") or "").split(","))
+        paths = (condition.strip().split(".") for condition in str(dependency.get("condition") or "").split(","))
         switches = (at(values, *path) for path in paths for values in reversed(self.values))
-        return next((each for each in switches if isinstance(each, bool)), True)
+        return next((switch for switch in switches if isinstance(switch, bool)), True)
 
 
 def _pull(helm: Helm, dependency: Mapping[str, Plain], charts: Path) -> str:
-    """With the user's own helm settings, which have the logins."""
-    name, origin = str(dependency.get("name")), str(dependency.get("repository"))
+    """Downloads a dependency, with the user's own helm settings, which have the logins."""
+    name = str(dependency.get("name"))
+    origin = str(dependency.get("repository"))
     alias = re.fullmatch(r"(?:@|alias:)(.+)", origin)
     if alias or origin.startswith("oci://"):
         source = ["--", f"{alias[1] if alias else origin.rstrip('/')}/{name}"]

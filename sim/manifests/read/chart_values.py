@@ -19,7 +19,10 @@ _WITH_ANCHOR = re.compile(r"^([\w-]+): *&", re.MULTILINE)
 
 
 def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
-    """Of the chart's own values only switches that are on count: the others may be there as examples."""
+    """Yields the values that the chart ignores.
+
+    Of the chart's own values only switches that are on count: the others may be there as examples.
+    """
     templates = (file for file in (folder / "templates").rglob("*") if file.is_file())
     named = {
         "global",
@@ -28,10 +31,10 @@ def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
     }
     whole = not (folder / "charts").is_dir()  # another chart may read any value
     own = folder / "values.yaml"
-    for file in (own, *(each.resolve() for each in given)):
+    for file in (own, *(file.resolve() for file in given)):
         text = text_of(file)
         for document in read_marked_documents(text, max_values=MAX_VALUES, max_depth=MAX_DEPTH, extended=True):
-            for problem in (each for each in document.problems if each.message.startswith("duplicate key")):
+            for problem in (problem for problem in document.problems if problem.message.startswith("duplicate key")):
                 yield Unread(
                     Cause.IGNORED, Location(file, problem.mark.line), f"{spell_path(problem.path)}: {problem.message}"
                 )
@@ -43,7 +46,7 @@ def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
 
 
 def _keys_of_dependencies(folder: Path) -> Iterator[str]:
-    """Those under which its dependencies have their values, and those that switch them on."""
+    """Yields the keys under which its dependencies have their values, and those that switch them on."""
     for file in ("Chart.yaml", "requirements.yaml"):
         for dependency in map(mapping, entries(at(document_of(folder / file).data, "dependencies"))):
             yield from ("tags", str(dependency.get("alias") or dependency.get("name")))

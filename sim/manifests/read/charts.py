@@ -101,7 +101,7 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         message = f"a Helm chart, which must be rendered first: {error.what}"
         failure = Unread(Cause.NOT_BUILT, own, message, error.next_step)
         return ManifestSet([folder], (), [failure], entries=frozenset({own.file}))
-    entries = frozenset(each / CHART_FILE for each in (folder, *chart.local.values()))
+    entries = frozenset(path / CHART_FILE for path in (folder, *chart.local.values()))
     if rendered.returncode:
         failure = _failure(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
         failure = _explained(failure, folder, chart, options, is_in_helmfile=helmfile is not None)
@@ -114,30 +114,30 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     renderings = _renderings(folder, options, namespace, rendered.stdout)
     manifests = [
         Manifest(
-            each.id,
-            each.data,
-            folder,
-            each.top,
-            partial(templates.locate, each),
-            changing_fields=partial(renderings.changing_fields, each.id),
-            random_fields=partial(renderings.random_fields, each.id),
+            id=document.id,
+            data=document.data,
+            part=folder,
+            top=document.top,
+            origin=partial(templates.locate, document),
+            changing_fields=partial(renderings.changing_fields, document.id),
+            random_fields=partial(renderings.random_fields, document.id),
             application=options.application,
             release=release,
         )
-        for each in parsed.objects
+        for document in parsed.objects
     ]
     errors = [  # of a repeated key helm takes the later value, and many charts depend on that
         Unread(
-            Cause.IGNORED if each.repeated_key else Cause.INVALID,
-            Location(templates.file(each.offset)),
-            f"in what helm renders: {_OUTPUT_LINE.sub('', each.message)}",
-            doubtful=each.is_about_a_tag,
+            Cause.IGNORED if error.repeated_key else Cause.INVALID,
+            Location(templates.file(error.offset)),
+            f"in what helm renders: {_OUTPUT_LINE.sub('', error.message)}",
+            doubtful=error.is_about_a_tag,
         )
-        for each in parsed.errors
+        for error in parsed.errors
     ]
-    failures = [*(each for each in errors if each.cause is Cause.INVALID), *chart.absent]
+    failures = [*(error for error in errors if error.cause is Cause.INVALID), *chart.absent]
     ignored = [
-        *(each for each in errors if each.cause is Cause.IGNORED),
+        *(error for error in errors if error.cause is Cause.IGNORED),
         *ignored_values(folder, options.values),
         *demanded,
     ]
@@ -147,8 +147,8 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     if has_remote_schema(folder):
         message = f"the values of the chart {folder.name} were not validated: helm would download parts of their schema"
         ignored.append(Unread(Cause.UNAVAILABLE, own, message, "helm lint"))
-    around = Beyond(charts=frozenset(name for each in chart.absent for name in each.names or ()))
-    given = ", ".join(each.name for each in options.values) or (
+    around = Beyond(charts=frozenset(name for missing in chart.absent for name in missing.names or ()))
+    given = ", ".join(value.name for value in options.values) or (
         "its release's values" if options.inline else "its default values"
     )
     note = f"Helm chart {folder.name}: templates rendered with {given}"
@@ -257,7 +257,10 @@ def _named_by_refusal(folder: Path, options: ChartOptions, stderr: str) -> list[
 
 
 def _required(folder: Path, stderr: str, named: Location) -> tuple[str, Location]:
-    """For a value that a helper requires, helm names the line that includes the helper. Its message finds the other."""
+    """Returns the name and the place of a required value.
+
+    For a value that a helper requires, helm names the line that includes the helper. Its message finds the other.
+    """
     said = stderr.partition("): ")[2].partition("\n")[0]
     for file in (named.file, *sorted(filter(Path.is_file, folder.glob("templates/**/*")))):
         for number, line in enumerate(text_of(file).split("\n"), 1):
@@ -268,7 +271,7 @@ def _required(folder: Path, stderr: str, named: Location) -> tuple[str, Location
 
 
 def run_helm(folder: Path, options: ChartOptions, namespace: str) -> subprocess.CompletedProcess[str]:
-    """Without the user's cluster, plug-ins and repositories: the result depends on the files alone."""
+    """Runs helm without the user's cluster, plug-ins and repositories: the result depends on the files alone."""
     command = [
         str(options.helm()),
         "template",
@@ -282,9 +285,9 @@ def run_helm(folder: Path, options: ChartOptions, namespace: str) -> subprocess.
     if has_remote_schema(folder):
         command.append("--skip-schema-validation")
     # helm reads the names as one line of CSV.
-    command += ['--values="{}"'.format(str(each.resolve()).replace('"', '""')) for each in options.values]
+    command += ['--values="{}"'.format(str(value.resolve()).replace('"', '""')) for value in options.values]
     with tempfile.TemporaryDirectory(prefix="sim-helm-") as home:
-        for number, (flag, text) in enumerate((*options.inline, *(("--set", each) for each in options.settings))):
+        for number, (flag, text) in enumerate((*options.inline, *(("--set", setting) for setting in options.settings))):
             if not flag:
                 Path(home, f"{number}.yaml").write_text(text, encoding="utf-8", errors="replace")
             command.append(f"{flag}={text}" if flag else f"--values={home}/{number}.yaml")
@@ -307,9 +310,10 @@ def run_helm(folder: Path, options: ChartOptions, namespace: str) -> subprocess.
 
 def _failure(folder: Path, options: ChartOptions, stderr: str) -> Unread:
     reason = _ADVICE.sub("", " ".join(stderr.split()).partition("Error: ")[2] or " ".join(stderr.split()))
-    location, next_step = Location(folder / CHART_FILE), ""
-    places = [each for each in _TEMPLATE_PLACE.finditer(reason) if (folder / each[1]).is_file()]
-    places = [each for each in places if each[2]] or places
+    location = Location(folder / CHART_FILE)
+    next_step = ""
+    places = [match for match in _TEMPLATE_PLACE.finditer(reason) if (folder / match[1]).is_file()]
+    places = [place for place in places if place[2]] or places
     line = _YAML_LINE.search(reason)
     if places:  # the last is the innermost; a YAML error counts the lines of the output, which is as near as we get
         file = folder / places[-1][1]
@@ -320,7 +324,7 @@ def _failure(folder: Path, options: ChartOptions, stderr: str) -> Unread:
         lines = enumerate(text_of(location.file).split("\n"), 1)
         location = Location(location.file, next((at for at, text in lines if text.startswith("dependencies")), 1))
     else:
-        files = (*(each.resolve() for each in options.values), folder / "values.yaml", folder / CHART_FILE)
+        files = (*(value.resolve() for value in options.values), folder / "values.yaml", folder / CHART_FILE)
         named = next((file for file in files if file.name in reason and file.is_file()), location.file)
         location = Location(named, int(line[1]) if line else 1)
     return Unread(Cause.NOT_BUILT, location, f"helm: {reason[:_SHOWN_ERROR] or 'no reason given'}", next_step)
@@ -353,7 +357,8 @@ class _Templates:
         file = self.file(rendered.offset)
         if file not in self._lines:
             self._lines[file] = [line.strip() for line in text_of(file).split("\n")]
-        template, output = self._lines[file], rendered.text.split("\n")
+        template = self._lines[file]
+        output = rendered.text.split("\n")
 
         def written(field: FieldPath) -> str:
             return output[rendered.line(field) - rendered.offset - 1].strip()
@@ -364,8 +369,8 @@ class _Templates:
         end = next((end for end in range(at + 1, len(template)) if template[end].startswith("---")), len(template))
         for length in range(1, len(path) + 1):
             wanted = written(path[:length])
-            following = [each for each in range(at, end) if _renders(template[each], wanted)]
-            at = next((each for each in following if template[each] == wanted), following[0] if following else at)
+            following = [number for number in range(at, end) if _renders(template[number], wanted)]
+            at = next((number for number in following if template[number] == wanted), following[0] if following else at)
         return Location(file, at + 1)
 
 

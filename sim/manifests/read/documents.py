@@ -76,16 +76,17 @@ class ParsedText:
 def parse_objects(text: str, prepare: Prepare = str) -> ParsedText:
     """Never raises. The limit on values holds for the whole text, so that aliases cannot multiply the work."""
     found = ParsedText()
-    offset, limit = 0, max(MAX_VALUES, len(text) // 2)
+    offset = 0
+    limit = max(MAX_VALUES, len(text) // 2)
     left = limit
     for part in map(prepare, document_texts(text)):
         for marked in read_marked_documents(part, max_values=left, max_depth=MAX_DEPTH, extended=True):
             left -= len(marked.positions) // 2  # the limit counts keys, too, so this never takes too much
             found.documents += marked.data is not None or bool(marked.problems)
-            if all(_DUPLICATE_KEY.match(each.message) for each in marked.problems):
+            if all(_DUPLICATE_KEY.match(problem.message) for problem in marked.problems):
                 _take_objects(marked, part, offset, found)
-            found.errors += (_error(each, offset, part, limit) for each in marked.problems)
-            if any(_TOO_MANY in each.message for each in marked.problems):
+            found.errors += (_error(problem, offset, part, limit) for problem in marked.problems)
+            if any(_TOO_MANY in problem.message for problem in marked.problems):
                 return found
             marked.problems.clear()
         offset += part.count("\n")
@@ -100,7 +101,9 @@ def _take_objects(marked: MarkedDocument, text: str, offset: int, found: ParsedT
         if isinstance(item.data, dict) and is_meant_as_object(item.data):
             known = _identify(item)
             if known is not None:
-                found.objects.append(Parsed(known, item.data, item, offset, text, found.documents))
+                found.objects.append(
+                    Parsed(id=known, data=item.data, top=item, offset=offset, text=text, number=found.documents)
+                )
         elif item.given:
             found.others += 1
 
@@ -113,7 +116,13 @@ def _error(problem: Problem, offset: int, text: str, limit: int) -> ParseError:
     elif _TOO_MANY in message:
         message = f"more than {limit} values {_TOO_MANY}: the rest of the file is not read"
     path = f"{spell_path(problem.path)}: " if problem.path else ""
-    return ParseError(offset + problem.mark.line, f"{path}{message}", offset, text, repeated is not None)
+    return ParseError(
+        line=offset + problem.mark.line,
+        message=f"{path}{message}",
+        offset=offset,
+        text=text,
+        repeated_key=repeated is not None,
+    )
 
 
 def _convert_words(marked: MarkedDocument, data: Plain, path: FieldPath) -> None:
@@ -139,15 +148,18 @@ def _items(top: Field) -> Iterator[Field]:
 
 
 def _identify(item: Field) -> ObjectId | None:
-    """None, with a problem in the document, for an object without API version, kind or name."""
+    """Returns the object's id.
+
+    None, with a problem in the document, for an object without API version, kind or name.
+    """
     metadata = item.child("metadata")
     name = metadata.child("name").unless_empty()
     if not name.given and metadata.child("generateName").given:
         name = metadata.child("generateName")
     needed = item.child("apiVersion").unless_empty(), item.child("kind").unless_empty(), name
-    for each in needed:
-        if not each.given:
-            each.refuse("required")
-    version, kind, text = (each.text() for each in needed)
+    for required in needed:
+        if not required.given:
+            required.refuse("required")
+    version, kind, text = (required.text() for required in needed)
     namespace = metadata.child("namespace").text() or ""
     return ObjectId(namespace, kind, text, version.rpartition("/")[0]) if version and kind and text else None

@@ -31,16 +31,16 @@ def generated_password() -> str:
 
 def with_generated_values(found: ManifestSet) -> ManifestSet:
     """Changes the objects' data. A Secret's annotation lists the keys whose values are generated."""
-    read = [each for each in found.read if not each.id.kind.startswith(_CIPHERTEXT)]
-    written = {in_cluster(each.id) for each in read}
-    for sealed in [each for each in read if each.id.kind == "SealedSecret"]:
-        read += (each for each in _unsealed(sealed) if in_cluster(each.id) not in written)
-    for each in read:
-        if isinstance(each.data.get("sops"), dict):
-            del each.data["sops"]
-        if each.id.kind == "Secret" and not each.id.group:
-            _generate(each.data)
-    guessed = {each.id: () for each in read if any(generated_keys(each.data))}
+    read = [manifest for manifest in found.read if not manifest.id.kind.startswith(_CIPHERTEXT)]
+    written = {in_cluster(manifest.id) for manifest in read}
+    for sealed in [manifest for manifest in read if manifest.id.kind == "SealedSecret"]:
+        read += (manifest for manifest in _unsealed(sealed) if in_cluster(manifest.id) not in written)
+    for plain in read:
+        if isinstance(plain.data.get("sops"), dict):
+            del plain.data["sops"]
+        if plain.id.kind == "Secret" and not plain.id.group:
+            _generate(plain.data)
+    guessed = {manifest.id: () for manifest in read if any(generated_keys(manifest.data))}
     return replace(found, read=read, around=found.around | Beyond(guessed=guessed))
 
 
@@ -55,7 +55,7 @@ def _unsealed(sealed: Manifest) -> list[Manifest]:
         "type": template.get("type") or "Opaque",
     }
     made = parse_objects(plain_yaml({**mapping(secret), "stringData": dict.fromkeys(keys, _CIPHERTEXT)})).objects
-    return [replace(sealed, id=each.id, data=each.data, top=each.top) for each in made]
+    return [replace(sealed, id=manifest.id, data=manifest.data, top=manifest.top) for manifest in made]
 
 
 def _generate(secret: dict[str, Plain]) -> None:

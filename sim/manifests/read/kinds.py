@@ -30,7 +30,10 @@ _NAMESPACED = frozenset({"Cluster"})  # of CloudNativePG and Cluster API
 
 
 def is_cluster_wide(kind: str) -> bool:
-    """By convention the name of a custom kind without a namespace begins with Cluster."""
+    """Whether that kind has no namespace.
+
+    By convention the name of a custom kind without a namespace begins with Cluster.
+    """
     return kind in _CLUSTER_WIDE or (kind.startswith("Cluster") and kind not in _NAMESPACED)
 
 

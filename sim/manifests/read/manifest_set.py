@@ -82,12 +82,12 @@ class Beyond:
 
     def __or__(self, other: Beyond) -> Beyond:
         return Beyond(
-            self.anything or other.anything,
-            self.names | other.names,
-            self.charts | other.charts,
-            self.followed | other.followed,
-            {**self.guessed, **other.guessed},
-            self.without_pods | other.without_pods,
+            anything=self.anything or other.anything,
+            names=self.names | other.names,
+            charts=self.charts | other.charts,
+            followed=self.followed | other.followed,
+            guessed={**self.guessed, **other.guessed},
+            without_pods=self.without_pods | other.without_pods,
         )
 
 
@@ -127,7 +127,10 @@ class Manifest:
     release: Release | None = field(default=None, repr=False)
 
     def locate(self, *path: str | int) -> Location:
-        """Where the field is written: in a file, a patch or a template. For a missing one, where its parent is."""
+        """Returns where the field is written: in a file, a patch or a template.
+
+        For a missing one, where its parent is.
+        """
         return self.origin(path)
 
 
@@ -154,71 +157,75 @@ class ManifestSet:
 
     @cached_property
     def beyond(self) -> Beyond:
-        """With what could not be read."""
-        names = [each.names for each in self.failures]
-        return self.around | Beyond(None in names, frozenset(name for each in names for name in each or ()))
+        """What lies beyond the manifests, with what could not be read."""
+        names = [failure.names for failure in self.failures]
+        return self.around | Beyond(None in names, frozenset(name for listed in names for name in listed or ()))
 
     @cached_property
     def manifests(self) -> Mapping[ObjectId, Manifest]:
         """The objects that a cluster would have."""
-        return {each.id: each for each in {in_cluster(each.id): each for each in self.read}.values()}
+        return {last.id: last for last in {in_cluster(manifest.id): manifest for manifest in self.read}.values()}
 
     @cached_property
     def objects(self) -> Objects:
-        return {known: each.data for known, each in self.manifests.items()}
+        return {known: manifest.data for known, manifest in self.manifests.items()}
 
     @cached_property
     def conflicts(self) -> Sequence[tuple[Manifest, Manifest]]:
         """Each object that differs from an earlier one of its name: the earlier, and the later."""
         alike: dict[ObjectId, Manifest] = {}
         found = []
-        for each in self.read:
-            earlier = alike.get(in_cluster(each.id))
-            if earlier is not None and earlier.data != each.data and not _has_generated_name(each):
-                found.append((earlier, each))
-            alike[in_cluster(each.id)] = each
+        for manifest in self.read:
+            earlier = alike.get(in_cluster(manifest.id))
+            if earlier is not None and earlier.data != manifest.data and not _has_generated_name(manifest):
+                found.append((earlier, manifest))
+            alike[in_cluster(manifest.id)] = manifest
         return found
 
     @cached_property
     def unread(self) -> Sequence[Unread]:
         """Everything that keeps ``manifests`` from being all that the paths hold."""
         # Folders that are applied one by one often each declare their namespace.
-        conflicts = (each for each in self.conflicts if not (self.assembled and each[0].id.kind == "Namespace"))
+        conflicts = (
+            conflict for conflict in self.conflicts if not (self.assembled and conflict[0].id.kind == "Namespace")
+        )
         twice = (_duplicate(earlier, later, doubtful=self.assembled) for earlier, later in conflicts)
         return [*self.failures, *twice]
 
     @property
     def is_whole(self) -> bool:
         """But for what is known to have none of the user's workloads, such as a chart from a chart repository."""
-        return all(each.names == frozenset() for each in self.failures)
+        return all(failure.names == frozenset() for failure in self.failures)
 
     def locate(self, known: ObjectId, *path: str | int) -> Location:
         return self.manifests[known].locate(*path)
 
 
 def joined(paths: Sequence[Path], sets: Sequence[ManifestSet]) -> ManifestSet:
-    """As one deployment."""
-    around = [each.around for each in sets]
+    """Joins the sets as one deployment."""
+    around = [part.around for part in sets]
     return ManifestSet(
-        paths,
-        [each for part in sets for each in part.read],
-        list(dict.fromkeys(each for part in sets for each in part.failures)),
-        list(dict.fromkeys(each for part in sets for each in part.notes)),
-        frozenset(each for part in sets for each in part.written_namespaces),
-        list(dict.fromkeys(each for part in sets for each in part.ignored)),
-        frozenset(each for part in sets for each in part.used),
-        frozenset(each for part in sets for each in part.entries),
-        reduce(or_, (each for each in around if each != Beyond()), Beyond()),
-        any(part.assembled for part in sets),
+        paths=paths,
+        read=[manifest for part in sets for manifest in part.read],
+        failures=list(dict.fromkeys(failure for part in sets for failure in part.failures)),
+        notes=list(dict.fromkeys(note for part in sets for note in part.notes)),
+        written_namespaces=frozenset(namespace for part in sets for namespace in part.written_namespaces),
+        ignored=list(dict.fromkeys(ignored for part in sets for ignored in part.ignored)),
+        used=frozenset(path for part in sets for path in part.used),
+        entries=frozenset(entry for part in sets for entry in part.entries),
+        around=reduce(or_, (outside for outside in around if outside != Beyond()), Beyond()),
+        assembled=any(part.assembled for part in sets),
     )
 
 
 def errors_of(found: ManifestSet, unread: Sequence[Unread]) -> ManifestErrors:
-    """For a caller that cannot do without what was not read."""
+    """Turns the problems into errors, for a caller that cannot do without what was not read."""
     errors = ManifestErrors(found.paths[0])
-    for each in unread:
-        errors.add(each.location.file, Mark(each.location.line, 1), each.message)
-        errors.next_step = DEPLOYED_AS_ONE if each.cause is Cause.DUPLICATE else errors.next_step or each.next_step
+    for problem in unread:
+        errors.add(problem.location.file, Mark(problem.location.line, 1), problem.message)
+        errors.next_step = (
+            DEPLOYED_AS_ONE if problem.cause is Cause.DUPLICATE else errors.next_step or problem.next_step
+        )
     return errors
 
 
@@ -231,12 +238,17 @@ def _has_generated_name(manifest: Manifest) -> bool:
 
 
 def _duplicate(earlier: Manifest, later: Manifest, *, doubtful: bool) -> Unread:
-    first, second = earlier.locate(), later.locate("metadata", "name")
+    first = earlier.locate()
+    second = later.locate("metadata", "name")
     if first.file == second.file and earlier.part != later.part:
         where = f"that {earlier.part.name}/ builds"
     else:
         where = f"in {'/'.join(first.file.parts[-2:])}:{first.line}"
     message = f"a second {later.id}, unlike the first {where}"
     return Unread(
-        Cause.DUPLICATE, second, message, "remove one of them, or name only what is deployed together", doubtful
+        cause=Cause.DUPLICATE,
+        location=second,
+        message=message,
+        next_step="remove one of them, or name only what is deployed together",
+        doubtful=doubtful,
     )

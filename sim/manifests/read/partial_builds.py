@@ -25,22 +25,30 @@ def build_without(recipe: Recipe, inputs: BuildInputs) -> Build:
             return copy / path.relative_to(path.anchor)
 
         # A transformer's configuration may name the files beside it.
-        beside = (file for each in inputs.kustomizations for file in each.parent.iterdir() if file.suffix in SUFFIXES)
+        beside = (
+            file
+            for kustomization in inputs.kustomizations
+            for file in kustomization.parent.iterdir()
+            if file.suffix in SUFFIXES
+        )
         for file in filter(Path.is_file, {*inputs.kustomizations, *inputs.files, *beside}):
             with suppress(OSError):  # kustomize says so if it needs the file
                 moved(file).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copyfile(file, moved(file))
-        for file in {each.file for each in inputs.absent}:
-            moved(file).write_text(_without(file, [each for each in inputs.absent if each.file == file]), "utf-8")
-        resources, components = (tuple(map(moved, each)) for each in (recipe.resources, recipe.components))
+        for file in {missing.file for missing in inputs.absent}:
+            moved(file).write_text(
+                _without(file, [missing for missing in inputs.absent if missing.file == file]), "utf-8"
+            )
+        resources, components = (tuple(map(moved, paths)) for paths in (recipe.resources, recipe.components))
         built = build(replace(recipe, folder=moved(recipe.folder), resources=resources, components=components))
     return Build(recipe.folder, built.text.replace(str(copy), ""), built.error.replace(str(copy), ""))
 
 
 def _without(file: Path, absent: list[Absent]) -> str:
-    paths, kept = {each.path for each in absent}, {}
+    paths = {missing.path for missing in absent}
+    kept = {}
     for key, value in mapping(document_of(file).data).items():
         if (key,) not in paths and (key, "path") not in paths:
-            rest = [each for index, each in enumerate(entries(value)) if (key, index) not in paths]
+            rest = [entry for index, entry in enumerate(entries(value)) if (key, index) not in paths]
             kept[key] = rest if isinstance(value, list) else value
     return json.dumps({"resources": [], **kept}, ensure_ascii=False)

@@ -50,7 +50,7 @@ def read_paths(
 
 
 def existing(paths: Sequence[Path], charts: ChartOptions) -> list[Path]:
-    """Each once, resolved. Raises BadInput."""
+    """Returns the paths, each once, resolved. Raises BadInput."""
     for path in (*paths, *charts.values):
         if not path.exists():
             what = "a loop of symbolic links, or a link to nothing" if path.is_symlink() else "no such file or folder"
@@ -59,20 +59,22 @@ def existing(paths: Sequence[Path], charts: ChartOptions) -> list[Path]:
 
 
 def deployed_together(roots: Sequence[Path], parts: Sequence[ManifestSet], charts: ChartOptions) -> ManifestSet:
-    """Raises BadInput if there are values but no chart."""
-    rendered = [part for part in parts if any(each.name == CHART_FILE for each in part.entries)]
+    """Joins the parts into one deployment. Raises BadInput if there are values but no chart."""
+    rendered = [part for part in parts if any(entry.name == CHART_FILE for entry in part.entries)]
     if charts.values and not rendered:
         raise BadInput("Values are given, but no Helm chart.", next_step=f"name the folder that has {CHART_FILE}")
-    others = (each for part in parts if not any(part is chart for chart in rendered) for each in part.ignored)
+    others = (ignored for part in parts if not any(part is chart for chart in rendered) for ignored in part.ignored)
     return replace(joined(roots, parts), ignored=[*_ignored(rendered, charts), *others])
 
 
 def _ignored(charts: Sequence[ManifestSet], options: ChartOptions) -> list[Unread]:
     """A given value goes to every chart, and one that reads it is enough."""
-    given = {each.resolve() for each in options.values}
-    ignoring = Counter(each.location for chart in charts for each in set(chart.ignored))
-    found = (each for chart in charts for each in chart.ignored)
-    return [each for each in found if each.location.file not in given or ignoring[each.location] >= len(charts)]
+    given = {value.resolve() for value in options.values}
+    ignoring = Counter(ignored.location for chart in charts for ignored in set(chart.ignored))
+    found = (ignored for chart in charts for ignored in chart.ignored)
+    return [
+        ignored for ignored in found if ignored.location.file not in given or ignoring[ignored.location] >= len(charts)
+    ]
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,22 +90,22 @@ class Found:
 
 
 def search(root: Path, options: ChartOptions, skip: Callable[[Path], bool] = lambda _: False) -> Found:
-    """Raises BadInput."""
+    """Lists the charts, kustomizations and files below root. Raises BadInput."""
     folder = root.parent if root.name == CHART_FILE else root
     if (folder / CHART_FILE).is_file() and (folder != root or kustomization_in(folder) is None):
         return Found(root, charts=[folder])
     sources = sources_of(root, ManifestErrors(root), skip)
     charts = {file.parent for file in sources.files if file.name == CHART_FILE}
-    inner = {each for chart in charts for each in local_dependencies(chart) if each != chart}
+    inner = {dependency for chart in charts for dependency in local_dependencies(chart) if dependency != chart}
     inner = inner if inner < charts or not charts <= inner else set()  # a circle is reported when it is rendered
-    values = {each.resolve() for each in options.values}
+    values = {value.resolve() for value in options.values}
     return Found(
-        root,
-        {folder: inputs for folder, inputs in sources.builds.items() if charts.isdisjoint(folder.parents)},
-        [each for each in sorted(charts - inner) if charts.isdisjoint(each.parents)],
-        [file for file in sources.files if charts.isdisjoint(file.parents) and file not in values],
-        sources.notes,
-        sources.used,
+        root=root,
+        builds={folder: inputs for folder, inputs in sources.builds.items() if charts.isdisjoint(folder.parents)},
+        charts=[chart for chart in sorted(charts - inner) if charts.isdisjoint(chart.parents)],
+        files=[file for file in sources.files if charts.isdisjoint(file.parents) and file not in values],
+        notes=sources.notes,
+        used=sources.used,
     )
 
 
@@ -122,7 +124,7 @@ def _is_in_chart(file: Path) -> bool:
 
 def read_found(found: Found, options: ChartOptions, namespace: str, prepare: Prepare = str) -> list[ManifestSet]:
     """A set for each build, chart and file, and a last one with the notes."""
-    parts = [*read_builds(found.builds, prepare), *(read_chart(each, options, namespace) for each in found.charts)]
+    parts = [*read_builds(found.builds, prepare), *(read_chart(chart, options, namespace) for chart in found.charts)]
     others: list[str] = []
     encrypted: list[str] = []
     for file in found.files:
@@ -136,12 +138,16 @@ def read_found(found: Found, options: ChartOptions, namespace: str, prepare: Pre
     if encrypted:
         notes.append(f"skipped, because they are encrypted: {some(encrypted, _LISTED_FILES)}")
     parts.append(ManifestSet([found.root], (), notes=notes, used=frozenset(found.used)))
-    return [in_namespace(each, namespace) for each in parts]
+    return [in_namespace(part, namespace) for part in parts]
 
 
 def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) -> ManifestSet:
-    """It has a note if it has documents that are no objects. Unless it was ``named``, it may be any other file."""
-    errors, entries = ManifestErrors(file), frozenset({file})
+    """Reads one file's objects.
+
+    It has a note if it has documents that are no objects. Unless it was ``named``, it may be any other file.
+    """
+    errors = ManifestErrors(file)
+    entries = frozenset({file})
     text = read_text(file, errors)
     if text is None and file != named and (what := _why_no_manifest(file, named)):
         return ManifestSet([file], (), notes=[what])
@@ -152,11 +158,21 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
         return ManifestSet([file], (), notes=[_OTHER_DOCUMENTS] if _CONTENT.search(text) else [])
     parsed = parse_objects(text, prepare)
     manifests = [
-        Manifest(each.id, each.data, file.parent, each.top, partial(_locate, file, each), each.number, file)
-        for each in parsed.objects
+        Manifest(
+            id=document.id,
+            data=document.data,
+            part=file.parent,
+            top=document.top,
+            origin=partial(_locate, file, document),
+            number=document.number,
+            file=file,
+        )
+        for document in parsed.objects
     ]
-    failures = [_failure(file, each, is_named=named in {file, file.parent}) for each in parsed.errors]
-    failures = [each for each in failures if each.cause is not Cause.INVALID][:1] or failures  # once for a template
+    failures = [_failure(file, error, is_named=named in {file, file.parent}) for error in parsed.errors]
+    failures = [failure for failure in failures if failure.cause is not Cause.INVALID][
+        :1
+    ] or failures  # once for a template
     return ManifestSet([file], manifests, failures, [_OTHER_DOCUMENTS] if parsed.others else [], entries=entries)
 
 
@@ -182,7 +198,8 @@ def _locate(file: Path, written: Parsed, path: FieldPath) -> Location:
 
 
 def _failure(file: Path, error: ParseError, *, is_named: bool) -> Unread:
-    place, names = Location(file, error.line), frozenset(_WORD.findall(error.text))
+    place = Location(file, error.line)
+    names = frozenset(_WORD.findall(error.text))
     if error.repeated_key:  # kustomize refuses that, but kubectl takes the later value without a word
         next_step = "remove one of them: the earlier has no effect"
         return Unread(Cause.INVALID, place, error.message, next_step, doubtful=True, names=frozenset())
@@ -203,7 +220,7 @@ def _failure(file: Path, error: ParseError, *, is_named: bool) -> Unread:
 
 def in_namespace(found: ManifestSet, namespace: str) -> ManifestSet:
     """Objects without a namespace get that one."""
-    return replace(found, read=[_in_namespace(each, namespace) for each in found.read]) if namespace else found
+    return replace(found, read=[_in_namespace(manifest, namespace) for manifest in found.read]) if namespace else found
 
 
 def _in_namespace(manifest: Manifest, namespace: str) -> Manifest:

@@ -153,7 +153,8 @@ class ImageTagging:
 
     @cached_property
     def _built_and_commands(self) -> tuple[set[str], list[str]]:
-        built, commands = set[str](), list[str]()
+        built = set[str]()
+        commands = list[str]()
         for script in Repository(self.root).scripts:
             text = "" if script.suffix == ".md" else text_of(script)
             if script.name == "Tiltfile" or "apiVersion: skaffold/" in text:
@@ -163,7 +164,7 @@ class ImageTagging:
 
 
 def _named_in_scripts(root: Path, names: set[str]) -> set[str]:
-    """Those that stand before an equals sign, a colon or a closing quote, as in a setting."""
+    """Returns the names that stand before an equals sign, a colon or a closing quote, as in a setting."""
     if not names:
         return set()
     setting = re.compile(rf"""(?<![\w.])({"|".join(map(re.escape, sorted(names)))})["'=:]""")

@@ -71,7 +71,10 @@ def undefined_for_flux(variables: Mapping[str, str], text: str) -> set[str]:
 
 def with_made_up_values(found: ManifestSet) -> ManifestSet:
     """Changes the objects' data. It gets one remark that names all variables."""
-    read, guessed, names, first = [], {}, dict[str, None](), None
+    read = []
+    guessed = {}
+    names = dict[str, None]()
+    first = None
     for manifest in found.read:
         is_filled = manifest.id.kind != "CustomResourceDefinition"
         fields = list(_fill(manifest.data, (), names, any_style=not is_custom(manifest.id))) if is_filled else []
@@ -96,10 +99,10 @@ def _fill(data: Plain, path: FieldPath, names: dict[str, None], *, any_style: bo
         if any_style and isinstance(written, str) and key not in _OF_PROGRAMS:
             value = _IN_OTHER_STYLES.sub(lambda each: f"${{{re.sub('[ -]', '_', each[each.lastindex or 0])}}}", written)
         if isinstance(value, str) and "$" in value and (used := list(PLACEHOLDER.finditer(value))):
-            if key == "value" and "env" in path and any((each[1] or "").isupper() for each in used):
+            if key == "value" and "env" in path and any((match[1] or "").isupper() for match in used):
                 yield (*path, key)  # it stays, but the program may not start with it
             elif key not in _OF_PROGRAMS and " " not in value:
-                names.update((each[1] or each[3], None) for each in used)
+                names.update((match[1] or match[3], None) for match in used)
                 data[key] = _stand_in(str(key), value, used[0])  # type: ignore[index]  # the key is one of its own
                 yield (*path, key)
         elif key not in _OF_PROGRAMS:

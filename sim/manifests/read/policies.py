@@ -20,12 +20,12 @@ _OF_NO_KIND = ("kind:", "apiVersion:")
 
 
 def load_manifests(root: Path) -> Manifests:
-    """Of everything under ``root``. Raises BadInput with all errors of all files."""
+    """Reads the policies and pods of everything under ``root``. Raises BadInput with all errors of all files."""
     found = read_paths([root], prepare=skimmed)
     harmless = list(filter(_decides_nothing, found.failures))
-    errors = errors_of(found, [each for each in found.failures if each not in harmless])
+    errors = errors_of(found, [failure for failure in found.failures if failure not in harmless])
     notes = list(found.notes)
-    if names := sorted({errors.shown(each.location.file) for each in harmless}):
+    if names := sorted({errors.shown(problem.location.file) for problem in harmless}):
         notes.append(f"not YAML, and ignored: {', '.join(names)}")
     # Of two objects of one name, the reader refuses only those that differ in what matters to it.
     manifests = manifests_of(_written(found.read, errors), errors, notes)
@@ -39,7 +39,7 @@ def load_manifests(root: Path) -> Manifests:
 
 
 def connected(found: ManifestSet) -> Manifests:
-    """Of a deployment that has to be valid as a whole. Raises BadInput."""
+    """Returns the policies and pods of a deployment that has to be valid as a whole. Raises BadInput."""
     errors = errors_of(found, found.unread)
     return manifests_of(_written(list(found.manifests.values()), errors), errors)
 
@@ -53,8 +53,8 @@ def _decides_nothing(unread: Unread) -> bool:
 
 
 def _written(manifests: Sequence[Manifest], errors: ManifestErrors) -> Iterator[Written]:
-    for each in manifests:
-        yield Written(each.top, partial(_place, each), partial(_source, each, errors))
+    for manifest in manifests:
+        yield Written(manifest.top, partial(_place, manifest), partial(_source, manifest, errors))
 
 
 def _place(manifest: Manifest, path: FieldPath) -> tuple[Path, int]:

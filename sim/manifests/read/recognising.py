@@ -52,8 +52,9 @@ _FOR_DEVELOPMENT = frozenset(
 
 
 def is_meant_as_object(data: dict[str, Plain]) -> bool:
-    """Also one that lacks its kind, version or name, which is an error."""
-    version, has_body = data.get("apiVersion"), bool(data.keys() & {"metadata", "spec"})
+    """Whether it is meant as a Kubernetes object, also one that lacks its kind, version or name, which is an error."""
+    version = data.get("apiVersion")
+    has_body = bool(data.keys() & {"metadata", "spec"})
     is_local = at(data, "metadata", "annotations", "config.kubernetes.io/local-config") in ("true", True)
     if is_local or _OF_TOOLS.match(str(version)) or (version, data.get("kind")) == ("v1", "Config"):
         return False
@@ -66,7 +67,7 @@ def is_meant_as_object(data: dict[str, Plain]) -> bool:
 
 
 def may_be_manifest(text: str) -> bool:
-    """For a file that was found by searching, whether it parses or not."""
+    """Whether the text looks like a manifest, for a file that was found by searching, whether it parses or not."""
     kind, version, metadata = (bool(sign.search(text)) for sign in _SIGNS)
     return kind + version + metadata > 1 or bool(_HAS_USUAL_KIND.search(text)) or ((kind or version) and "spec" in text)
 
@@ -81,7 +82,7 @@ def is_never_deployed(folder: Path) -> bool:
 
 
 def is_seldom_deployed(folder: Path) -> bool:
-    """``test`` beside ``production`` is an environment."""
+    """Whether its name says that nobody deploys it. ``test`` beside ``production`` is an environment."""
     if folder.name not in _SELDOM_DEPLOYED or folder.parent.name in OF_ENVIRONMENTS:
         return False
     others = (name for name in _ENVIRONMENTS if name != folder.name)
@@ -97,12 +98,12 @@ def is_shelved(folder: Path) -> bool:
 
 
 def environment_named(word: str) -> str:
-    """``production`` for ``prod``; empty for a word that names none."""
+    """Returns ``production`` for ``prod``; empty for a word that names none."""
     return _ENVIRONMENTS.get(word.lower(), "")
 
 
 def environment_in(name: str) -> str:
-    """``production`` for ``web-prod.yaml``; empty unless a word of the name is an environment."""
+    """Returns ``production`` for ``web-prod.yaml``; empty unless a word of the name is an environment."""
     return next(filter(None, map(environment_named, re.split(r"[^A-Za-z0-9]+", name))), "")
 
 

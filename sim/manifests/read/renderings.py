@@ -59,11 +59,11 @@ class Renderings:
     rendered_epoch_s: float = field(default_factory=time.time)
 
     def changing_fields(self, object_id: ObjectId) -> Sequence[FieldPath]:
-        """Empty, too, if the chart cannot be rendered again."""
+        """Returns the fields that differ between renderings. Empty, too, if the chart cannot be rendered again."""
         return self._differences.get(object_id, ())
 
     def random_fields(self, object_id: ObjectId) -> Sequence[FieldPath]:
-        """Those that differ between two installations."""
+        """Returns the fields that differ between two installations."""
         return self._between_installations[0].get(object_id, ())
 
     @cached_property
@@ -103,7 +103,7 @@ def _await_next_second(after_epoch_s: float) -> None:
 
 
 def _templates(folder: Path) -> list[Path]:
-    """Those of its subcharts too, and the values, which may be templates themselves."""
+    """Lists its templates, those of its subcharts too, and the values, which may be templates themselves."""
     own = [folder / "values.yaml", *folder.glob("templates/**/*")]
     subcharts = (subchart for subchart in folder.glob("charts/*") if subchart.is_dir() and not subchart.is_symlink())
     return [*filter(Path.is_file, own), *(file for subchart in subcharts for file in _templates(subchart))]
@@ -151,7 +151,7 @@ def _answer_lookups(folder: Path, found: Mapping[str, object]) -> None:
 
 
 def _differences(first: str, second: str) -> _Differences:
-    """Of the objects that both renderings have."""
+    """Returns the differing fields of the objects that both renderings have."""
     earlier = {parsed.id: parsed.data for parsed in parse_objects(first).objects}
     later = (parsed for parsed in parse_objects(second).objects if parsed.id in earlier)
     return {parsed.id: list(_differing_fields(earlier[parsed.id], parsed.data, ())) for parsed in later}

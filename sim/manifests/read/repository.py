@@ -40,14 +40,18 @@ class Repository:
     @classmethod
     def around(cls, path: Path) -> Repository:
         """Outside of Git it is the current folder if that has ``path``, and else ``path`` itself."""
-        folder, here = path if path.is_dir() else path.parent, Path.cwd().resolve()
+        folder = path if path.is_dir() else path.parent
+        here = Path.cwd().resolve()
         for root in (folder, *folder.parents):
             if (root / ".git").exists():
                 return cls(root, _git_folder(root / ".git"))
         return cls(here if folder.is_relative_to(here) else folder)
 
     def inside(self, folder: Path, relative: str) -> Path | None:
-        """None for a path that leaves the repository, also through a symbolic link or a loop of them."""
+        """Resolves a path.
+
+        None for a path that leaves the repository, also through a symbolic link or a loop of them.
+        """
         try:
             path = (folder / relative.lstrip("/")).resolve()
         except (OSError, RuntimeError, ValueError):
@@ -55,7 +59,10 @@ class Repository:
         return path if path.is_relative_to(self.root) else None
 
     def is_named_by(self, url: str) -> bool | None:
-        """By the last part of its name, which a fork and a mirror keep. None if the repository has no remote."""
+        """Whether the URL names it, by the last part of its name, which a fork and a mirror keep.
+
+        None if the repository has no remote.
+        """
         if not self._names:
             return None
         return _last_part(url) in self._names
@@ -101,8 +108,8 @@ class Repository:
         found = defaultdict(list)
         with suppress(BadInput):
             files = found_files(self.root, bounded=False, skip=is_never_deployed)
-            folders = {each.parent for each in files if each.name == CHART_FILE}
-            for folder in sorted(each for each in folders if folders.isdisjoint(each.parents)):
+            folders = {file.parent for file in files if file.name == CHART_FILE}
+            for folder in sorted(folder for folder in folders if folders.isdisjoint(folder.parents)):
                 found[str(at(document_of(folder / CHART_FILE).data, "name"))].append(folder)
         return dict(found)
 
@@ -115,7 +122,7 @@ def _block_around(text: str, position: int, indent: int) -> str:
 
 
 def _git_folder(entry: Path) -> Path:
-    """In a linked work tree, ``.git`` is a file that leads to it."""
+    """Returns the repository's Git folder. In a linked work tree, ``.git`` is a file that leads to it."""
     if entry.is_dir():
         return entry
     linked = entry.parent / text_of(entry).removeprefix("gitdir:").strip()
@@ -127,7 +134,7 @@ def _last_part(url: str) -> str:
 
 
 def _scripts(root: Path) -> Iterator[Path]:
-    """Also in hidden folders, where most pipelines are."""
+    """Yields the scripts, also in hidden folders, where most pipelines are."""
     for folder, subfolders, names in os.walk(root):
         subfolders[:] = sorted(set(subfolders) - _SKIPPED_FOLDERS)
         for file in (Path(folder, name) for name in sorted(names)):

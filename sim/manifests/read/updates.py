@@ -19,7 +19,7 @@ _IMMUTABLE = {
     "DaemonSet": ("spec.selector",),
     "StatefulSet": ("spec.selector", "spec.serviceName", "spec.podManagementPolicy", "spec.volumeClaimTemplates"),
     "Job": ("spec.template", "spec.completionMode"),
-    "PersistentVolumeClaim": tuple(f"spec.{each}" for each in _OF_A_PVC),
+    "PersistentVolumeClaim": tuple(f"spec.{field}" for field in _OF_A_PVC),
     "Secret": ("type",),
     "RoleBinding": ("roleRef",),
     "ClusterRoleBinding": ("roleRef",),
@@ -36,7 +36,10 @@ _DEFAULTS = {
 
 
 def merge_patch(old: Manifest, new: Manifest) -> dict[str, Any]:
-    """As ``kubectl apply``: what ``old`` had and ``new`` lacks is removed, and what neither names is left alone."""
+    """Returns a patch as ``kubectl apply``.
+
+    What ``old`` had and ``new`` lacks is removed, and what neither names is left alone.
+    """
     patch: dict[str, Any] = dict.fromkeys(old.keys() - new.keys())
     for key, value in new.items():
         if isinstance(value, dict) and isinstance(old.get(key), dict):
@@ -49,9 +52,9 @@ def merge_patch(old: Manifest, new: Manifest) -> dict[str, Any]:
 
 
 def hooks_of(manifest: Manifest) -> str:
-    """When Helm or Argo CD runs it, such as ``pre-upgrade`` or ``PostSync``; empty for an ordinary object."""
+    """Returns when Helm or Argo CD runs it, such as ``pre-upgrade`` or ``PostSync``; empty for an ordinary object."""
     annotations = mapping(_at(manifest, "metadata.annotations"))
-    return ",".join(str(annotations[each]) for each in _HOOKS if annotations.get(each))
+    return ",".join(str(annotations[hook]) for hook in _HOOKS if annotations.get(hook))
 
 
 def is_made_anew(manifest: Manifest) -> bool:
@@ -91,11 +94,11 @@ def _meaning(path: str, manifest: Manifest) -> object:
 def _claim_templates(templates: Plain) -> object:
     return [
         (
-            [_at(each, f"metadata.{key}") or None for key in ("name", "labels", "annotations")],
-            [_meaning(f"spec.{key}", each) for key in _OF_A_PVC],
-            _size_bytes(each),
+            [_at(template, f"metadata.{key}") or None for key in ("name", "labels", "annotations")],
+            [_meaning(f"spec.{key}", template) for key in _OF_A_PVC],
+            _size_bytes(template),
         )
-        for each in map(mapping, entries(templates))
+        for template in map(mapping, entries(templates))
     ]
 
 

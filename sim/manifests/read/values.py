@@ -12,9 +12,11 @@ __all__ = ["amount", "entries", "labels", "mapping", "selector", "texts"]
 
 def selector(value: Plain) -> LabelSelector:
     expressions = [
-        Requirement(str(each.get("key")), Operator(str(each["operator"])), tuple(texts(each.get("values"))))
-        for each in map(mapping, entries(mapping(value).get("matchExpressions")))
-        if each.get("operator") in list(Operator)
+        Requirement(
+            str(expression.get("key")), Operator(str(expression["operator"])), tuple(texts(expression.get("values")))
+        )
+        for expression in map(mapping, entries(mapping(value).get("matchExpressions")))
+        if expression.get("operator") in list(Operator)
     ]
     return LabelSelector.of(labels(mapping(value).get("matchLabels")), *expressions)
 

@@ -124,7 +124,7 @@ def _arrange(server: ServerSpec, service: dict[str, Any], plan: Plan, setups: Se
 
 
 def _build(server: ServerSpec, topology: Topology, folder: Path | None) -> dict[str, Any]:
-    owner = next((one for one in programs(topology).values() if one.name == server.app), None)
+    owner = next((program for program in programs(topology).values() if program.name == server.app), None)
     if owner is None or not owner.build:
         return {}
     build = {
@@ -141,14 +141,14 @@ def _migration(server: ServerSpec, service: dict[str, Any], plan: Plan) -> dict[
     if server.program is None or not server.program.migration:
         return {}
     name = f"{server.app}-migration"
-    healthy = [one for one in server.after if plan.server(one).kind == "mysql" and plan.server(one).healthcheck]
+    healthy = [name for name in server.after if plan.server(name).kind == "mysql" and plan.server(name).healthcheck]
     migration = {
         **{key: deepcopy(service[key]) for key in _OF_A_MIGRATION if key in service},
         "entrypoint": [_literal(word) for word in server.program.migration],
         "networks": ["pods"],
         # The documented probe succeeds before the database has its accounts.
         "restart": f"on-failure:{_MIGRATION_RETRIES}",
-        "depends_on": {one: {"condition": "service_healthy"} for one in healthy},
+        "depends_on": {name: {"condition": "service_healthy"} for name in healthy},
     }
     service.setdefault("depends_on", {})[name] = {"condition": "service_completed_successfully"}
     return {name: migration} if server.name == pods_of(plan, server.app)[0].name else {}

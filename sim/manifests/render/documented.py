@@ -26,7 +26,13 @@ def documented_images(topology: Topology) -> Mapping[str, ResolvedImage]:
 
 def _image(component: str, software: str, reference: str) -> ResolvedImage:
     return ResolvedImage(
-        component, reference, _moved(reference), "", software, _version(reference), Fidelity.DOCUMENTED
+        component=component,
+        documented=reference,
+        reference=_moved(reference),
+        digest="",
+        software=software,
+        version=_version(reference),
+        fidelity=Fidelity.DOCUMENTED,
     )
 
 
@@ -37,6 +43,9 @@ def _moved(reference: str) -> str:
 
 
 def _version(reference: str) -> str:
-    """``mysql:8.0`` → ``8.0``. A tag without a version gives 0, which is older than the removal of any flag."""
+    """Reads the version: ``mysql:8.0`` → ``8.0``.
+
+    A tag without a version gives 0, which is older than the removal of any flag.
+    """
     tag = reference.rpartition(":")[2].removeprefix("v").split("-")[0]
     return tag if tag[:1].isdigit() else "0"

@@ -39,7 +39,7 @@ class _NotFollowedError(Exception):
 
 
 def _targets(application_set: Manifest, scope: Scope) -> list[Target | Unread]:
-    """Each generator is followed or not, apart from the others."""
+    """Returns what it deploys. Each generator is followed or not, apart from the others."""
     if scope.as_released:
         return [elsewhere(application_set, "generates Applications, which are not followed", "spec", "generators")]
     generation = _Generation(application_set, scope)
@@ -93,7 +93,9 @@ class _Generation:
         if len(found) > _MAX_APPLICATIONS:
             raise _NotFollowedError(f"it generates more than {_MAX_APPLICATIONS} Applications")
         if values := settings.get("values"):
-            found = [each | {"values": own} for each, own in zip(found, self._filled(values, found), strict=True)]
+            found = [
+                parameters | {"values": own} for parameters, own in zip(found, self._filled(values, found), strict=True)
+            ]
         wanted = selector(at(generator, "selector") or {})
         return [parameters for parameters in found if wanted.matches(dict(_flattened(parameters)))]
 
@@ -130,7 +132,8 @@ class _Generation:
 
     def _matching(self, patterns: Plain) -> list[PurePosixPath]:
         repository = self.scope.repository
-        included, excluded = set[str](), set[str]()
+        included = set[str]()
+        excluded = set[str]()
         for entry in entries(patterns):
             pattern = os.path.normpath(str(at(entry, "path")).lstrip("/"))
             if repository.inside(repository.root, pattern):

@@ -33,7 +33,7 @@ _THIS_CLUSTER = frozenset({"https://kubernetes.default.svc", "in-cluster"})
 
 def _sources(application: Manifest) -> list[tuple[FieldPath, Source]]:
     if several := entries(at(application.data, "spec", "sources")):
-        return [(("spec", "sources", index), mapping(each)) for index, each in enumerate(several)]
+        return [(("spec", "sources", index), mapping(source)) for index, source in enumerate(several)]
     return [(("spec", "source"), mapping(at(application.data, "spec", "source")))]
 
 
@@ -42,12 +42,13 @@ def _namespace(application: Manifest) -> str:
 
 
 def _targets(application: Manifest, scope: Scope) -> list[Target | Unread]:
-    sources = ((path, each) for path, each in _sources(application) if "path" in each or not each.get("ref"))
-    return [_target(application, scope, path, each) for path, each in sources]
+    sources = ((path, source) for path, source in _sources(application) if "path" in source or not source.get("ref"))
+    return [_target(application, scope, path, source) for path, source in sources]
 
 
 def _target(application: Manifest, scope: Scope, path: FieldPath, source: Source) -> Target | Unread:
-    url, repository = str(source.get("repoURL")), scope.repository
+    url = str(source.get("repoURL"))
+    repository = scope.repository
     if unread := _not_here(application, scope, path, source):
         return unread
     is_certain = bool(repository.is_named_by(url)) and repository.is_checked_out(
@@ -92,7 +93,7 @@ def _not_here(application: Manifest, scope: Scope, path: FieldPath, source: Sour
 def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, helm: Source) -> Target | Unread:
     repository = scope.repository
     files: list[Path] = []
-    referred = {f"${each.get('ref')}": str(each.get("repoURL")) for _, each in _sources(application)}
+    referred = {f"${source.get('ref')}": str(source.get("repoURL")) for _, source in _sources(application)}
     for written in (_with_own_names(application, text) for text in texts(helm.get("valueFiles"))):
         first, _, rest = written.partition("/")
         if "://" in written or (first in referred and repository.is_named_by(referred[first]) is False):
@@ -105,10 +106,14 @@ def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, h
             return Unread(Cause.NOT_BUILT, application.locate(*path, "helm", "valueFiles"), message, "correct the path")
     values = json.dumps(helm["valuesObject"]) if helm.get("valuesObject") else str(helm.get("values") or "")
     inline = [("", values)] if values else []
-    for each in map(mapping, entries(helm.get("parameters"))):
-        text = json.dumps(each["value"]) if isinstance(each.get("value"), bool) else str(each.get("value") or "")
-        setting = f"{each.get('name')}={text if text.startswith('{') else as_one_setting(text)}"
-        inline.append(("--set-string" if each.get("forceString") else "--set", setting))
+    for parameter in map(mapping, entries(helm.get("parameters"))):
+        text = (
+            json.dumps(parameter["value"])
+            if isinstance(parameter.get("value"), bool)
+            else str(parameter.get("value") or "")
+        )
+        setting = f"{parameter.get('name')}={text if text.startswith('{') else as_one_setting(text)}"
+        inline.append(("--set-string" if parameter.get("forceString") else "--set", setting))
     options = replace(
         scope.charts,
         values=[*files, *scope.charts.values],
@@ -140,12 +145,12 @@ def _matching_files(repository: Repository, base: Path, pattern: str) -> list[Pa
 
 def _kustomization(scope: Scope, folder: Path, settings: Source) -> Recipe:
     fields: dict[str, object] = {key: settings[key] for key in _AS_IN_KUSTOMIZE if settings.get(key)}
-    if images := [found.groups() for each in texts(settings.get("images")) if (found := _IMAGE.fullmatch(each))]:
+    if images := [found.groups() for image in texts(settings.get("images")) if (found := _IMAGE.fullmatch(image))]:
         named = (
             {"name": old or new, "newName": new, "newTag": tag, "digest": digest} for old, new, tag, digest in images
         )
-        fields["images"] = [{key: value for key, value in each.items() if value} for each in named]
-    components = (scope.repository.inside(folder, each) for each in texts(settings.get("components")))
+        fields["images"] = [{key: value for key, value in image.items() if value} for image in named]
+    components = (scope.repository.inside(folder, component) for component in texts(settings.get("components")))
     return Recipe(folder, (folder,), tuple(filter(None, components)), fields)
 
 
@@ -153,15 +158,15 @@ def _files(folder: Path, settings: Source) -> Iterator[Path]:
     include, exclude = (_patterns(str(settings.get(key) or "")) for key in ("include", "exclude"))
     for file in found_files(folder, bounded=False, skip=lambda _: not settings.get("recurse")):
         name = str(file.relative_to(folder))
-        is_included = not settings.get("include") or any(fnmatchcase(name, each) for each in include)
-        if is_included and not any(fnmatchcase(name, each) for each in exclude):
+        is_included = not settings.get("include") or any(fnmatchcase(name, pattern) for pattern in include)
+        if is_included and not any(fnmatchcase(name, pattern) for pattern in exclude):
             yield file
 
 
 def _patterns(text: str) -> list[str]:
-    """With the first ``{a,b}`` spelt out."""
+    """Returns the patterns, with the first ``{a,b}`` spelt out."""
     found = re.search(r"\{([^{}]*)\}", text)
-    return [text.replace(found[0], each.strip(), 1) for each in found[1].split(",")] if found else [text]
+    return [text.replace(found[0], alternative.strip(), 1) for alternative in found[1].split(",")] if found else [text]
 
 
 def _cluster(application: Manifest) -> str:
@@ -171,7 +176,8 @@ def _cluster(application: Manifest) -> str:
 
 
 def _contradictions(application: Manifest, deployed: ManifestSet) -> Sequence[Unread]:
-    wanted, own = _namespace(application), {known.namespace for known in deployed.objects if known.group == "apps"}
+    wanted = _namespace(application)
+    own = {known.namespace for known in deployed.objects if known.group == "apps"}
     if not wanted or not own or wanted in own:
         return ()
     message = f"Application {application.id.name} names the namespace {wanted}, but its workloads go to {min(own)}"

@@ -20,7 +20,10 @@ _VALUES_FOLDERS = ("values", "envs", "environments")
 
 
 def chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) -> list[Part]:
-    """Its default values are no variant where they only lie under those of its environments."""
+    """Returns a part for each variant of the chart.
+
+    Its default values are no variant where they only lie under those of its environments.
+    """
     charts = scope.charts
     if charts.release == DEFAULT_RELEASE and (helmfile := helmfile_of(folder)):
         charts = replace(charts, release=helmfile.name or charts.release)
@@ -34,7 +37,9 @@ def chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) -
         own = namespace or _implied_namespace(found, installations)
         if own != namespace:
             found = read_chart(folder, options, own)
-        is_installed = any(values in each.values and not each.is_example for each in installations)
+        is_installed = any(
+            values in installation.values and not installation.is_example for installation in installations
+        )
         return Part(folder, in_namespace(found, own), values, is_installed=is_installed)
 
     default = part(None)
@@ -42,29 +47,31 @@ def chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) -
         return [default]
     files = sorted(_values_files(folder))
     # A file that a script lays over others is no variant by itself.
-    meant = (each for each in installations if not (each.is_example and default.manifests.read))
-    installed = {each.values[-1]: each for each in meant if _needs_its_own_rendering(each, files)}
+    meant = (installation for installation in installations if not (installation.is_example and default.manifests.read))
+    installed = {
+        installation.values[-1]: installation for installation in meant if _needs_its_own_rendering(installation, files)
+    }
     parts = [part(file) for file in files if file not in installed]
     for file, installation in installed.items():
         # Journeys and accepted findings have the names that such a variant's objects have always had.
         own = replace(installation, release="", namespace=_implied_namespace(default.manifests, installations))
         parts.append(_as_installed(folder, own if file in files else installation, charts, namespace))
-    alike = [each for each in parts if _has_same_result(each.manifests, default.manifests)]
-    variants = [each for each in parts if each not in alike]
-    environments = sum(bool(environment_named(variant_of(each))) for each in files)
+    alike = [part for part in parts if _has_same_result(part.manifests, default.manifests)]
+    variants = [part for part in parts if part not in alike]
+    environments = sum(bool(environment_named(variant_of(file))) for file in files)
     is_only_base = len(variants) > 1 and environments > 1
-    needs_values = not default.manifests.read and any(each.manifests.read for each in variants)
+    needs_values = not default.manifests.read and any(variant.manifests.read for variant in variants)
     notes = []
     if alike:
         why = "they render the same" if default.manifests.read else "it fails in the same way with them"
-        names = ", ".join(each.values.name for each in alike if each.values)
+        names = ", ".join(part.values.name for part in alike if part.values)
         notes.append(f"Helm chart {folder.name}: no unit of their own, because {why} as with its defaults: {names}")
     if needs_values and default.manifests.failures:
         failure = default.manifests.failures[0]
         place = f"{failure.location.relative_to(folder)}:{failure.location.line}"
         notes.append(f"Helm chart {folder.name}: not verified with its default values alone, which fail at {place}")
     kept = variants if is_only_base or needs_values else [default, *variants]
-    return [replace(each, manifests=replace(each.manifests, notes=[*each.manifests.notes, *notes])) for each in kept]
+    return [replace(part, manifests=replace(part.manifests, notes=[*part.manifests.notes, *notes])) for part in kept]
 
 
 def _needs_its_own_rendering(installation: Installation, usual_files: Sequence[Path]) -> bool:
@@ -85,7 +92,14 @@ def _as_installed(folder: Path, installation: Installation, charts: ChartOptions
 def _implied_namespace(found: ManifestSet, installations: Sequence[Installation]) -> str:
     """Returns a script's namespace if some of the objects name it: the others must not end up elsewhere."""
     written = {manifest.id.namespace for manifest in found.read}
-    return next((each.namespace for each in installations if each.namespace and each.namespace in written), "")
+    return next(
+        (
+            installation.namespace
+            for installation in installations
+            if installation.namespace and installation.namespace in written
+        ),
+        "",
+    )
 
 
 def _has_same_result(first: ManifestSet, second: ManifestSet) -> bool:
@@ -93,8 +107,8 @@ def _has_same_result(first: ManifestSet, second: ManifestSet) -> bool:
 
 
 def _values_files(chart: Path) -> Iterator[Path]:
-    yield from (each for each in chart.iterdir() if VALUES_FILE.fullmatch(each.name) and each.is_file())
-    yield from (each for name in _VALUES_FOLDERS for each in (chart / name).glob("*.y*ml") if each.is_file())
+    yield from (file for file in chart.iterdir() if VALUES_FILE.fullmatch(file.name) and file.is_file())
+    yield from (file for name in _VALUES_FOLDERS for file in (chart / name).glob("*.y*ml") if file.is_file())
     if len(list(chart.parent.glob(f"*/{CHART_FILE}"))) == 1 and chart != Repository.around(chart).root:
-        beside = (each for each in chart.parent.iterdir() if VALUES_FILE.fullmatch(each.name) and each.is_file())
-        yield from (each for each in beside if environment_in(variant_of(each)))
+        beside = (file for file in chart.parent.iterdir() if VALUES_FILE.fullmatch(file.name) and file.is_file())
+        yield from (file for file in beside if environment_in(variant_of(file)))

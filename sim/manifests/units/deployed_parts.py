@@ -23,36 +23,42 @@ _APPLICATION = re.compile(r"^kind: Application(?:Set)?\s*$", re.MULTILINE)
 
 def followed_parts(sets: Sequence[ManifestSet], scope: Scope, root: Path) -> tuple[list[Part], set[Path]]:
     """And the files that were read on the way. It begins with the sets that no other points at."""
-    pointing = [each for each in sets if deployers_in(each)]
-    known = {(one.id.kind, one.id.namespace, one.id.name): one for each in sets for one in each.read}
+    pointing = [manifests for manifests in sets if deployers_in(manifests)]
+    known = {
+        (manifest.id.kind, manifest.id.namespace, manifest.id.name): manifest
+        for manifests in sets
+        for manifest in manifests.read
+    }
     scope = replace(scope, objects=known)
     named = defaultdict(list)
-    for each in pointing:
-        for folder in folders_named(each, scope):
-            named[folder].append(each)
+    for deployer in pointing:
+        for folder in folders_named(deployer, scope):
+            named[folder].append(deployer)
 
     def pointers(one: ManifestSet) -> int:
         folders = (one.paths[0], *one.paths[0].parents)
         return len({id(other) for folder in folders for other in named.get(folder, ()) if other is not one})
 
-    parts, covered = list[Part](), set[Path]()
+    parts = list[Part]()
+    covered = set[Path]()
     for first in sorted(pointing, key=lambda each: (pointers(each), len(each.paths[0].parts))):
         if covered.issuperset(first.entries):
             continue
         # Each cluster has settings of its own under the same names. Only its sources may be applied by hand.
-        sources = {key: each for key, each in known.items() if each.id.group.startswith("source.")}
+        sources = {key: manifest for key, manifest in known.items() if manifest.id.group.startswith("source.")}
         branches = follow(first, replace(scope, objects=sources))
-        apart = [each.by for each in branches if each.by]
+        apart = [branch.by for branch in branches if branch.by]
         roots = {branch.root: _root_of(branch.root, branches) for branch in branches if branch.root}
         for branch in branches:
             own_roots = [roots[by] for by in roots if by is branch.root or branch.by is None]
-            manifests, path = branch.manifests(apart), branch.folder
+            manifests = branch.manifests(apart)
+            path = branch.folder
             path = path.parent if path.name == "flux-system" and path != root else path
             application = branch.by.id.name if branch.by else ""
             part = Part(path, manifests, application=application, cluster=branch.cluster, roots=frozenset(own_roots))
             parts.append(part if scope.as_released else replace(part, environment=_environment_of(branch)))
             covered |= manifests.entries
-    return _each_once([each for each in parts if each.manifests.read or each.manifests.failures]), covered
+    return _each_once([part for part in parts if part.manifests.read or part.manifests.failures]), covered
 
 
 def renders_applications(chart: Path) -> bool:
@@ -60,7 +66,10 @@ def renders_applications(chart: Path) -> bool:
 
 
 def deployed_by_chart(chart: Path, scope: Scope, namespace: str, folder: Path) -> Iterator[Part]:
-    """Each variant of a chart of Applications is a root, although no Application names it."""
+    """Yields what a chart's Applications deploy.
+
+    Each variant of a chart of Applications is a root, although no Application names it.
+    """
     for variant in chart_parts(chart, scope, namespace, is_named=bool(scope.charts.values)):
         parts, _ = followed_parts([variant.manifests], scope, folder)
         if variant.values is None and has_empty_values(chart):  # it passes on what sim does not know
@@ -98,9 +107,9 @@ def _each_once(parts: Sequence[Part]) -> list[Part]:
     kept: dict[Path, list[Part]] = defaultdict(list)
     for part in parts:
         same = kept[part.path]
-        deployed = [each.data for each in part.manifests.read[1:]]
+        deployed = [manifest.data for manifest in part.manifests.read[1:]]
         for index, other in enumerate(same):
-            theirs = [each.data for each in other.manifests.read[1 : len(deployed) + 1]]
+            theirs = [manifest.data for manifest in other.manifests.read[1 : len(deployed) + 1]]
             rest = other.manifests.read[len(deployed) + 1 :]
             if (
                 part.application
@@ -115,4 +124,4 @@ def _each_once(parts: Sequence[Part]) -> list[Part]:
                 break
         else:
             same.append(part)
-    return [each for same in kept.values() for each in same]
+    return [part for same in kept.values() for part in same]

@@ -75,7 +75,10 @@ class Unit:
 
     @property
     def is_for_development(self) -> bool:
-        """By its environment, its values file or its whole folder name: ``dev-portal`` is an application."""
+        """Whether it is for development, by its environment, its values file or its whole folder name.
+
+        ``dev-portal`` is an application.
+        """
         folder, _, variant = self.name.rpartition("/")[2].partition(":")
         words = [folder, *re.split(r"[^A-Za-z0-9]+", f"{variant} {self.environment}")]
         return not self.is_production and any(map(names_development, words))
@@ -101,29 +104,42 @@ def find_units(
     roots, base = existing(paths, charts), base.resolve()
     if not roots:
         return [Unit("", ManifestSet((), ()), base)]
-    variables = dict(each.split("=", 1) for each in charts.settings if "=" in each)
+    variables = dict(setting.split("=", 1) for setting in charts.settings if "=" in setting)
     scope = Scope(Repository.around(roots[0]), charts, variables, as_released=as_released)
     if len(roots) > 1:
-        name = " ".join(_shown(each, base) for each in roots)
-        return [Unit(name, _completed(_listed(roots, scope, namespace)), base, tuple(roots), tuple(charts.values))]
+        name = " ".join(_shown(root, base) for root in roots)
+        return [
+            Unit(
+                name=name,
+                manifests=_completed(_listed(roots, scope, namespace)),
+                base=base,
+                paths=tuple(roots),
+                values=tuple(charts.values),
+            )
+        ]
     groups, notes = _groups(roots[0], scope, namespace)
-    parts = dict.fromkeys(part for each in groups for part in (*each.parts, *each.added))
-    remarks = set(deployed_together(roots, [each.manifests for each in parts], charts).ignored)
+    parts = dict.fromkeys(part for group in groups for part in (*group.parts, *group.added))
+    remarks = set(deployed_together(roots, [part.manifests for part in parts], charts).ignored)
     if not groups:
         return [Unit(_shown(roots[0], base), notes, base, tuple(roots))]
-    names, around = _names(groups, base), _around(groups)
+    names = _names(groups, base)
+    around = _around(groups)
     units = [
         _unit(
-            each, names[each], replace(notes, around=around[each], assembled=len(groups) > 1 or bool(each.root)), base
+            group,
+            names[group],
+            replace(notes, around=around[group], assembled=len(groups) > 1 or bool(group.root)),
+            base,
         )
-        for each in groups
+        for group in groups
     ]
     kept = (
-        replace(each.manifests, ignored=[one for one in each.manifests.ignored if one in remarks]) for each in units
+        replace(unit.manifests, ignored=[ignored for ignored in unit.manifests.ignored if ignored in remarks])
+        for unit in units
     )
     units = [
-        replace(each, manifests=own, values=(*each.values, *charts.values))
-        for each, own in zip(units, kept, strict=True)
+        replace(unit, manifests=own, values=(*unit.values, *charts.values))
+        for unit, own in zip(units, kept, strict=True)
     ]
     return sorted(units, key=lambda each: each.name)
 
@@ -134,7 +150,7 @@ def has_manifests(folder: Path) -> bool:
         found = search(folder.resolve(), ChartOptions(), lambda one: is_never_deployed(one) or is_seldom_deployed(one))
     except BadInput:
         return False
-    return bool(found.builds or found.charts) or any(read_file(each).read for each in found.files)
+    return bool(found.builds or found.charts) or any(read_file(file).read for file in found.files)
 
 
 def has_units_named(names: Sequence[str], units: Sequence[Unit]) -> bool:
@@ -143,16 +159,16 @@ def has_units_named(names: Sequence[str], units: Sequence[Unit]) -> bool:
 
 
 def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
-    """Those of these names, or all. The first is for the live steps. Raises BadInput."""
-    known = {each.name: each for each in units}
+    """Returns the units of these names, or all. The first is for the live steps. Raises BadInput."""
+    known = {unit.name: unit for unit in units}
     for unit in sorted(units, key=lambda each: -len(each.inventory.workloads)):
         known.setdefault(unit.name.partition(":")[0], unit)
-    for name in (each for each in map(os.path.normpath, names) if each not in known):
-        listed = ", ".join(each.name for each in units[:_LISTED])
+    for name in (name for name in map(os.path.normpath, names) if name not in known):
+        listed = ", ".join(unit.name for unit in units[:_LISTED])
         raise BadInput(f"There is no unit {name!r}{suggest(name, known)}.", next_step=f"one of these: {listed}")
     if names:
-        return list({each.name: each for each in (known[os.path.normpath(name)] for name in names)}.values())
-    most = max(len(each.inventory.workloads) for each in units)
+        return list({unit.name: unit for unit in (known[os.path.normpath(name)] for name in names)}.values())
+    most = max(len(unit.inventory.workloads) for unit in units)
 
     most_servers = max((len(unit.inventory.servers) for unit in units if not unit.is_example), default=0)
 
@@ -176,18 +192,21 @@ def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
         )
 
     first = max(units, key=rank)
-    return [first, *(each for each in units if each is not first)]
+    return [first, *(unit for unit in units if unit is not first)]
 
 
 def _listed(roots: Sequence[Path], scope: Scope, namespace: str) -> ManifestSet:
     """With what their Applications deploy, unless that is an alternative to them or to each other."""
     prepare = partial(substituted, scope.variables)
     parts = [
-        each for root in roots for each in read_found(search(root, scope.charts), scope.charts, namespace, prepare)
+        manifests
+        for root in roots
+        for manifests in read_found(search(root, scope.charts), scope.charts, namespace, prepare)
     ]
     given = deployed_together(roots, parts, scope.charts)
     own, *applications = follow(given, scope)
-    sets, left_out = [given if len(own.sets) == 1 else own.manifests(())], []
+    sets = [given if len(own.sets) == 1 else own.manifests(())]
+    left_out = []
     groups = [group_of(Part(roots[0], sets[0]), roots[0])]
     for branch in applications:
         deployed = replace(branch, by=None).manifests(())
@@ -215,14 +234,14 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
 
         found = search(root, scope.charts, skip)
         parts, notes = _with_templates(found, template_files(found, partial(_is_skipped, rules)), scope, namespace)
-        groups = grouped_as_deployed([replace(each, manifests=_completed(each.manifests)) for each in parts], root)
-        read = {folder for each in parts for file in each.manifests.entries for folder in file.parents}
-        skipped = [each for each in skipped if each not in read and any(each.rglob("*.y*ml"))]
-        if not skipped or any(each.manifests.failures or any(map(is_workload, each.manifests.read)) for each in parts):
+        groups = grouped_as_deployed([replace(part, manifests=_completed(part.manifests)) for part in parts], root)
+        read = {folder for part in parts for file in part.manifests.entries for folder in file.parents}
+        skipped = [folder for folder in skipped if folder not in read and any(folder.rglob("*.y*ml"))]
+        if not skipped or any(part.manifests.failures or any(map(is_workload, part.manifests.read)) for part in parts):
             break
     if not skipped:
         return groups, notes
-    names = _some([_shown(each, root) for each in skipped])
+    names = _some([_shown(folder, root) for folder in skipped])
     note = f"skipped as tests, examples, archives or patches, unless you name them: {names}"
     return groups, replace(notes, notes=[*notes.notes, note])
 
@@ -252,15 +271,17 @@ def _completed(found: ManifestSet) -> ManifestSet:
 def _unit(group: Group, name: str, common: ManifestSet, base: Path) -> Unit:
     parts = sorted((*group.parts, *group.added), key=lambda each: each.path)
     leading = _leading(group)
-    manifests = joined(common.paths, [*(each.manifests for each in parts), common])
+    manifests = joined(common.paths, [*(part.manifests for part in parts), common])
     return Unit(
-        name,
-        manifests,
-        base,
-        tuple(each.path for each in group.parts),
-        tuple(each.values for each in group.parts if each.values),
-        tuple(dict.fromkeys(_name_of(each, base) for each in (*group.parts, *group.added) if each not in leading)),
-        frozenset(known for each in group.added for known in each.manifests.manifests),
+        name=name,
+        manifests=manifests,
+        base=base,
+        paths=tuple(part.path for part in group.parts),
+        values=tuple(part.values for part in group.parts if part.values),
+        others=tuple(
+            dict.fromkeys(_name_of(part, base) for part in (*group.parts, *group.added) if part not in leading)
+        ),
+        added=frozenset(known for part in group.added for known in part.manifests.manifests),
         is_deployed=group.is_deployed,
         environment=group.environment,
         parts=tuple(parts),
@@ -301,9 +322,9 @@ def _may_have_pods(manifest: Manifest) -> bool:
 def _leading(group: Group) -> list[Part]:
     """The parts that a unit is named after. A chart beside an overlay is named as going with it."""
     deploying = [
-        each for each in group.parts if any(map(is_workload, each.manifests.read)) or deployers_in(each.manifests)
+        part for part in group.parts if any(map(is_workload, part.manifests.read)) or deployers_in(part.manifests)
     ]
-    others = [each for each in deploying if not each.is_chart]
+    others = [part for part in deploying if not part.is_chart]
     return others if len(others) == 1 and group.environment else deploying or list(group.parts)
 
 
@@ -312,13 +333,13 @@ def _name_of(part: Part, base: Path) -> str:
 
 
 def _names(groups: Sequence[Group], base: Path) -> Mapping[Group, str]:
-    """Its folder; with a colon and what tells it from the others there."""
+    """Returns its folder; with a colon and what tells it from the others there."""
 
     def name(group: Group) -> str:
         if group.root:
             return _name_after_root(group, group.root, groups, base)
         leading = _leading(group)
-        folder = Path(os.path.commonpath([each.path for each in leading]))
+        folder = Path(os.path.commonpath([part.path for part in leading]))
         if len(leading) == 1:
             return _name_of(leading[0], base)
         is_said = not group.environment or group.environment in {*folder.parts, *map(environment_named, folder.parts)}
@@ -326,9 +347,9 @@ def _names(groups: Sequence[Group], base: Path) -> Mapping[Group, str]:
             return _shown(folder, base)
         return f"{_shown(folder, base)}:{group.environment}"
 
-    names = {each: name(each) for each in groups}
+    names = {group: name(group) for group in groups}
     twice = Counter(names.values())
-    for group in (each for each in groups if twice[names[each]] > 1):
+    for group in (group for group in groups if twice[names[group]] > 1):
         first = _leading(group)[0]
         if first.application or len(group.parts) > 1:
             names[group] += f":{first.application or first.path.name}"
@@ -341,7 +362,7 @@ def _names(groups: Sequence[Group], base: Path) -> Mapping[Group, str]:
 
 
 def _name_after_root(group: Group, root: Root, groups: Sequence[Group], base: Path) -> str:
-    """Its folder, with whatever tells it from the others there."""
+    """Returns its folder, with whatever tells it from the others there."""
     beside = [other for other in groups if other.root and other.root.folder == root.folder]
     words = [_shown(root.folder, base)]
     if any(other.root != root for other in beside):

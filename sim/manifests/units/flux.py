@@ -39,7 +39,8 @@ def _is_ours(by: Manifest, scope: Scope, reference: Mapping[str, Plain]) -> bool
     source = scope.find(reference.get("kind"), reference.get("namespace") or by.id.namespace, reference.get("name"))
     if source is None or source.id.kind != "GitRepository":
         return None
-    is_named, ref = scope.repository.is_named_by(str(at(source.data, "spec", "url"))), at(source.data, "spec", "ref")
+    is_named = scope.repository.is_named_by(str(at(source.data, "spec", "url")))
+    ref = at(source.data, "spec", "ref")
     is_current = set(mapping(ref)) <= {"branch"} and scope.repository.is_checked_out(str(at(ref, "branch") or ""))
     return is_named and (True if is_current and not at(source.data, "spec", "include") else None)
 
@@ -52,7 +53,7 @@ def _content(by: Manifest, scope: Scope, reference: Plain) -> dict[str, str]:
 
 
 def _named(*references: Plain) -> list[tuple[str, str]]:
-    return [(str(at(each, "kind")), str(at(each, "name"))) for each in references if each]
+    return [(str(at(reference, "kind")), str(at(reference, "name"))) for reference in references if reference]
 
 
 def _kustomization(by: Manifest, scope: Scope) -> list[Target | Unread]:
@@ -65,11 +66,11 @@ def _kustomization(by: Manifest, scope: Scope) -> list[Target | Unread]:
     if isinstance(folder, Unread):
         return [folder]
     fields = {name: spec[key] for key, name in _AS_IN_KUSTOMIZE.items() if spec.get(key)}
-    components = (scope.repository.inside(folder, each) for each in texts(spec.get("components")))
+    components = (scope.repository.inside(folder, component) for component in texts(spec.get("components")))
     recipe = Recipe(folder, tuple(_resources(folder)), tuple(filter(None, components)), fields, unrestricted=True)
     variables: dict[str, str] = {}
-    for each in entries(at(spec, "postBuild", "substituteFrom")):
-        variables |= _content(by, scope, each)
+    for source in entries(at(spec, "postBuild", "substituteFrom")):
+        variables |= _content(by, scope, source)
     variables |= {**labels(at(spec, "postBuild", "substitute")), **scope.variables}
     references = entries(at(spec, "postBuild", "substituteFrom"))
     knows_all = bool(spec.get("postBuild")) and all(_is_readable(by, scope, reference) for reference in references)
@@ -93,22 +94,22 @@ def _is_readable(by: Manifest, scope: Scope, reference: Plain) -> bool:
 
 
 def _undefined(by: Manifest, names: set[str]) -> Unread:
-    """It is doubtful, because a variable may be meant to be empty."""
+    """Reports variables without a value. It is doubtful, because a variable may be meant to be empty."""
     message = f"Kustomization {by.id.name} has no value for {listed(names)}: Flux empties such a variable, or fails"
     next_step = "define it in postBuild, or write $${NAME} for one that a shell is to expand"
     return Unread(Cause.NOT_BUILT, by.locate("spec", "postBuild"), message, next_step, doubtful=True)
 
 
 def _before_artifact(scope: Scope, source: Mapping[str, Plain], path: str) -> str:
-    """Where a path of an ExternalArtifact is in the repository from which an ArtifactGenerator copies it."""
-    generators = (each for (kind, _, _), each in scope.objects.items() if kind == "ArtifactGenerator")
-    artifacts = (one for each in generators for one in entries(at(each.data, "spec", "artifacts")))
+    """Returns where a path of an ExternalArtifact is in the repository from which an ArtifactGenerator copies it."""
+    generators = (manifest for (kind, _, _), manifest in scope.objects.items() if kind == "ArtifactGenerator")
+    artifacts = (artifact for generator in generators for artifact in entries(at(generator.data, "spec", "artifacts")))
     own = (
-        each
-        for each in artifacts
-        if source.get("kind") == "ExternalArtifact" and at(each, "name") == source.get("name")
+        artifact
+        for artifact in artifacts
+        if source.get("kind") == "ExternalArtifact" and at(artifact, "name") == source.get("name")
     )
-    for copy in (one for each in own for one in entries(at(each, "copy"))):
+    for copy in (operation for artifact in own for operation in entries(at(artifact, "copy"))):
         origin, target = (Path(str(at(copy, key)).partition("/")[2].rstrip("*")) for key in ("from", "to"))
         if Path(path).is_relative_to(target):
             return str(origin / Path(path).relative_to(target))
@@ -116,50 +117,61 @@ def _before_artifact(scope: Scope, source: Mapping[str, Plain], path: str) -> st
 
 
 def _resources(folder: Path) -> Iterator[Path]:
-    """Without a kustomization, Flux makes one of the files and kustomizations below."""
+    """Yields what Flux applies from that folder.
+
+    Without a kustomization, Flux makes one of the files and kustomizations below.
+    """
     if kustomization_in(folder):
         yield folder
         return
     files = found_files(folder, bounded=False)
     built = {file.parent for file in files if file.name in NAMES}
-    yield from sorted(each for each in built if built.isdisjoint(each.parents))
+    yield from sorted(folder for folder in built if built.isdisjoint(folder.parents))
     yield from (file for file in files if built.isdisjoint(file.parents) and file.suffix != ".json")
 
 
 def without_flux_itself(found: ManifestSet) -> ManifestSet:
-    """Its controllers are not the user's workloads, and on sim's cluster they would fetch from Git."""
+    """Removes Flux's own objects.
+
+    Its controllers are not the user's workloads, and on sim's cluster they would fetch from Git.
+    """
     kept = [
-        each for each in found.read if each.id.kind == "Namespace" or not each.file or each.file.name != _OWN_OBJECTS
+        manifest
+        for manifest in found.read
+        if manifest.id.kind == "Namespace" or not manifest.file or manifest.file.name != _OWN_OBJECTS
     ]
     return replace(found, read=kept)
 
 
 def _release(by: Manifest, scope: Scope) -> list[Target | Unread]:
-    spec, folder = mapping(by.data.get("spec")), _chart_folder(by, scope)
+    spec = mapping(by.data.get("spec"))
+    folder = _chart_folder(by, scope)
     if isinstance(folder, Unread):
         return [folder]
     if spec.get("postRenderers"):
         return [elsewhere(by, "has a post-renderer, and none is run", "spec", "postRenderers")]
     files = [
-        scope.repository.inside(scope.repository.root, each) for each in texts(at(by.data, *_CHART, "valuesFiles"))
+        scope.repository.inside(scope.repository.root, file) for file in texts(at(by.data, *_CHART, "valuesFiles"))
     ]
-    inline, is_complete = [], all(each and each.is_file() for each in files)
-    for each in entries(spec.get("valuesFrom")):
-        text = _content(by, scope, each).get(str(at(each, "valuesKey") or "values.yaml"))
-        is_complete &= text is not None or at(each, "optional") is True
+    inline = []
+    is_complete = all(file and file.is_file() for file in files)
+    for source in entries(spec.get("valuesFrom")):
+        text = _content(by, scope, source).get(str(at(source, "valuesKey") or "values.yaml"))
+        is_complete &= text is not None or at(source, "optional") is True
         if text is not None:
-            path = at(each, "targetPath")
+            path = at(source, "targetPath")
             inline.append(("--set", f"{path}={as_one_setting(text)}") if path else ("", text))
     target = str(spec.get("targetNamespace") or "")
     options = replace(
         scope.charts,
-        values=[*(each for each in files if each and each.is_file()), *scope.charts.values],
+        values=[*(file for file in files if file and file.is_file()), *scope.charts.values],
         release=str(spec.get("releaseName") or "-".join(filter(None, (target, by.id.name)))),
         inline=[*inline, ("", json.dumps(mapping(spec.get("values"))))],
         is_complete=is_complete,
         has_defaults=not files,
     )
-    namespace, note = target or by.id.namespace, _note_on_version(by, folder)
+    namespace = target or by.id.namespace
+    note = _note_on_version(by, folder)
 
     def read() -> ManifestSet:
         found = in_namespace(read_chart(folder, options, namespace), namespace)
@@ -167,7 +179,7 @@ def _release(by: Manifest, scope: Scope) -> list[Target | Unread]:
             found = replace(found, notes=[*found.notes, note])
         if (is_complete and not note) or found.read:
             return found
-        return replace(found, failures=[replace(each, cause=Cause.UNAVAILABLE) for each in found.failures])
+        return replace(found, failures=[replace(failure, cause=Cause.UNAVAILABLE) for failure in found.failures])
 
     unread = [] if is_complete else [elsewhere(by, "has values that cannot be read here", "spec", "valuesFrom")]
     return [Target(folder, read), *unread]
@@ -176,13 +188,15 @@ def _release(by: Manifest, scope: Scope) -> list[Target | Unread]:
 def _chart_folder(by: Manifest, scope: Scope) -> Path | Unread:
     """A chart that the team publishes to a chart repository is paired by its name and version."""
     chart = mapping(at(by.data, *_CHART))
-    name, source = str(chart.get("chart") or at(by.data, "spec", "chartRef", "name")), mapping(chart.get("sourceRef"))
+    name = str(chart.get("chart") or at(by.data, "spec", "chartRef", "name"))
+    source = mapping(chart.get("sourceRef"))
     if source.get("kind") in _WITH_PATHS:
         is_ours = _is_ours(by, scope, source)
         if is_ours is False:
             return elsewhere(by, "points to another repository", *_CHART, "sourceRef")
         return folder_of(by, scope, name, *_CHART, "chart", is_certain=bool(is_ours))
-    version, folders = str(chart.get("version") or "*"), scope.repository.charts.get(name, ()) if chart else ()
+    version = str(chart.get("version") or "*")
+    folders = scope.repository.charts.get(name, ()) if chart else ()
     same = [folder for folder in folders if is_in_range(_version_of(folder), version)]
     same = same or [folder for folder in folders if _is_next_release(_version_of(folder), version)]
     return same[0] if len(same) == 1 else elsewhere(by, "installs a chart from a chart repository", *_CHART, "chart")
@@ -194,13 +208,18 @@ def _version_of(chart: Path) -> str:
 
 def _is_next_release(version: str, installed: str) -> bool:
     """Whether it is at most one major version ahead. Any other chart of that name may be somebody else's."""
-    own, released = numbers_of(version), numbers_of(installed)
+    own = numbers_of(version)
+    released = numbers_of(installed)
     return bool(own and released) and released < own and own[0] <= released[0] + 1
 
 
 def _note_on_version(by: Manifest, chart: Path) -> str:
-    """Empty unless the chart is ahead of the version that the release takes from a chart repository."""
-    wanted, version = str(at(by.data, *_CHART, "version") or "*"), _version_of(chart)
+    """Returns a note on the chart's version.
+
+    Empty unless the chart is ahead of the version that the release takes from a chart repository.
+    """
+    wanted = str(at(by.data, *_CHART, "version") or "*")
+    version = _version_of(chart)
     if at(by.data, *_CHART, "sourceRef", "kind") in _WITH_PATHS or is_in_range(version, wanted):
         return ""
     return f"HelmRelease {by.id.name} installs version {wanted} of its chart; this repository's {version} was verified"
@@ -209,7 +228,9 @@ def _note_on_version(by: Manifest, chart: Path) -> str:
 def _without_namespace(by: Manifest, deployed: ManifestSet) -> Sequence[Unread]:
     """Unlike kubectl, Flux has no default namespace. Only its CRD knows whether a custom resource needs one."""
     built_in = (manifest for manifest in deployed.read if not is_custom(manifest.id))
-    first = next((each for each in built_in if not each.id.namespace and each.id.kind in _NAMESPACED), None)
+    first = next(
+        (manifest for manifest in built_in if not manifest.id.namespace and manifest.id.kind in _NAMESPACED), None
+    )
     if first is None:
         return ()
     message = f"Kustomization {by.id.name} cannot apply {first.id}: it has no namespace"

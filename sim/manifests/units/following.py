@@ -16,8 +16,8 @@ from sim.manifests.units.target import Deployer, Scope, Target
 from sim.topology.object_id import ObjectId
 
 DEPLOYERS = {
-    (each.group, each.kind): each
-    for each in (argo_cd.APPLICATION, APPLICATION_SET, flux.KUSTOMIZATION, flux.HELM_RELEASE)
+    (deployer.group, deployer.kind): deployer
+    for deployer in (argo_cd.APPLICATION, APPLICATION_SET, flux.KUSTOMIZATION, flux.HELM_RELEASE)
 }
 _MOST_FOLLOWED = 5_000
 """A chart can render an Application for itself under ever new names."""
@@ -37,8 +37,11 @@ class Branch:
 
     def manifests(self, without: Sequence[Manifest]) -> ManifestSet:
         """An object that is read twice, as by a Kustomization that deploys its own folder, counts once."""
-        whole, gone = joined([self.folder], self.sets), {each.id for each in without}
-        once = {(each.id, each.file or id(each)): each for each in whole.read if each.id not in gone}
+        whole = joined([self.folder], self.sets)
+        gone = {manifest.id for manifest in without}
+        once = {
+            (manifest.id, manifest.file or id(manifest)): manifest for manifest in whole.read if manifest.id not in gone
+        }
         return replace(whole, read=[*([self.by] if self.by else ()), *once.values()])
 
 
@@ -54,13 +57,13 @@ class _Pending:
 
 
 def deployers_in(found: ManifestSet) -> list[Manifest]:
-    return [each for each in found.read if (each.id.group, each.id.kind) in DEPLOYERS]
+    return [manifest for manifest in found.read if (manifest.id.group, manifest.id.kind) in DEPLOYERS]
 
 
 def folders_named(found: ManifestSet, scope: Scope) -> Iterator[Path]:
     for by in deployers_in(found):
         targets = DEPLOYERS[by.id.group, by.id.kind].targets(by, scope)
-        yield from (each.folder for each in targets if isinstance(each, Target))
+        yield from (target.folder for target in targets if isinstance(target, Target))
 
 
 def follow(root: ManifestSet, scope: Scope) -> list[Branch]:
@@ -70,7 +73,9 @@ def follow(root: ManifestSet, scope: Scope) -> list[Branch]:
 
 def _without_overridden(sets: Sequence[ManifestSet]) -> list[ManifestSet]:
     last_with = {manifest.id: found for found in sets for manifest in found.read}
-    return [replace(found, read=[each for each in found.read if last_with[each.id] is found]) for found in sets]
+    return [
+        replace(found, read=[manifest for manifest in found.read if last_with[manifest.id] is found]) for found in sets
+    ]
 
 
 class _Following:
@@ -91,10 +96,10 @@ class _Following:
                 names = {(kind, name) for kind, _, name in self._scope.objects}
                 # What one of them needs, another may deploy.
                 now = [
-                    each for each in self._waiting if names.issuperset(each.deployer.needs(each.by))
+                    pending for pending in self._waiting if names.issuperset(pending.deployer.needs(pending.by))
                 ] or self._waiting
                 chosen = set(map(id, now))
-                self._waiting = [each for each in self._waiting if id(each) not in chosen]
+                self._waiting = [pending for pending in self._waiting if id(pending) not in chosen]
                 for pending, read in zip(now, list(pool.map(self._read, now)), strict=True):
                     self._add(pending, *read)
         for branch in self._branches:
@@ -110,18 +115,20 @@ class _Following:
 
     def _take(self, found: ManifestSet, branch: Branch, above: tuple[Manifest, ...]) -> None:
         branch.sets.append(found)
-        self._scope.objects.update({(each.id.kind, each.id.namespace, each.id.name): each for each in found.read})
+        self._scope.objects.update(
+            {(manifest.id.kind, manifest.id.namespace, manifest.id.name): manifest for manifest in found.read}
+        )
         for by in deployers_in(found):
-            chain = [each.id for each in above]
+            chain = [manifest.id for manifest in above]
             if by.id in chain[:-1]:
-                circle = " deploys ".join(each.name for each in (*chain[chain.index(by.id) :], by.id))
+                circle = " deploys ".join(link.name for link in (*chain[chain.index(by.id) :], by.id))
                 branch.sets.append(ManifestSet((), (), notes=[f"a cycle of {by.id.kind}s, followed once: {circle}"]))
             elif len(self._seen) < _MOST_FOLLOWED:
                 self._queue(_Pending(by, branch, above))
 
     def _queue(self, pending: _Pending) -> None:
         by = pending.by
-        of_argo = [each for each in pending.above if each.id.group == argo_cd.APPLICATION.group]
+        of_argo = [parent for parent in pending.above if parent.id.group == argo_cd.APPLICATION.group]
         top = of_argo[0] if of_argo and not self._scope.as_released else None
         known = self._seen.get((None, by.id)) or self._seen.get((top, by.id))
         if top and not known:  # its file may leave the namespace to the Application above it
@@ -134,14 +141,14 @@ class _Following:
 
     def _read(self, pending: _Pending) -> tuple[list[Path], ManifestSet]:
         found = pending.deployer.targets(pending.by, self._scope)
-        targets = [each for each in found if isinstance(each, Target)]
-        unread = [each for each in found if isinstance(each, Unread)]
-        sets = [each.read() for each in targets]
+        targets = [outcome for outcome in found if isinstance(outcome, Target)]
+        unread = [outcome for outcome in found if isinstance(outcome, Unread)]
+        sets = [target.read() for target in targets]
         deployed = joined((), _without_overridden(sets) if pending.deployer.last_target_wins else sets)
         remarks = pending.deployer.contradictions(pending.by, deployed)
         around = Beyond(followed=frozenset(() if unread else {pending.by.id}))
         own = ManifestSet((), (), unread, ignored=remarks, around=around)
-        return [each.folder for each in targets], joined((), [deployed, own])
+        return [target.folder for target in targets], joined((), [deployed, own])
 
     def _add(self, pending: _Pending, folders: Sequence[Path], deployed: ManifestSet) -> None:
         branch = pending.branch
@@ -160,7 +167,7 @@ class _Following:
             # Two root Applications may belong to two clusters, each of which calls itself "in-cluster".
             root = branch.root if branch.root and branch.root.id.kind == argo_cd.APPLICATION.kind else None
             shared: dict[Manifest, list[ObjectId]] = defaultdict(list)
-            for known in (each for each in deployed.manifests if each.kind != "Namespace"):
+            for known in (manifest for manifest in deployed.manifests if manifest.kind != "Namespace"):
                 if (other := first.setdefault((root, branch.cluster, in_cluster(known)), pending.by)) is not pending.by:
                     shared[other].append(known)
             for other, both in shared.items():

@@ -35,7 +35,7 @@ _REFERRING = re.compile(
     r"\.(?:(?:secret|claim|service|serviceAccount|volume)Name|hosts?|value|project|namespace)$"
     r"|^(?:\w+Refs?|configMap|secret|service|services|subjects|imagePullSecrets)\.name$|^(?:selector|matchLabels|data)\."
 )
-_SERVER_IMAGES = frozenset(name for each in STORES.values() for name in each.images)
+_SERVER_IMAGES = frozenset(name for store in STORES.values() for name in store.images)
 _WORD = re.compile(r"[a-z0-9][a-z0-9-]+")
 _LONGEST_TEXT = 2000
 
@@ -74,15 +74,15 @@ class Group:
 
 
 def grouped(parts: Sequence[Part], root: Path) -> list[Group]:
-    """From the deepest folders up to the one that has them all."""
+    """Groups the parts, from the deepest folders up to the one that has them all."""
     groups: dict[Path, list[Group]] = defaultdict(list)
     for part in parts:
         groups[part.path].append(group_of(part, root))
     while len(groups) > 1:
-        deepest = max(len(each.parts) for each in groups)
-        for folder in [each for each in groups if len(each.parts) == deepest]:
+        deepest = max(len(group.parts) for group in groups)
+        for folder in [group for group in groups if len(group.parts) == deepest]:
             groups[folder.parent] += _combined(groups.pop(folder))
-    return [each for last in groups.values() for each in _combined(last)]
+    return [group for last in groups.values() for group in _combined(last)]
 
 
 def is_workload(manifest: Manifest) -> bool:
@@ -91,15 +91,17 @@ def is_workload(manifest: Manifest) -> bool:
 
 def group_of(part: Part, root: Path) -> Group:
     read = part.manifests.read
-    defines = frozenset((each.id.namespace, word) for each in read for word in defined_words(each))
-    own = {word for each in read if each.id.kind != "Service" for word in defined_words(each)}
-    wants = frozenset((each.id.namespace, word) for each in read for word in _words(each.data) if word not in own)
+    defines = frozenset((manifest.id.namespace, word) for manifest in read for word in defined_words(manifest))
+    own = {word for manifest in read if manifest.id.kind != "Service" for word in defined_words(manifest)}
+    wants = frozenset(
+        (manifest.id.namespace, word) for manifest in read for word in _words(manifest.data) if word not in own
+    )
     return Group(
-        (part,),
-        dict(_claims(part, root)),
-        defines,
-        wants,
-        any(is_workload(each) and each.id.kind != "Job" for each in read),
+        parts=(part,),
+        claims=dict(_claims(part, root)),
+        defines=defines,
+        wants=wants,
+        has_workloads=any(is_workload(manifest) and manifest.id.kind != "Job" for manifest in read),
     )
 
 
@@ -111,18 +113,18 @@ def _claims(part: Part, root: Path) -> Iterator[tuple[Hashable, Hashable]]:
     if part.is_chart and not part.application:
         yield part.path, id(part)
     names = set()
-    for each in part.manifests.read:
-        if not is_workload(each):
-            if each.id.kind not in _SHARED_BY_ALL:
-                yield in_cluster(each.id), json.dumps(each.data, sort_keys=True)
+    for manifest in part.manifests.read:
+        if not is_workload(manifest):
+            if manifest.id.kind not in _SHARED_BY_ALL:
+                yield in_cluster(manifest.id), json.dumps(manifest.data, sort_keys=True)
             continue
-        yield in_cluster(each.id), id(part)
-        if each.file and not part.application:
-            yield each.file, id(part)  # overlays of one base, whatever they call its workloads
-        if each.id.group != "batch":
-            names.add(each.id.name)
-            yield from ((("image", image), part.is_chart) for image in _own_image(each) if not part.application)
-            yield ("workload", each.id.name.removeprefix("release-name-")), part.is_chart and not part.application
+        yield in_cluster(manifest.id), id(part)
+        if manifest.file and not part.application:
+            yield manifest.file, id(part)  # overlays of one base, whatever they call its workloads
+        if manifest.id.group != "batch":
+            names.add(manifest.id.name)
+            yield from ((("image", image), part.is_chart) for image in _own_image(manifest) if not part.application)
+            yield ("workload", manifest.id.name.removeprefix("release-name-")), part.is_chart and not part.application
     if len(names) > 1:
         yield frozenset(names), id(part)  # a copy for another namespace
 
@@ -132,7 +134,9 @@ def environment_of(part: Part, root: Path) -> str:
         return part.environment
     if part.values:
         return environment_named(variant_of(part.values))
-    for folder in (each for each in (part.path, *part.path.parents) if each != root and not root.is_relative_to(each)):
+    for folder in (
+        folder for folder in (part.path, *part.path.parents) if folder != root and not root.is_relative_to(folder)
+    ):
         if environment_named(folder.name) or (
             folder.parent.name in OF_ENVIRONMENTS and folder.name not in {"base", "common", "shared"}
         ):
@@ -156,11 +160,11 @@ def defined_words(manifest: Manifest) -> Iterator[str]:
 
 
 def _words(value: Plain, key: str = "", above: str = "") -> Iterator[str]:
-    """Those with which an object may refer to another."""
+    """Yields the words with which an object may refer to another."""
     if isinstance(value, dict) and key not in _NO_REFERENCES:
-        yield from (word for inner, each in value.items() for word in _words(each, inner, key))
+        yield from (word for inner, item in value.items() for word in _words(item, inner, key))
     elif isinstance(value, list):
-        yield from (word for each in value for word in _words(each, key, above))
+        yield from (word for item in value for word in _words(item, key, above))
     elif isinstance(value, str) and len(value) < _LONGEST_TEXT and " " not in value:
         yield from _WORD.findall(value) if _REFERRING.search(f"{above}.{key}") else ()
 
@@ -173,14 +177,16 @@ def _combined(groups: Sequence[Group]) -> list[Group]:
     contested = {key for key, own in values.items() if len(own) > 1}
     if not contested:
         return [merged_groups(groups)] if len(groups) > 1 else list(groups)
-    alternatives = _by_environment([each for each in groups if not contested.isdisjoint(each.claims)])
-    free = [each for each in groups if contested.isdisjoint(each.claims)]
-    index, taken, units = _Index(free), set[Group](), []
+    alternatives = _by_environment([group for group in groups if not contested.isdisjoint(group.claims)])
+    free = [group for group in groups if contested.isdisjoint(group.claims)]
+    index = _Index(free)
+    taken = set[Group]()
+    units = []
     for alternative in alternatives:
         added = [group for group in index.going_with(alternative) if not _is_run_by_hand(group, alternative)]
         taken.update(added)
         units.append(merged_groups([alternative], added) if added else alternative)
-    return [*units, *_linked([each for each in free if each not in taken])]
+    return [*units, *_linked([group for group in free if group not in taken])]
 
 
 def _is_run_by_hand(group: Group, beside: Group) -> bool:
@@ -190,23 +196,27 @@ def _is_run_by_hand(group: Group, beside: Group) -> bool:
 
 
 def _by_environment(alternatives: Sequence[Group]) -> list[Group]:
-    """Each service may have overlays of its own."""
+    """Merges the alternatives of each environment. Each service may have overlays of its own."""
     merged: list[list[Group]] = []
     of: dict[str, list[list[Group]]] = defaultdict(list)
     for group in alternatives:
         same = of[group.environment] if group.environment else []
-        if (fitting := next((each for each in same if not any(map(group.excludes, each))), None)) is None:
+        if (fitting := next((members for members in same if not any(map(group.excludes, members))), None)) is None:
             merged.append(fitting := [])
             same.append(fitting)
         fitting.append(group)
-    return [merged_groups(each) for each in merged]
+    return [merged_groups(members) for members in merged]
 
 
 def _linked(free: Sequence[Group]) -> Iterator[Group]:
-    index, done = _Index(free), set[Group]()
+    index = _Index(free)
+    done = set[Group]()
     for group in sorted(free, key=lambda each: not each.has_workloads):
         if group not in done:
-            together = [group, *(each for each in index.going_with(group) if each not in done and each is not group)]
+            together = [
+                group,
+                *(other for other in index.going_with(group) if other not in done and other is not group),
+            ]
             done.update(together)
             yield merged_groups(together)
 
@@ -222,38 +232,46 @@ class _Index:
                 self._wanting[word].append((namespace, group))
 
     def going_with(self, first: Group) -> list[Group]:
-        """Those that it needs, and those without workloads that are about it or its namespace."""
-        found, pending = dict[Group, None](), [first]
+        """Returns the groups that it needs, and those without workloads that are about it or its namespace."""
+        found = dict[Group, None]()
+        pending = [first]
         while pending:
             group = pending.pop()
-            about = group.defines | {(each, each) for each, _ in group.defines} if group.has_workloads else ()
+            about = (
+                group.defines | {(namespace, namespace) for namespace, _ in group.defines}
+                if group.has_workloads
+                else ()
+            )
             for own, index in ((group.wants, self._defining), (about, self._wanting)):
                 for namespace, word in own:
                     new = (
-                        each
-                        for theirs, each in index.get(word, ())
+                        group
+                        for theirs, group in index.get(word, ())
                         if namespace == theirs or not (namespace and theirs)
                     )
-                    for each in [each for each in new if each not in found]:
-                        found[each] = None
-                        if each.has_workloads:
-                            pending.append(each)
+                    for joining in [group for group in new if group not in found]:
+                        found[joining] = None
+                        if joining.has_workloads:
+                            pending.append(joining)
         return sorted(found, key=lambda each: each.parts[0].path)
 
 
 def merged_groups(groups: Sequence[Group], added: Sequence[Group] = ()) -> Group:
     every = [*groups, *added]
-    defines = frozenset(each for group in every for each in group.defines)
+    defines = frozenset(define for group in every for define in group.defines)
     own = {word for group in every for _, word in group.defines - group.wants}
     return Group(
-        tuple(dict.fromkeys(part for group in groups for part in group.parts)),
-        {key: value for group in every for key, value in group.claims.items()},
-        defines,
-        frozenset(each for group in every for each in group.wants if each[1] not in own),
-        any(group.has_workloads for group in every),
-        tuple(
+        parts=tuple(dict.fromkeys(part for group in groups for part in group.parts)),
+        claims={key: value for group in every for key, value in group.claims.items()},
+        defines=defines,
+        wants=frozenset(want for group in every for want in group.wants if want[1] not in own),
+        has_workloads=any(group.has_workloads for group in every),
+        added=tuple(
             dict.fromkeys(
-                (*(one for each in every for one in each.added), *(one for each in added for one in each.parts))
+                (
+                    *(addition for group in every for addition in group.added),
+                    *(part for group in added for part in group.parts),
+                )
             )
         ),
     )

@@ -25,7 +25,10 @@ _MIN_DEPLOYED_SHARE = 1 / 3
 
 
 def parts_left_over(units: Sequence[Unit]) -> set[Part]:
-    """Not what a script or a README applies, nor what the deployed parts refer to."""
+    """Returns the parts that nothing deploys.
+
+    Not what a script or a README applies, nor what the deployed parts refer to.
+    """
     parts = {part for unit in units for part in unit.parts}
     deployed = {part for part in parts if part.is_deployed}
     if not deployed or any(map(_may_deploy_more, parts)):
@@ -68,7 +71,7 @@ def _lacks_a_folder(folder: Path) -> bool:
     listed = texts(at(document_of(file).data, "resources")) if file else ()
     subfolders = {Path(entry).parts[0] for entry in listed if Path(entry).parts and ":" not in entry}
     absent = [name for name in subfolders if "." not in name and not (folder / name).exists()]
-    return bool(absent) and not any(misspelling_of(name, (each.name for each in folder.iterdir())) for name in absent)
+    return bool(absent) and not any(misspelling_of(name, (path.name for path in folder.iterdir())) for name in absent)
 
 
 def _workloads_of(parts: Iterable[Part]) -> set[str]:
@@ -80,8 +83,10 @@ def _may_deploy_more(part: Part) -> bool:
     for by in deployers_in(part.manifests):
         spec = at(by.data, "spec", "template", "spec") or by.data.get("spec")
         sources = [mapping(source) for source in (at(spec, "source"), *entries(at(spec, "sources")))]
-        is_hidden = by.id.kind == "ApplicationSet" or not part.is_deployed or any("plugin" in each for each in sources)
-        if is_hidden and by.id not in part.manifests.around.followed and any("path" in each for each in sources):
+        is_hidden = (
+            by.id.kind == "ApplicationSet" or not part.is_deployed or any("plugin" in source for source in sources)
+        )
+        if is_hidden and by.id not in part.manifests.around.followed and any("path" in source for source in sources):
             return True
     return False
 

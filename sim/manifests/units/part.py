@@ -50,6 +50,6 @@ class Part:
 
 
 def variant_of(values: Path) -> str:
-    """``production`` of ``values-production.yaml``."""
+    """Returns ``production`` of ``values-production.yaml``."""
     named = VALUES_FILE.fullmatch(values.name)
     return (named[1] or named[2]) if named else values.stem

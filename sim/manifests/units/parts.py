@@ -26,29 +26,29 @@ def read_parts(found: Found, scope: Scope, namespace: str) -> tuple[list[Part], 
     """And the notes on what was left out. What a GitOps object deploys is read as it does, and only so."""
     *sets, notes = read_found(replace(found, charts=()), scope.charts, namespace, partial(substituted, scope.variables))
     files = set(found.files)
-    plain = [each for each in sets if each.paths[0] in files and (each.read or each.failures)]
-    built = [without_flux_itself(each) for each in sets if each.paths[0] not in files]
+    plain = [manifests for manifests in sets if manifests.paths[0] in files and (manifests.read or manifests.failures)]
+    built = [without_flux_itself(manifests) for manifests in sets if manifests.paths[0] not in files]
     parts, covered = followed_parts([*_by_folder(plain), *built], scope, found.root)
     for chart in () if scope.as_released else found.charts:
         if chart / CHART_FILE not in covered and renders_applications(chart):
             parts += deployed_by_chart(chart, scope, namespace, found.root)
             covered.update({chart / CHART_FILE}, *(part.manifests.entries for part in parts))
-    parts += (Part(each.paths[0], each) for each in built if not covered.issuperset(each.entries))
-    left = [each for each in plain if not covered.issuperset(each.entries)]
-    is_alone = not (parts or found.charts) and all(each.paths[0].parent == found.root for each in left)
+    parts += (Part(manifests.paths[0], manifests) for manifests in built if not covered.issuperset(manifests.entries))
+    left = [manifests for manifests in plain if not covered.issuperset(manifests.entries)]
+    is_alone = not (parts or found.charts) and all(manifests.paths[0].parent == found.root for manifests in left)
     parts += _plain_parts(left, found.root, is_named=is_alone)
     is_named = bool(scope.charts.values) or found.charts == [found.root] or found.root.name == CHART_FILE
     with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="helm") as pool:
-        charts = (each for each in found.charts if each / CHART_FILE not in covered)
+        charts = (chart for chart in found.charts if chart / CHART_FILE not in covered)
         variants = pool.map(lambda each: chart_parts(each, scope, namespace, is_named=is_named), charts)
-        parts += (part for each in variants for part in each)
+        parts += (part for variant in variants for part in variant)
     return parts, notes
 
 
 def _by_folder(files: Sequence[ManifestSet]) -> list[ManifestSet]:
     folders: dict[Path, list[ManifestSet]] = defaultdict(list)
-    for each in files:
-        folders[each.paths[0].parent].append(each)
+    for file in files:
+        folders[file.paths[0].parent].append(file)
     return [joined([folder], own) for folder, own in folders.items()]
 
 
@@ -57,10 +57,14 @@ def _plain_parts(files: Sequence[ManifestSet], root: Path, *, is_named: bool) ->
 
     Not if the user has named just that folder.
     """
-    by_file = {each.paths[0]: each for each in files}
+    by_file = {file.paths[0]: file for file in files}
     for folder in _by_folder(files):
         rivals = (pair for pair in folder.conflicts if pair[0].file != pair[1].file)
-        environments = {environment_in(each.file.stem) for each in folder.read if each.file and each.id.group == "apps"}
+        environments = {
+            environment_in(manifest.file.stem)
+            for manifest in folder.read
+            if manifest.file and manifest.id.group == "apps"
+        }
         if not is_named and "production" in environments and len(environments - {""}) > 1:
             files_of_folder = sorted(folder.entries)
             yield from (Part(file, by_file[file], environment=environment_in(file.stem)) for file in files_of_folder)

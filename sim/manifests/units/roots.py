@@ -62,10 +62,10 @@ def _by_environment(members: Sequence[Group]) -> list[list[Group]]:
     for environment in environments:
         bins: list[tuple[set[ObjectId], list[Group]]] = []
         for group in (group for group in members if group.environment in {"", environment}):
-            workloads = {in_cluster(each.id) for each in group.parts[0].manifests.read if is_workload(each)}
+            workloads = {in_cluster(manifest.id) for manifest in group.parts[0].manifests.read if is_workload(manifest)}
             if not any(taken.isdisjoint(workloads) for taken, _ in bins):
                 bins.append((set(), []))
-            taken, together = next(each for each in bins if each[0].isdisjoint(workloads))
+            taken, together = next(bucket for bucket in bins if bucket[0].isdisjoint(workloads))
             taken |= workloads
             together.append(group)
         found += [together for _, together in bins]

@@ -36,9 +36,9 @@ class Scope:
     """Whether to form the units of releases up to 0.5, whose names users have in their scripts and settings."""
 
     def find(self, kind: object, namespace: object, name: object) -> Manifest | None:
-        """Also one without a namespace, which goes where its neighbours go."""
+        """Finds an object, also one without a namespace, which goes where its neighbours go."""
         return next(
-            filter(None, (self.objects.get((str(kind), str(each), str(name))) for each in (namespace, ""))), None
+            filter(None, (self.objects.get((str(kind), str(place), str(name))) for place in (namespace, ""))), None
         )
 
 
@@ -61,7 +61,10 @@ class Deployer:
 
 
 def elsewhere(by: Manifest, why: str, *path: str | int, next_step: str = "") -> Unread:
-    """No ``names``: which pods it may supply follows from the object's namespace."""
+    """Reports a source that is not in this repository.
+
+    No ``names``: which pods it may supply follows from the object's namespace.
+    """
     return Unread(Cause.UNAVAILABLE, by.locate(*path), f"{by.id.kind} {by.id.name} {why}", next_step, names=frozenset())
 
 
@@ -79,22 +82,22 @@ def folder_of(by: Manifest, scope: Scope, written: str, *path: str | int, is_cer
 
 def read_recipe(recipe: Recipe, prepare: Prepare) -> ManifestSet:
     """Plain files that nothing changes are read without kustomize, which has no lines in its messages."""
-    files = [each for each in recipe.resources if each.is_file()]
-    plain = [read_file(each, prepare) for each in files]
-    plain = [replace(each, notes=()) for each in plain if each.read or each.failures]
-    folders = [each for each in recipe.resources if each.is_dir()]
+    files = [resource for resource in recipe.resources if resource.is_file()]
+    plain = [read_file(file, prepare) for file in files]
+    plain = [replace(manifests, notes=()) for manifests in plain if manifests.read or manifests.failures]
+    folders = [resource for resource in recipe.resources if resource.is_dir()]
     if not recipe.fields and not recipe.components:
-        own = [Recipe(each, (each,), unrestricted=recipe.unrestricted) for each in folders]
-        built = [read_build(each, inputs_of([each.folder]), prepare) for each in own]
+        own = [Recipe(folder, (folder,), unrestricted=recipe.unrestricted) for folder in folders]
+        built = [read_build(kustomization, inputs_of([kustomization.folder]), prepare) for kustomization in own]
         return joined([recipe.folder], [*built, *plain])
-    if any(each.failures for each in plain) or not (folders or plain):
-        return joined([recipe.folder], [replace(each, read=()) for each in plain])
-    files = [each.paths[0] for each in plain]
+    if any(manifests.failures for manifests in plain) or not (folders or plain):
+        return joined([recipe.folder], [replace(manifests, read=()) for manifests in plain])
+    files = [manifests.paths[0] for manifests in plain]
     inputs = inputs_of([*folders, *recipe.components], files)
     whole = replace(recipe, resources=(*folders, *files), unrestricted=recipe.unrestricted or bool(files))
     return read_build(whole, inputs, prepare)
 
 
 def as_one_setting(text: str) -> str:
-    """In helm's ``--set``, a comma begins the next."""
+    """Escapes its commas. In helm's ``--set``, a comma begins the next."""
     return text.replace("\\,", ",").replace(",", "\\,")

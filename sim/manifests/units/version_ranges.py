@@ -12,14 +12,16 @@ _COMPARISONS = {">=": ge, ">": gt, "<=": le, "<": lt}
 
 
 def numbers_of(version: str) -> Version:
-    """Those before the first wildcard or pre-release: ``(1, 2)`` for ``1.2.x``."""
+    """Returns the numbers before the first wildcard or pre-release: ``(1, 2)`` for ``1.2.x``."""
     found = re.match(r"v?(\d{1,9}(?:\.\d{1,9}){0,2})", version)
     return tuple(map(int, found[1].split("."))) if found else ()
 
 
 def is_in_range(version: str, written: str) -> bool:
     """Pre-release parts are ignored."""
-    alternatives = (_CONSTRAINT.findall(each) for each in _HYPHEN_RANGE.sub(r">=\1 <=\2", written).split("||"))
+    alternatives = (
+        _CONSTRAINT.findall(alternative) for alternative in _HYPHEN_RANGE.sub(r">=\1 <=\2", written).split("||")
+    )
     return any(
         constraints and all(_meets(numbers_of(version), sign, numbers_of(bound)) for sign, bound in constraints)
         for constraints in alternatives

@@ -133,7 +133,9 @@ class _Surroundings:
 
     def _is_left_out_by_helmfile(self, file: str) -> bool:
         chart = chart_of(self.unit.base / file)
-        installed = (each.part for each in self._all_manifests() if each.release and each.release.lacks_values)
+        installed = (
+            manifest.part for manifest in self._all_manifests() if manifest.release and manifest.release.lacks_values
+        )
         return (
             chart is not None and helmfile_of(chart) is None and any(part.parent == chart.parent for part in installed)
         )
@@ -165,13 +167,13 @@ class _Surroundings:
 
     @cached_property
     def _parts_by_name(self) -> Mapping[str, list[Part]]:
-        """By each of their objects, and each file that they fail at."""
+        """The parts, by each of their objects, and each file that they fail at."""
         parts = defaultdict(list)
         for part in self.unit.parts:
             unread = (*part.manifests.unread, *part.manifests.ignored)
             for name in (
                 *map(str, part.manifests.objects),
-                *(each.location.relative_to(self.unit.base) for each in unread),
+                *(problem.location.relative_to(self.unit.base) for problem in unread),
             ):
                 parts[name].append(part)
         return parts

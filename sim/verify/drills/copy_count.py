@@ -18,8 +18,9 @@ _DATA_BYTES = 2 * 2**30
 
 
 def copies_for(first: Footprint, *, drills_s: float, lost_share: float, beside: int = 0) -> int:
-    """``drills_s``: the estimate for one copy. ``lost_share``: what other work has taken of the machine so far.
+    """Returns how many copies to run.
 
+    ``drills_s``: the estimate for one copy. ``lost_share``: what other work has taken of the machine so far.
     ``beside``: how many clusters of the same size the run is starting for something else.
     """
     for_cpu = first.cores * (1 - lost_share) * _RESTART_INTERVAL_S / max(first.cpu_s, 1.0)

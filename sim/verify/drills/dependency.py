@@ -105,7 +105,7 @@ def refusing(platform: Deployed, workload: Workload) -> Iterator[str]:
 
 
 def begin_refusing(platform: Deployed, workload: Workload, undo: ExitStack) -> str:
-    """As :func:`refusing`, until ``undo`` is closed. Returns the evidence."""
+    """Refuses its clients as :func:`refusing`, until ``undo`` is closed. Returns the evidence."""
     ports = tcp_ports(platform, workload)
     peers = _peer_addresses(platform, workload)
     pods = platform.view.ready_pods(workload)

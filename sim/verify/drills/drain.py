@@ -58,9 +58,11 @@ def _aim_at_busiest_node(
 
 def _aim(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
     """Aims at the busiest node, and at each primary that an operator has to move, wherever that is by then."""
-    operated = [each for each in workloads if (server := survey.server_of(each)) and server.fails_over_by_operator]
+    operated = [
+        workload for workload in workloads if (server := survey.server_of(workload)) and server.fails_over_by_operator
+    ]
     others = [workload for workload in workloads if workload not in operated]
-    primaries = [Target(each, survey.ready_pod_names(each), only_primary=True, turn=1) for each in operated]
+    primaries = [Target(workload, survey.ready_pod_names(workload), only_primary=True, turn=1) for workload in operated]
     return [*_aim_at_busiest_node(survey, others, replaced), *primaries]
 
 

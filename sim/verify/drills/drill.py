@@ -130,7 +130,7 @@ def all_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collectio
 
 
 def usual_node_use(attempt: Attempt) -> NodeUse:
-    """That of a drill which leaves the nodes as they are."""
+    """Returns the node use of a drill which leaves the nodes as they are."""
     return NodeUse.ANY if attempt.fits_on_any_node else NodeUse.UNCHANGED
 
 
@@ -214,7 +214,7 @@ def primary_pods(platform: Deployed, workload: Workload) -> set[str]:
 
 
 def first_servers(platform: Deployed) -> dict[ObjectId, Server]:
-    """Each workload that has real servers → the first of them."""
+    """Maps each workload that has real servers → the first of them."""
     return {server.workload.id: server for server in reversed(platform.real_servers())}
 
 

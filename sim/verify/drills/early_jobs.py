@@ -122,7 +122,7 @@ class EarlyJobs:
         poll(lambda: all(self._state(job, run) for job in jobs), self.recorder.clock, deadline_s=deadline_s)
 
     def _state(self, job: Workload, run: JobRun) -> str:
-        """``Failed`` or ``Complete``; empty while that run is still trying."""
+        """Returns ``Failed`` or ``Complete``; empty while that run is still trying."""
         live = self.platform.view.controller(copy_of(job, run))
         if has_condition(live, "Failed") or has_condition(live, "FailureTarget"):
             return "Failed"

@@ -73,14 +73,17 @@ def _client_pods(platform: Deployed) -> dict[str, Object]:
 
 
 def _open_connections(platform: Deployed, server: Workload) -> set[Connection]:
-    """Those from the programs. sim's own test writes and the server's replication are not among them."""
+    """Returns the connections from the programs.
+
+    Sim's own test writes and the server's replication are not among them.
+    """
     clients = _client_pods(platform)
     connections = connections_to(platform, platform.view.ready_pods(server), tcp_ports(platform, server))
     return {connection for connection in connections if connection.address in clients}
 
 
 def lasting_connections(platform: Deployed, server: Workload) -> set[Connection]:
-    """Those that the programs keep open beyond a single request. Raises SimError."""
+    """Returns the connections that the programs keep open beyond a single request. Raises SimError."""
     earlier = _open_connections(platform, server)
     platform.recorder.clock.sleep_s(_MIN_CONNECTION_AGE_S if earlier else 0.0)
     return earlier & _open_connections(platform, server)
@@ -110,7 +113,7 @@ def _silence(attempt: Attempt, server: Workload, connections: set[Connection], n
 def _plan_silences(platform: Deployed, server: Workload, connections: set[Connection], table: str) -> list[Silence]:
     addresses = addresses_of(platform, server)
     return [
-        Silence(platform, table, pod, ports, addresses)
+        Silence(platform=platform, table=table, pod=pod, ports=ports, addresses=addresses)
         for address, pod in _client_pods(platform).items()
         if (ports := sorted(connection.port for connection in connections if connection.address == address))
     ]

@@ -147,7 +147,9 @@ class _Start:
         if not held_back.uncreated and not held_back.unpublished:
             return None
         message = f"{unready[0]} has waited for its peers until it timed out: {log_lines[0][0].strip()}"
-        return Cause(DEADLOCK, message, float("inf"), unready[0], server.container.name)
+        return Cause(
+            reason=DEADLOCK, message=message, seen_at_s=float("inf"), pod=unready[0], container=server.container.name
+        )
 
     def _log(self, pod: str, container: str) -> str:
         """The end of the log of the container's present run."""

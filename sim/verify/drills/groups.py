@@ -49,7 +49,7 @@ class Grouping:
 
 
 def group_name(members: Members) -> str:
-    """Its namespaces."""
+    """Names a group after its namespaces."""
     return some(sorted({member.created_in for member in members if not is_supplied(member)}), most=1)
 
 
@@ -58,7 +58,10 @@ def _all_of(platform: Deployed) -> Members:
 
 
 def _may_split(platform: Deployed) -> bool:
-    """Only on sim's own nodes. An operator reacts to any cordon, and its webhook may stand before any new pod."""
+    """Whether groups may be drilled apart: only on sim's own nodes.
+
+    An operator reacts to any cordon, and its webhook may stand before any new pod.
+    """
     has_webhooks = any(applied.kind.endswith("WebhookConfiguration") for applied in platform.applied)
     return platform.cluster.capabilities.controls_nodes and not platform.operators and not has_webhooks
 

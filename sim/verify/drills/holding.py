@@ -76,7 +76,14 @@ def _wait_and_record(
     platform.say(f"{recorder.part}: for up to {longest_s:.0f} s")
     poll(is_answered, recorder.clock, deadline_s=longest_s if held else 0.0, poll_s=_POLL_S)
     if tries_readiness:
-        ReadinessWatch(platform, recorder, attempt.routes, from_s, _MAX_FAULT_DURATION_S, attempt.check).follow(clients)
+        ReadinessWatch(
+            platform=platform,
+            recorder=recorder,
+            routes=attempt.routes,
+            from_s=from_s,
+            max_duration_s=_MAX_FAULT_DURATION_S,
+            check=attempt.check,
+        ).follow(clients)
     for target in held:
         recorder.record(
             Held(
@@ -94,7 +101,7 @@ def _wait_and_record(
 
 
 def _probes_of(platform: Deployed, client: Workload, times_to_kill_s: Mapping[str, float]) -> Iterator[Probe]:
-    """Its liveness probes that may depend on others, and that act within the longest time allowed."""
+    """Yields its liveness probes that may depend on others, and that act within the longest time allowed."""
     for container in client.containers:
         time_to_kill_s = times_to_kill_s.get(container.name, 0.0)
         fault_s = time_to_kill_s + _MARGIN_S
@@ -110,7 +117,10 @@ def _probes_of(platform: Deployed, client: Workload, times_to_kill_s: Mapping[st
 
 
 def _times_to_liveness_kill_s(platform: Deployed, client: Workload) -> dict[str, float]:
-    """By container: how long a fault must last for its liveness probe to act. A young one is not probed yet."""
+    """Returns, by container: how long a fault must last for its liveness probe to act.
+
+    A young one is not probed yet.
+    """
     age_s = _youngest_container_age_s(platform, client)
 
     def time_to_kill_s(container: Container) -> float:
@@ -128,7 +138,7 @@ def _times_to_liveness_kill_s(platform: Deployed, client: Workload) -> dict[str,
 
 
 def _youngest_container_age_s(platform: Deployed, workload: Workload) -> float:
-    """For how long the container that started last has run; 0 if none runs."""
+    """Returns for how long the container that started last has run; 0 if none runs."""
     statuses = [status for pod in platform.view.pods(workload) for status in pod["status"].get("containerStatuses", ())]
     timestamps = [status["state"].get("running", {}).get("startedAt") for status in statuses]
     starts = [datetime.fromisoformat(timestamp) for timestamp in timestamps if timestamp]

@@ -181,5 +181,8 @@ def _next_to_repeat(doubts: Sequence[Unconfirmed]) -> Unconfirmed | None:
 
 
 def _is_worth_repeating(doubt: Unconfirmed) -> bool:
-    """After an attempt alone, only contention from outside the run is a reason for another."""
+    """Whether to run that turn again.
+
+    After an attempt alone, only contention from outside the run is a reason for another.
+    """
     return doubt.attempt.number == 1 or (bool(doubt.result.shortage) and doubt.attempt.number < MOST_ATTEMPTS)

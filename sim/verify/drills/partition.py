@@ -111,7 +111,7 @@ class _Partition:
         return separate_monitors + [member for member in members if member is not pod]
 
     def _control_addresses(self) -> list[str]:
-        """Those of its operator and of the API server, if it has an operator: that is its monitor."""
+        """Returns the addresses of its operator and of the API server, if it has an operator: that is its monitor."""
         platform = self.platform
         operators = self._pods(platform.operators.get(self.cluster.server.workload.id, ()))
         api_server = platform.cluster.api.get(SERVICES, "default", "kubernetes") if operators else None

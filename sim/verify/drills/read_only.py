@@ -28,7 +28,7 @@ def _demote(attempt: Attempt) -> Hits:
 
 
 def _demote_sessions(attempt: Attempt, workload: Workload) -> Hit:
-    """They stay read-only until their clients have been judged."""
+    """Makes the open connections read-only. They stay read-only until their clients have been judged."""
     platform, clock = attempt.platform, attempt.recorder.clock
     server = platform.servers_in(workload)[0]
     demote = server.store.ledger.access.demote_sessions if server.store.ledger else None

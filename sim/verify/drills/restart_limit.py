@@ -30,7 +30,7 @@ class RestartLimit:
 
     @contextmanager
     def admitted(self) -> Iterator[None]:
-        """In the order of arrival. The wait needs no deadline: each turn that runs has its own."""
+        """Admits one restart, in the order of arrival. The wait needs no deadline: each turn that runs has its own."""
         ticket = object()
         try:
             with self._lock:

@@ -44,7 +44,13 @@ def take_survey(platform: Deployed, consent: Consent | None, workloads: Sequence
 
     def read() -> Survey:
         pdbs = read_pdbs(platform.cluster.api, {workload.namespace for workload in workloads})
-        return Survey(platform.view, platform.inventory, platform.real_servers(), pdbs, consent)
+        return Survey(
+            view=platform.view,
+            inventory=platform.inventory,
+            servers=platform.real_servers(),
+            pdbs=pdbs,
+            consent=consent,
+        )
 
     def has_caught_up(survey: Survey) -> bool:
         pdbs = (pdb for workload in workloads for pdb in survey.pdbs_of(workload))
@@ -97,7 +103,7 @@ class DrillRunner:
         return not self.platform.cluster.capabilities.may_change_workloads
 
     def running_targets(self, targets: Sequence[Target]) -> list[Target]:
-        """Those that still run, with this copy's workloads: each copy generates its own passwords."""
+        """Returns the targets that still run, with this copy's workloads: each copy generates its own passwords."""
         own = {workload.id: workload for workload in self.running}
         return [replace(target, workload=own[target.workload.id]) for target in targets if target.workload.id in own]
 

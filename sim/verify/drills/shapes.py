@@ -49,7 +49,7 @@ def representatives(
 
 
 def program_of(container: Container, *, is_server: bool) -> list[object]:
-    """Its image, command, variables and files. What a server's accounts are called decides nothing."""
+    """Returns its image, command, variables and files. What a server's accounts are called decides nothing."""
     value_from = {at(entry, "name"): at(entry, "valueFrom") for entry in entries(container.spec.get("env"))}
     variables: list[list[object]] = []
     for name, value in container.variables.items():

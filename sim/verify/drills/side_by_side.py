@@ -62,7 +62,7 @@ class LaneProgress:
         self._tell_news()
 
     def _show_line(self) -> None:
-        """That of the first lane which is neither done nor queued: one line cannot follow them all."""
+        """Shows the progress of the first lane which is neither done nor queued: one line cannot follow them all."""
         lines = dict(self._lines)
         for lane in sorted(lines):
             stopwatch, text = lines[lane]

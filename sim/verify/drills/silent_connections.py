@@ -67,7 +67,7 @@ class Silence:
     addresses: tuple[str, ...]
 
     def begin(self) -> None:
-        """Raises RigError."""
+        """Drops the connections' packets. Raises RigError."""
         ports = ", ".join(map(str, self.ports))
         rules = [
             Rule("input", self.addresses, f"tcp dport {{ {ports} }} counter drop"),
@@ -80,7 +80,10 @@ class Silence:
         return counted_packets(name_of(self.pod), run_in_network(self.platform, self.pod, listing_command(self.table)))
 
     def ending_commands(self) -> list[tuple[tuple[str, ...], str]]:
-        """Each with its input. The first closes the client's end, where it might wait throughout the later drills."""
+        """Returns the commands that end it, each with its input.
+
+        The first closes the client's end, where it might wait throughout the later drills.
+        """
         servers = _any_of(f"dst {address}" for address in self.addresses)
         ports = _any_of(f"sport = :{port}" for port in self.ports)
         return [((*_CLOSE, f"{servers} and {ports}"), ""), (("nft", "-f", "-"), deletion_script(self.table))]

@@ -44,7 +44,7 @@ DRILLS = (
 
 
 def chosen_drills(options: Collection[str]) -> list[Drill]:
-    """Those that ``--drills`` names; all without it."""
+    """Returns the drills that ``--drills`` names; all without it."""
     return [drill for drill in DRILLS if not options or drill.option in options]
 
 

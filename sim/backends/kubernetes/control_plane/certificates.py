@@ -101,8 +101,8 @@ def node_credentials(cluster: Cluster, node: str) -> dict[str, bytes]:
         "kubelet.crt": served.certificate_pem,
         "kubelet.key": _key_pem(served.key),
         **{
-            f"{name}.conf": _kubeconfig(cluster, authority, each, _inner_server(cluster))
-            for name, each in users.items()
+            f"{name}.conf": _kubeconfig(cluster, authority, identity, _inner_server(cluster))
+            for name, identity in users.items()
         },
     }
 
@@ -128,7 +128,7 @@ def _client(authority: _Identity, user: str, group: str = "") -> _Identity:
 
 
 def _server(authority: _Identity, addresses: Sequence[str], hosts: Sequence[str]) -> _Identity:
-    names = [*(x509.IPAddress(ipaddress.ip_address(each)) for each in addresses), *map(x509.DNSName, hosts)]
+    names = [*(x509.IPAddress(ipaddress.ip_address(address)) for address in addresses), *map(x509.DNSName, hosts)]
     usage = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH])
     return _issue(authority, _subject(hosts[0]), [usage, x509.SubjectAlternativeName(names)])
 
@@ -140,7 +140,8 @@ def _subject(name: str, group: str = "") -> x509.Name:
 
 def _issue(authority: _Identity | None, subject: x509.Name, extensions: Sequence[x509.ExtensionType]) -> _Identity:
     """Self-signed without an authority."""
-    key, now = _new_key(), datetime.now(UTC)
+    key = _new_key()
+    now = datetime.now(UTC)
     signer = authority.key if authority else key
     builder = (
         x509.CertificateBuilder()

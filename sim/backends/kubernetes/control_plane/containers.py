@@ -55,7 +55,7 @@ class ControlPlane:
         copy_into(self._client, self.container(API_SERVER), PKI_PATH, keys, 0o444)
 
     def start(self, programs: Sequence[str]) -> None:
-        """In this order. No error for one that runs already."""
+        """Starts the programs in this order. No error for one that runs already."""
         for program in of_cluster(self._cluster, programs):
             self._client.api.start(self.container(program))
 
@@ -66,7 +66,7 @@ class ControlPlane:
         return {program: found.get(program, "missing") for program in of_cluster(self._cluster)}
 
     def require_not_exited(self, programs: Sequence[str]) -> None:
-        """Raises RigError with the end of the program's log."""
+        """Checks that none has exited. Raises RigError with the end of the program's log."""
         for program, state in self.states().items():
             if program in programs and state == "exited":
                 log = self._client.api.logs(self.container(program), tail=_LOG_LINES).decode(errors="replace")

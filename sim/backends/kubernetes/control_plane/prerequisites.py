@@ -40,7 +40,7 @@ def require_local_engine(client: docker.DockerClient) -> None:
 
 
 def why_no_nodes() -> str:
-    """Empty also without an engine, which is another matter."""
+    """Says why the engine can run no nodes. Empty also without an engine, which is another matter."""
     try:
         return _why_unfit(connect())
     except (SimError, OSError):
@@ -56,16 +56,16 @@ def _why_unfit(client: docker.DockerClient) -> str:
 
 
 def has_images(components: Sequence[str]) -> bool:
-    """Raises RigError without an engine."""
+    """Whether their images are present. Raises RigError without an engine."""
     return len(resolve_present(components)) == len(components)
 
 
 def cluster_images(
     client: docker.DockerClient, say: Callable[[str], None], components: Sequence[str] = WITH_METRICS
 ) -> Mapping[str, ResolvedImage]:
-    """By component; built when missing. Raises RigError."""
+    """Returns the images by component; built when missing. Raises RigError."""
     present = resolve_present(components, client=client)
-    missing = [each for each in components if each not in present]
+    missing = [component for component in components if component not in present]
     if not missing:
         return present
     cache_folder().mkdir(parents=True, exist_ok=True)

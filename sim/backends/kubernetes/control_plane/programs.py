@@ -24,12 +24,12 @@ _CLIENT_SOCKET, _PEER_SOCKET = "client:0", "peer:0"
 
 
 def of_cluster(cluster: Cluster, programs: Sequence[str] = PROGRAMS) -> tuple[str, ...]:
-    """Those of the programs that it has."""
-    return tuple(each for each in programs if each != METRICS_SERVER or cluster.has_metrics)
+    """Returns those of the programs that it has."""
+    return tuple(program for program in programs if program != METRICS_SERVER or cluster.has_metrics)
 
 
 def address_of(program: str, cluster: Cluster) -> str:
-    """In the cluster's network; etcd has none."""
+    """Returns the program's address in the cluster's network; etcd has none."""
     return cluster.address(API_HOST + PROGRAMS.index(program) - PROGRAMS.index(API_SERVER))
 
 

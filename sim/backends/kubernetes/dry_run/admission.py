@@ -31,7 +31,7 @@ def _of(objects: Objects, *kinds: str) -> list[Object]:
 
 def prepare(session: Session, objects: Objects, operated_groups: Collection[str] = ()) -> None:
     """A namespace that the manifests do not create is taken to exist. All of this stays on the server."""
-    declared = {each["metadata"].get("name"): each for each in _of(objects, "Namespace")}
+    declared = {namespace["metadata"].get("name"): namespace for namespace in _of(objects, "Namespace")}
 
     def create(name: str) -> None:
         if name not in declared or not session.store(declared[name]):
@@ -52,7 +52,7 @@ def prepare(session: Session, objects: Objects, operated_groups: Collection[str]
 
 def _await_served(session: Session, definition: Object) -> None:
     spec = definition["spec"]
-    for version in (each["name"] for each in spec["versions"] if each.get("served")):
+    for version in (version["name"] for version in spec["versions"] if version.get("served")):
         sample = {"apiVersion": f"{spec['group']}/{version}", "kind": spec["names"]["kind"]}
         _wait(partial(session.serves, sample), f"The API server serves {sample['kind']}")
     session.defined.add((spec["group"], spec["names"]["kind"]))
@@ -61,15 +61,15 @@ def _await_served(session: Session, definition: Object) -> None:
 @contextmanager
 def limits_in_force(session: Session, objects: Objects) -> Iterator[None]:
     """The LimitRanges and quotas, with nothing of the quotas used. They are removed afterwards."""
-    stored = [each for each in _of(objects, "LimitRange") + _of(objects, "ResourceQuota") if session.store(each)]
-    quotas = [each for each in stored if each["kind"] == "ResourceQuota"]
+    stored = [body for body in _of(objects, "LimitRange") + _of(objects, "ResourceQuota") if session.store(body)]
+    quotas = [body for body in stored if body["kind"] == "ResourceQuota"]
     for quota in quotas:
         _activate(session, quota)
     if quotas:
         _await_quotas(session, namespace_of(quotas[-1]) or "default")
     yield
-    for each in stored:
-        session.api.request("DELETE", session.path(each))
+    for created in stored:
+        session.api.request("DELETE", session.path(created))
 
 
 def _activate(session: Session, quota: Object) -> None:

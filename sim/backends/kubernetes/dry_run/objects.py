@@ -65,7 +65,10 @@ def without_addresses(wanted: Object) -> Object:
 
 
 def _admissible(spec: Object, stored: set[tuple[str, str]]) -> Object:
-    """Without references to what the real cluster may have; the audit's own rules report those."""
+    """Returns the pod's spec without references to what the real cluster may have.
+
+    The audit's own rules report those.
+    """
     unknown = {key for key, kind in _CLASSES.items() if (kind, str(spec.get(key))) not in stored}
     unknown |= {"priority", "preemptionPolicy"} if "priorityClassName" in unknown else set()
     unknown |= {"overhead"} if "runtimeClassName" in unknown else set()
@@ -80,8 +83,10 @@ def _made_by(known: ObjectId, data: Object, stored: set[tuple[str, str]]) -> Ite
     metadata: Object = {"namespace": known.created_in, "name": f"{known.name.rstrip('-')[:240]}-0"}
     if known.kind == "StatefulSet":
         labels["controller-revision-hash"] = f"{known.name}-{_REVISION}"
-        claims = {at(each, "metadata", "name"): each for each in entries(at(data, "spec", "volumeClaimTemplates"))}
-        volumes = [each for each in spec.get("volumes") or () if at(each, "name") not in claims]
+        claims = {
+            at(template, "metadata", "name"): template for template in entries(at(data, "spec", "volumeClaimTemplates"))
+        }
+        volumes = [volume for volume in spec.get("volumes") or () if at(volume, "name") not in claims]
         volumes += ({"name": name, "persistentVolumeClaim": {"claimName": name}} for name in claims)
         spec |= {"volumes": volumes, "hostname": metadata["name"], "subdomain": at(data, "spec", "serviceName")}
         for name, claim in claims.items():

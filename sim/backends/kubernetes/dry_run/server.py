@@ -40,9 +40,10 @@ _POLL_S = 0.2
 
 @contextmanager
 def bare_api_server(client: docker.DockerClient, build: Callable[[str], None] | None = None) -> Iterator[KubernetesApi]:
-    """It is removed on leaving the block, and by the watchdog if this process dies. Raises RigError.
+    """Starts an API server without nodes.
 
-    A missing image is built only if ``build`` is given, which receives the progress.
+    It is removed on leaving the block, and by the watchdog if this process dies. Raises RigError. A missing image is
+    built only if ``build`` is given, which receives the progress.
     """
     name = f"dry-run-{secrets.token_hex(3)}"
     try:
@@ -53,7 +54,16 @@ def bare_api_server(client: docker.DockerClient, build: Callable[[str], None] | 
         image = (cluster_images(client, build, (COMPONENT,)) if build and not present else present)[COMPONENT].reference
         with watched_ownership(name) as watchdog:
             try:
-                cluster = Cluster(name, "", free_api_port(), {}, "", "", "", image)
+                cluster = Cluster(
+                    id=name,
+                    subnet="",
+                    api_port=free_api_port(),
+                    nodes={},
+                    topology="",
+                    pause_image="",
+                    tools_image="",
+                    control_plane_image=image,
+                )
                 yield _start(client, cluster)
             finally:
                 sweep(client, name)
@@ -65,7 +75,8 @@ def bare_api_server(client: docker.DockerClient, build: Callable[[str], None] | 
 
 def _start(client: docker.DockerClient, cluster: Cluster) -> KubernetesApi:
     write_credentials(cluster)
-    plane, api = ControlPlane(client, cluster), KubernetesApi(cluster.context)
+    plane = ControlPlane(client, cluster)
+    api = KubernetesApi(cluster.context)
     plane.create(_PROGRAMS)
     plane.start(_PROGRAMS)
 

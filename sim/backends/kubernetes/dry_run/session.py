@@ -42,7 +42,7 @@ class Session:
         self._warnings: list[Answer] = []
         self._unchecked: dict[ObjectId, str] = {}
         self._unserved: set[tuple[str, str]] = set()
-        groups = (each["name"] for each in api.request("GET", "/apis").json()["groups"])
+        groups = (group["name"] for group in api.request("GET", "/apis").json()["groups"])
         self._built_in = {name for name in groups if name.endswith(".k8s.io")}
         self.stored: set[tuple[str, str]] = set()
         """Kind and name of the objects that were really created."""
@@ -90,7 +90,7 @@ class Session:
         return True
 
     def set_status(self, stored: Object, status: Object) -> None:
-        """In place of a controller."""
+        """Writes an object's status, in place of a controller."""
         headers = {"Content-Type": "application/merge-patch+json"}
         self.api.request("PATCH", self.path(stored, subresource="status"), {"status": status}, headers=headers)
 
@@ -120,7 +120,7 @@ class Session:
                 if "strict decoding error" not in error.evidence:
                     return False
             else:
-                self._warnings += (Answer(known, each) for each in warnings if asked is Asked.OBJECT)
+                self._warnings += (Answer(known, warning) for warning in warnings if asked is Asked.OBJECT)
                 return validation == "Strict"
         return False
 
@@ -137,10 +137,10 @@ class Session:
             if error.code == CONFLICT and "already exists" in error.evidence:
                 return []  # it has passed validation and admission, which come first
             raise
-        return [re.sub(r"\\(.)", r"\1", each) for each in _WARNING.findall(answer.headers.get("Warning", ""))]
+        return [re.sub(r"\\(.)", r"\1", warning) for warning in _WARNING.findall(answer.headers.get("Warning", ""))]
 
 
 def sendable(data: Object) -> Object:
-    """Without what a cluster has written into an object that was exported from it."""
+    """Returns the object without what a cluster has written into an object that was exported from it."""
     metadata = {key: value for key, value in data["metadata"].items() if key not in _SET_BY_CLUSTER}
     return {key: value for key, value in data.items() if key != "status"} | {"metadata": metadata}

@@ -34,7 +34,10 @@ _NEVER_STORED = frozenset(
 
 
 def dry_run_updates(api: KubernetesApi, old: Objects, new: Objects) -> ServerAnswers:
-    """Of the objects that are new or differ. The server must be one without controllers: it gets real workloads."""
+    """Makes a dry run of the objects that are new or differ.
+
+    The server must be one without controllers: it gets real workloads.
+    """
     changed = {known: data for known, data in new.items() if old.get(known) != data}
     session = Session(api)
     prepare(
@@ -43,14 +46,16 @@ def dry_run_updates(api: KubernetesApi, old: Objects, new: Objects) -> ServerAns
     )
     # Where admission changes, the next pods of unchanged workloads may be refused.
     stricter = {
-        each.name if each.kind == "Namespace" else each.created_in for each in changed if each.kind in _ADMISSION
+        object_id.name if object_id.kind == "Namespace" else object_id.created_in
+        for object_id in changed
+        if object_id.kind in _ADMISSION
     }
     affected = {known: data for known, data in new.items() if known.kind in WORKLOADS and known.created_in in stricter}
     check(session, changed | affected, new)
-    refused = {each.subject for each in session.answers().refusals if each.asked is Asked.OBJECT}
+    refused = {refusal.subject for refusal in session.answers().refusals if refusal.asked is Asked.OBJECT}
 
     def update(known: ObjectId) -> None:
-        before, after = (deepcopy(without_addresses(sendable(each[known]))) for each in (old, new))
+        before, after = (deepcopy(without_addresses(sendable(side[known]))) for side in (old, new))
         if not session.serves(after):
             return
         for key in ("strategy", "updateStrategy"):
@@ -72,7 +77,12 @@ def dry_run_updates(api: KubernetesApi, old: Objects, new: Objects) -> ServerAns
 
     updated = (known for known in changed if known in old and known not in refused)
     session.for_each(
-        [each for each in updated if each.kind not in _NEVER_STORED and not is_recreated(new[each])], update
+        [
+            object_id
+            for object_id in updated
+            if object_id.kind not in _NEVER_STORED and not is_recreated(new[object_id])
+        ],
+        update,
     )
     return session.answers()
 

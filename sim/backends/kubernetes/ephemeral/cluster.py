@@ -59,11 +59,25 @@ def namespace_exists(context: str, name: str) -> BadInput:
 def ephemeral_cluster(
     site: Site, namespaces: Mapping[str, Mapping[str, str]], say: Callable[[str], None]
 ) -> Iterator[EphemeralCluster]:
-    """``namespaces``: name → labels. They are created once the guard watches, and removed on every way out."""
-    reading, run, uids = KubernetesApi(Context(site.context)), f"sim-deploy-{secrets.token_hex(3)}", dict[str, str]()
+    """Yields the user's cluster with new namespaces.
+
+    ``namespaces``: name → labels. They are created once the guard watches, and removed on every way out.
+    """
+    reading = KubernetesApi(Context(site.context))
+    run = f"sim-deploy-{secrets.token_hex(3)}"
+    uids = dict[str, str]()
     # The gate admits writes to a namespace from when it is in ``uids``, which only its creation achieves.
-    consent = Consent(site.context, reading.server, uids, {}, {}, (), frozenset({run, *namespaces}))
-    gate, ended = Gate(consent, site.limits), threading.Event()
+    consent = Consent(
+        context=site.context,
+        server=reading.server,
+        namespaces=uids,
+        refused={},
+        left_out={},
+        nodes=(),
+        disposable=frozenset({run, *namespaces}),
+    )
+    gate = Gate(consent, site.limits)
+    ended = threading.Event()
     api = reading.behind(gate)
 
     def create(name: str, labels: Mapping[str, str], **metadata: object) -> Object:

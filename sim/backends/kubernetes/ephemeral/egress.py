@@ -23,7 +23,7 @@ OPEN_PORT, BLOCKED_PORT = 8125, 8126
 _PROGRAM = "sim.backends.kubernetes.probing.in_pod.egress"
 _DNS_PORT = 53
 _DNS_NAMESPACE, _DNS_POD = {"kubernetes.io/metadata.name": "kube-system"}, {"k8s-app": "kube-dns"}
-_TO_DNS = {"ports": [{"protocol": each, "port": _DNS_PORT} for each in ("UDP", "TCP")]}
+_TO_DNS = {"ports": [{"protocol": protocol, "port": _DNS_PORT} for protocol in ("UDP", "TCP")]}
 """To any address: a node-local cache is no pod."""
 _OPPOSITES = {"In": "NotIn", "NotIn": "In", "Exists": "DoesNotExist", "DoesNotExist": "Exists"}
 _Labels = Mapping[str, str]
@@ -40,7 +40,10 @@ def selects(policy: Object, labels: _Labels) -> bool:
 
 
 def narrowed(policy: Object, run: str) -> Object:
-    """It allows what it did within the run's namespaces, and DNS if it did. It isolates the same pods."""
+    """Returns the policy with its egress narrowed.
+
+    It allows what it did within the run's namespaces, and DNS if it did. It isolates the same pods.
+    """
     if not isolates_egress(policy):
         return policy
     new = copy.deepcopy(policy)
@@ -48,7 +51,7 @@ def narrowed(policy: Object, run: str) -> Object:
     spec["policyTypes"] = spec.get("policyTypes") or ["Ingress", "Egress"]
     rules = _listed(spec.get("egress"))
     inside = [rule | {"to": peers} for rule in rules if (peers := list(_peers_inside(rule, run)))]
-    spec["egress"] = inside + [each for rule in rules for each in _for_dns(rule)]
+    spec["egress"] = inside + [narrowed for rule in rules for narrowed in _for_dns(rule)]
     return new
 
 
@@ -60,7 +63,7 @@ def within_run(namespace_selector: Plain, run: str) -> Object:
 
 
 def _listed(value: Plain) -> list[Object]:
-    return [dict(mapping(each)) for each in entries(value)]
+    return [dict(mapping(entry)) for entry in entries(value)]
 
 
 def _peers_inside(rule: Object, run: str) -> Iterator[Object]:
@@ -84,32 +87,37 @@ def _for_dns(rule: Object) -> list[Object]:
         return in_namespace and selector(peer.get("podSelector") or {}).matches(_DNS_POD)
 
     def covers(port: Object) -> bool:
-        first, last = port.get("port"), port.get("endPort")
+        first = port.get("port")
+        last = port.get("endPort")
         is_range = isinstance(first, int) and isinstance(last, int) and first <= _DNS_PORT <= last
         return is_range or first in (None, _DNS_PORT, "dns", "dns-tcp")
 
-    peers, ports = _listed(rule.get("to")), _listed(rule.get("ports"))
+    peers = _listed(rule.get("to"))
+    ports = _listed(rule.get("ports"))
     if peers and not any(map(is_dns, peers)):
         return []
-    wanted = [{"protocol": each.get("protocol", "TCP"), "port": _DNS_PORT} for each in ports if covers(each)]
+    wanted = [{"protocol": port.get("protocol", "TCP"), "port": _DNS_PORT} for port in ports if covers(port)]
     return [{"ports": wanted}] if wanted else [] if ports else [_TO_DNS]
 
 
 def fence(run: str, namespace: str, policies: Sequence[Object], pods: Iterable[_Labels]) -> list[Object]:
-    """``policies``: the user's in that namespace. ``pods``: the labels of its workloads' pods."""
+    """Returns the policies that block all other egress.
+
+    ``policies``: the user's in that namespace. ``pods``: the labels of its workloads' pods.
+    """
     listener = {
         "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": run}},
         "podSelector": {"matchLabels": {own_pods.ROLE: LISTENER}},
     }
     closed = _policy(namespace, "sim-no-egress", {}, [{"to": [listener], "ports": [{"port": OPEN_PORT}]}])
-    isolating = [each for each in policies if isolates_egress(each)]
-    free = (each for each in pods if not any(selects(policy, each) for policy in isolating))
-    selectors = sorted({json.dumps(_apart_from(isolating, each), sort_keys=True) for each in free})
+    isolating = [policy for policy in policies if isolates_egress(policy)]
+    free = (pod for pod in pods if not any(selects(policy, pod) for policy in isolating))
+    selectors = sorted({json.dumps(_apart_from(isolating, labels), sort_keys=True) for labels in free})
     return [
         closed,
         *(
-            _policy(namespace, f"sim-egress-inside-{number}", json.loads(each), _inside(run))
-            for number, each in enumerate(selectors, 1)
+            _policy(namespace, f"sim-egress-inside-{number}", json.loads(selector), _inside(run))
+            for number, selector in enumerate(selectors, 1)
         ),
     ]
 
@@ -144,8 +152,10 @@ def _apart_from(policies: Sequence[Object], labels: _Labels) -> Object:
         exact = mapping(chosen.get("matchLabels")).items()
         required: list[Object] = [{"key": key, "operator": "In", "values": [str(value)]} for key, value in exact]
         required += _listed(chosen.get("matchExpressions"))
-        failed = [each for each in required if not selector({"matchExpressions": [each]}).matches(labels)]
-        opposites += [each | {"operator": _OPPOSITES[each["operator"]]} for each in failed[:1]]
+        failed = [
+            expression for expression in required if not selector({"matchExpressions": [expression]}).matches(labels)
+        ]
+        opposites += [expression | {"operator": _OPPOSITES[expression["operator"]]} for expression in failed[:1]]
     return {"matchExpressions": opposites} if opposites else {}
 
 

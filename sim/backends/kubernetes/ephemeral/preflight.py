@@ -12,7 +12,12 @@ from sim.errors import BadInput
 
 _CORE = "pods services configmaps secrets serviceaccounts persistentvolumeclaims limitranges resourcequotas"
 _RIGHTS: tuple[Right, ...] = (
-    *(right for each in Activity if each not in {Activity.COMMANDS, Activity.SETTINGS} for right in NEEDS[each]),
+    *(
+        right
+        for activity in Activity
+        if activity not in {Activity.COMMANDS, Activity.SETTINGS}
+        for right in NEEDS[activity]
+    ),
     *permissions("", "namespaces", "get list create delete", cluster_wide=True),
     *permissions("", "nodes", "list", cluster_wide=True),
     *permissions("storage.k8s.io", "storageclasses", "list", cluster_wide=True),
@@ -40,7 +45,7 @@ def cluster_role() -> Object:
 
 
 def require_permissions(api: KubernetesApi) -> None:
-    """Raises BadInput."""
+    """Checks that the account may deploy. Raises BadInput."""
     for missing in lacking_rights(api, "", [Disruption("deploy", _RIGHTS)]).values():
         raise BadInput(
             f"sim may not deploy in the context {api.context.name}: {lacking(missing)}.",

@@ -113,7 +113,7 @@ def what_is_unknown(storage_class: Object) -> str:
 
 
 def _parameters(storage_class: Object) -> dict[str, str]:
-    """Those with a value: Longhorn's default class has ``fromBackup: ""``."""
+    """Returns the parameters with a value: Longhorn's default class has ``fromBackup: ""``."""
     return {name: value for name, value in (storage_class.get("parameters") or {}).items() if value}
 
 

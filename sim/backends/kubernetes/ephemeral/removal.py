@@ -30,16 +30,16 @@ _REMOVED_S = 300.0
 
 def owned_by(home: Object, namespaces: Sequence[Object]) -> list[Object]:
     return [
-        each
-        for each in namespaces
-        if any(owner["uid"] == uid_of(home) for owner in each["metadata"].get("ownerReferences", ()))
+        namespace
+        for namespace in namespaces
+        if any(owner["uid"] == uid_of(home) for owner in namespace["metadata"].get("ownerReferences", ()))
     ]
 
 
 def remove_dead_runs(api: KubernetesApi, say: Callable[[str], None]) -> None:
-    """Raises RigError."""
+    """Removes what killed runs have left. Raises RigError."""
     homes = api.items(NAMESPACES, labelSelector=f"{ROLE}={HOME_ROLE}")
-    for home in (each for each in homes if HOME_NAME.fullmatch(name_of(each))):
+    for home in (home for home in homes if HOME_NAME.fullmatch(name_of(home))):
         if "deletionTimestamp" in home["metadata"] or not _is_alive(api, name_of(home), say):
             say(f"removing what the dead run {name_of(home)} has deployed")
             remove(api, home)
@@ -53,9 +53,21 @@ def _is_alive(api: KubernetesApi, home: str, say: Callable[[str], None]) -> bool
 def remove(reading: KubernetesApi, home: Object) -> None:
     """Returns when the namespaces and their volumes are gone. Raises RigError."""
     owned = owned_by(home, reading.items(NAMESPACES))
-    uids = {name_of(each): uid_of(each) for each in (home, *owned)}
-    gate = Gate(Consent(reading.context.name, reading.server, uids, {}, {}, (), frozenset(uids)), Limits())
-    api, clock = reading.behind(gate), SystemClock()
+    uids = {name_of(namespace): uid_of(namespace) for namespace in (home, *owned)}
+    gate = Gate(
+        Consent(
+            context=reading.context.name,
+            server=reading.server,
+            namespaces=uids,
+            refused={},
+            left_out={},
+            nodes=(),
+            disposable=frozenset(uids),
+        ),
+        Limits(),
+    )
+    api = reading.behind(gate)
+    clock = SystemClock()
 
     def with_pods() -> list[str]:
         return [name for name in map(name_of, owned) if not _is_emptied(api, name)]
@@ -71,10 +83,14 @@ def remove(reading: KubernetesApi, home: Object) -> None:
                 raise
 
     def left() -> list[str]:
-        found = [f"Namespace {name_of(each)}" for each in api.items(NAMESPACES) if uid_of(each) in uids.values()]
+        found = [
+            f"Namespace {name_of(namespace)}"
+            for namespace in api.items(NAMESPACES)
+            if uid_of(namespace) in uids.values()
+        ]
         with suppress(Refused):
-            volumes = (each for each in api.items(VOLUMES) if uid_of(each) in own_volumes)
-            found += (f"PersistentVolume {name_of(each)}" for each in volumes)
+            volumes = (volume for volume in api.items(VOLUMES) if uid_of(volume) in own_volumes)
+            found += (f"PersistentVolume {name_of(volume)}" for volume in volumes)
         return found
 
     own_volumes = _volumes_of(api, home, uids)
@@ -86,16 +102,19 @@ def _volumes_of(api: KubernetesApi, home: Object, namespaces: Collection[str]) -
     """An older one is from an earlier namespace of the same name."""
     with suppress(Refused):
         return {
-            uid_of(each)
-            for each in api.items(VOLUMES)
-            if each["spec"].get("claimRef", {}).get("namespace") in namespaces
-            if each["metadata"]["creationTimestamp"] >= home["metadata"]["creationTimestamp"]
+            uid_of(volume)
+            for volume in api.items(VOLUMES)
+            if volume["spec"].get("claimRef", {}).get("namespace") in namespaces
+            if volume["metadata"]["creationTimestamp"] >= home["metadata"]["creationTimestamp"]
         }
     return set()
 
 
 def _is_emptied(api: KubernetesApi, namespace: str) -> bool:
-    """Before Kubernetes 1.33, a namespace's NetworkPolicies may be deleted while its pods still run."""
+    """Whether its pods are gone.
+
+    Before Kubernetes 1.33, a namespace's NetworkPolicies may be deleted while its pods still run.
+    """
     with suppress(Refused):  # it exists, or the namespace is being deleted
         api.create(_QUOTAS, {"metadata": named("quota", namespace, _NO_PODS), "spec": {"hard": {"pods": "0"}}})
     quota = api.get(_QUOTAS, namespace, _NO_PODS)

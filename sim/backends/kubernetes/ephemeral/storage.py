@@ -105,7 +105,8 @@ def _require_not_reserved(api: KubernetesApi, volume: Object, claims: Sequence[C
     A Released one counts too: some provisioners, such as minikube's, derive the directory from the PVC's name.
     """
     reference = volume["spec"].get("claimRef") or {}
-    namespace, name = reference.get("namespace", ""), reference.get("name", "")
+    namespace = reference.get("namespace", "")
+    name = reference.get("name", "")
     if any(claim.namespace == namespace and fnmatchcase(name, claim.name) for claim in claims):
         phase = volume.get("status", {}).get("phase", "Pending")
         raise BadInput(

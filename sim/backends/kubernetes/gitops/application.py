@@ -81,7 +81,7 @@ class Source(_Part):
 
     @property
     def repository(self) -> Path:
-        """Raises BadInput for anything but an absolute path or a file URL of this machine."""
+        """The repository's folder. Raises BadInput for anything but an absolute path or a file URL of this machine."""
         local = self.repo_url.startswith("file:///")
         path = unquote(urlsplit(self.repo_url).path) if local else self.repo_url
         if not path.startswith("/") or path.startswith("//"):
@@ -127,7 +127,7 @@ class Settings(_Part):
 
     @classmethod
     def of(cls, application: Object) -> Self:
-        """Raises BadInput with the first setting that is wrong or not honoured."""
+        """Reads an Application's settings. Raises BadInput with the first setting that is wrong or not honoured."""
         try:
             found = cls.model_validate(application["spec"])
         except ValidationError as error:

@@ -28,13 +28,14 @@ def refresh(api: KubernetesApi, clock: Clock, name: str) -> Object:
 
 
 def succeeded(status: Object) -> bool:
-    """Of the last sync."""
+    """Tells the success of the last sync."""
     return bool(status.get("operationState", {}).get("phase") == SUCCEEDED)
 
 
 def result_lines(name: str, status: Object) -> list[str]:
     """What a sync has led to, for people."""
-    sync, kept = status["sync"], [row for row in status.get("resources", ()) if row["requiresPruning"]]
+    sync = status["sync"]
+    kept = [row for row in status.get("resources", ()) if row["requiresPruning"]]
     at = f" at {sync['revision'][:_SHORT_COMMIT]}" if sync["revision"] else ""
     return [
         f"{name}: {sync['status']}{at}, {status['health']['status']}  [{STAND_IN}]",

@@ -33,7 +33,7 @@ class Compared:
     refusal: str = ""
 
     def row(self) -> Object:
-        """Its entry in the Application's ``status.resources``."""
+        """Returns its entry in the Application's ``status.resources``."""
         known = identity(self.wanted)
         return {
             "group": known.group,
@@ -58,14 +58,20 @@ class Comparer:
         self._last: dict[ObjectId, tuple[Sequence[Ignored], Compared]] = {}
 
     def compare(self, objects: Sequence[Object], settings: Settings, earlier: Sequence[Object]) -> list[Compared]:
-        """``earlier``: the rows of the last comparison. They tell what Git had, so a new agent prunes as well."""
-        wanted = [self._placed(each, settings.destination.namespace) for each in in_order(objects)]
-        found = [self._remembered(each, settings.ignore_differences) for each in wanted]
-        kept = {identity(each) for each in wanted}
-        return [*found, *(each for each in self.tracked(earlier) if identity(each.wanted) not in kept)]
+        """Compares Git's objects with the cluster's.
+
+        ``earlier``: the rows of the last comparison. They tell what Git had, so a new agent prunes as well.
+        """
+        wanted = [self._placed(body, settings.destination.namespace) for body in in_order(objects)]
+        found = [self._remembered(body, settings.ignore_differences) for body in wanted]
+        kept = {identity(body) for body in wanted}
+        return [
+            *found,
+            *(comparison for comparison in self.tracked(earlier) if identity(comparison.wanted) not in kept),
+        ]
 
     def tracked(self, rows: Sequence[Object]) -> list[Compared]:
-        """Those objects of ``rows`` that exist, and that this Application applied."""
+        """Returns those objects of ``rows`` that exist, and that this Application applied."""
         found = []
         for row in rows:
             version = f"{row['group']}/{row['version']}".lstrip("/")
@@ -136,7 +142,8 @@ class Comparer:
 
 def keeping_ignored(compared: Compared, ignored: Sequence[Ignored]) -> Object:
     """The wanted object, with the live values of the fields that are left to others, such as an autoscaler."""
-    known, found = identity(compared.wanted), copy.deepcopy(compared.wanted)
+    known = identity(compared.wanted)
+    found = copy.deepcopy(compared.wanted)
     for rule in ignored:
         named = rule.name in {"", known.name} and rule.namespace in {"", known.namespace}
         if named and (rule.group, rule.kind) == (known.group, known.kind):
@@ -146,11 +153,12 @@ def keeping_ignored(compared: Compared, ignored: Sequence[Ignored]) -> Object:
 
 
 def _copy_value(source: Any, target: Any, pointer: str) -> None:
-    """Only where both have the field."""
+    """Copies a value, but only where both have the field."""
     keys = [key.replace("~1", "/").replace("~0", "~") for key in pointer.split("/")[1:]]
     with suppress(LookupError, TypeError, ValueError):
         for key in keys:
-            place, index = target, int(key) if isinstance(target, list) else key
+            place = target
+            index = int(key) if isinstance(target, list) else key
             source, target = source[index], target[index]
         if keys:
             place[index] = source

@@ -14,7 +14,7 @@ _FILE_MODES = (b"100644", b"100755")
 
 
 def commit_of(repository: Path, revision: str) -> str:
-    """Raises BadInput when there is no such repository or revision."""
+    """Resolves a revision to its commit. Raises BadInput when there is no such repository or revision."""
     asked = ("rev-parse", "--verify", "--end-of-options", f"{revision or 'HEAD'}^{{commit}}")
     return _git(repository, *asked, what=f"{repository} has no revision {revision!r}.").decode().strip()
 
@@ -27,7 +27,8 @@ def export(repository: Path, commit: str, folder: Path) -> None:
     asked = b"".join(blob + b"\n" for _, _, blob, _ in entries)
     contents = io.BytesIO(_git(repository, "cat-file", "--batch", what=what, stdin=asked))
     for *_, name in entries:
-        file, size = folder / os.fsdecode(name), contents.readline().split()[-1]
+        file = folder / os.fsdecode(name)
+        size = contents.readline().split()[-1]
         if not size.isdigit() or not file.resolve().is_relative_to(folder.resolve()):
             raise BadInput(what, evidence=f"its file {os.fsdecode(name)} is missing, or outside of it")
         file.parent.mkdir(parents=True, exist_ok=True)

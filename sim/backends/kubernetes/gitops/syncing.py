@@ -76,17 +76,21 @@ class Syncer:
         if operation is not None:
             prune = bool((operation.get("sync") or {}).get("prune"))
             refusals = self._sync(settings, compared, prune=prune)
-            problem = "; ".join(manifests.refusal(*each) for each in refusals[:_SHOWN_REFUSALS])
+            problem = "; ".join(manifests.refusal(*refusal) for refusal in refusals[:_SHOWN_REFUSALS])
             status |= _ended(application, commit, settings.source.path, problem)
             self._comparer.forget()
-            compared = self._comparer.compare(manifests.objects, settings, [each.row() for each in compared])
-        synced = all(each.synced for each in compared)
+            compared = self._comparer.compare(
+                manifests.objects, settings, [comparison.row() for comparison in compared]
+            )
+        synced = all(comparison.synced for comparison in compared)
         last = status.get("operationState") or before.get("operationState") or {}
         failed = not synced and last.get("phase") == FAILED and last["syncResult"]["revision"] == commit
         return status | {
             "sync": {"status": "Synced" if synced else "OutOfSync", "revision": commit},
-            "health": {"status": worst(health_of(each.live) for each in compared if not each.to_prune)},
-            "resources": [each.row() for each in compared],
+            "health": {
+                "status": worst(health_of(comparison.live) for comparison in compared if not comparison.to_prune)
+            },
+            "resources": [comparison.row() for comparison in compared],
             "conditions": [{"type": "SyncError", "message": last["message"]}] if failed else [],
         }
 
@@ -105,37 +109,48 @@ class Syncer:
     def _build(self, settings: Settings, commit: str) -> Manifests:
         self.close()
         repository.export(settings.source.repository, commit, self._folder)
-        root, folder = self._folder.resolve(), (self._folder / settings.source.path).resolve()
+        root = self._folder.resolve()
+        folder = (self._folder / settings.source.path).resolve()
         if not folder.is_relative_to(root) or not folder.is_dir():
             raise BadInput(f"The commit {commit} has no folder {settings.source.path}.")
         manifests = read_manifests(folder, root)
         if not all(file.is_relative_to(root) for file in manifests.read.used):
             raise BadInput(f"{settings.source.path} refers to files outside of the repository.")
-        if not all(each.get("apiVersion") and each["metadata"].get("name") for each in manifests.objects):
+        if not all(body.get("apiVersion") and body["metadata"].get("name") for body in manifests.objects):
             raise BadInput(f"{settings.source.path} has an object without apiVersion or metadata.name.")
         return manifests
 
     def _sync(self, settings: Settings, compared: Sequence[Compared], *, prune: bool) -> list[tuple[Object, str]]:
         """Returns what the server refused. Nothing is applied after a refused dry run, nor pruned after any refusal."""
         options, namespace = settings.sync_policy.sync_options, settings.destination.namespace
-        refusals = [(each.wanted, each.refusal) for each in compared if each.refusal and not _is_replaced(each)]
+        refusals = [
+            (comparison.wanted, comparison.refusal)
+            for comparison in compared
+            if comparison.refusal and not _is_replaced(comparison)
+        ]
         if refusals:
             return refusals
         ignored = settings.ignore_differences if RESPECT_IGNORED in options else ()
-        wanted = [keeping_ignored(each, ignored) for each in compared if not (each.synced or each.to_prune)]
+        wanted = [
+            keeping_ignored(comparison, ignored)
+            for comparison in compared
+            if not (comparison.synced or comparison.to_prune)
+        ]
         if CREATE_NAMESPACE in options and self._api.get(NAMESPACES, "", namespace) is None:
             wanted.insert(0, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}})
-        refusals += self._delete([each for each in compared if _is_replaced(each)])
-        for each in wanted:
+        refusals += self._delete([comparison for comparison in compared if _is_replaced(comparison)])
+        for body in wanted:
             try:
-                self._applier.apply(each)
+                self._applier.apply(body)
             except Refused as error:
-                refusals.append((each, error.evidence))
-        return refusals or (self._delete([each for each in compared if each.to_prune]) if prune else [])
+                refusals.append((body, error.evidence))
+        return refusals or (
+            self._delete([comparison for comparison in compared if comparison.to_prune]) if prune else []
+        )
 
     def _delete(self, unwanted: Sequence[Compared]) -> list[tuple[Object, str]]:
         refusals = []
-        for named in (each.wanted for each in reversed(unwanted)):
+        for named in (comparison.wanted for comparison in reversed(unwanted)):
             try:
                 resource = self._applier.served(named["apiVersion"], named["kind"]).resource
                 self._api.delete(resource, namespace_of(named), name_of(named), {"propagationPolicy": "Background"})
@@ -144,11 +159,17 @@ class Syncer:
         return refusals
 
     def _finalize(self, application: Object) -> None:
-        """Only an Application with Argo CD's finalizer takes its objects with it."""
+        """Finishes an Application's deletion.
+
+        Only an Application with Argo CD's finalizer takes its objects with it.
+        """
         finalizers = application["metadata"].get("finalizers", [])
         rows = (application.get("status") or {}).get("resources", ())
         if FINALIZER in finalizers and not self._delete(self._comparer.tracked(rows)):
-            self._patch(application, {"metadata": {"finalizers": [each for each in finalizers if each != FINALIZER]}})
+            self._patch(
+                application,
+                {"metadata": {"finalizers": [finalizer for finalizer in finalizers if finalizer != FINALIZER]}},
+            )
 
     def _patch(self, application: Object, change: Object) -> None:
         self._api.patch(APPLICATIONS, namespace_of(application), name_of(application), change)
@@ -164,9 +185,9 @@ def automatic_sync(settings: Settings, commit: str, compared: Sequence[Compared]
     automated = settings.sync_policy.automated
     if automated is None or not automated.enabled:
         return None
-    if not any(not each.synced and (automated.prune or not each.to_prune) for each in compared):
+    if not any(not comparison.synced and (automated.prune or not comparison.to_prune) for comparison in compared):
         return None
-    if all(each.to_prune for each in compared) and not automated.allow_empty:
+    if all(comparison.to_prune for comparison in compared) and not automated.allow_empty:
         return None
     last = before.get("operationState") or {}
     tried = last.get("syncResult") == {"revision": commit, "source": {"path": settings.source.path}}

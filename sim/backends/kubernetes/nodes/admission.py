@@ -67,7 +67,7 @@ def _as_stand_in(of: str) -> Iterator[str]:
             yield where(acts, "add", f"{probe}/tcpSocket", f"{{'port': c.{probe}.{action}.port}}")
             yield where(acts, "remove", f"{probe}/{action}")
     declared = "(has(c.ports) ? c.ports.filter(p, p.protocol == 'TCP').map(p, string(p.containerPort)) : [])"
-    probed = (f"(c.?{each}.?tcpSocket.hasValue() ? [string(c.{each}.tcpSocket.port)] : [])" for each in _PROBES)
+    probed = (f"(c.?{probe}.?tcpSocket.hasValue() ? [string(c.{probe}.tcpSocket.port)] : [])" for probe in _PROBES)
     listening = " + ".join((json.dumps([_BUSYBOX, "sh", "-c", _LISTEN, STAND_IN, _ANSWER]), declared, *probed))
     ending = json.dumps([_BUSYBOX, "echo", f"{STAND_IN} has done nothing"])
     yield where("true", "add", "command", f"{_GOES_ON[of]} ? {listening} : {ending}")

@@ -39,7 +39,10 @@ COREFILE = f"""\
 
 
 def registries(node: str) -> str:
-    """Without the host's table containerd would ignore the file, and ask the registry in the image's name."""
+    """Returns a node's registry configuration.
+
+    Without the host's table containerd would ignore the file, and ask the registry in the image's name.
+    """
     host = f'host."{_REGISTRY}"'
     return f'server = "{_REGISTRY}"\n[{host}]\n[{host}.header]\n{NODE_HEADER} = "{node}"\n'
 

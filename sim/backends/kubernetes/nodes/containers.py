@@ -50,7 +50,7 @@ class Nodes:
             list(pool.map(self._create, self._cluster.nodes))
 
     def start(self, nodes: Iterable[str]) -> None:
-        """No error for one that runs already."""
+        """Starts these nodes. No error for one that runs already."""
         with ThreadPoolExecutor() as pool:
             list(pool.map(self._client.api.start, map(self.container, nodes)))
 
@@ -61,7 +61,7 @@ class Nodes:
         return {node: found.get(node, "missing") for node in self._cluster.nodes}
 
     def require_not_exited(self, nodes: Sequence[str]) -> None:
-        """Raises RigError with the end of the node's log."""
+        """Checks that none has exited. Raises RigError with the end of the node's log."""
         for node, state in self.states().items():
             if node in nodes and state == "exited":
                 log = self._client.api.logs(self.container(node), tail=_LOG_LINES).decode(errors="replace")
@@ -111,8 +111,8 @@ class Nodes:
                 Mount(configuration.REGISTRY_FOLDER, self.volume("registry"), read_only=True),
                 Mount(configuration.IMAGES, self.volume(f"{node}-images")),
                 *(
-                    Mount(f"{configuration.ALL_IMAGES}/{each}", self.volume(f"{each}-images"), read_only=True)
-                    for each in cluster.nodes
+                    Mount(f"{configuration.ALL_IMAGES}/{node}", self.volume(f"{node}-images"), read_only=True)
+                    for node in cluster.nodes
                 ),
                 Mount(KUBELET_FOLDER, self.volume(f"{node}-kubelet")),
                 Mount(configuration.ADDRESSES, self.volume("addresses")),

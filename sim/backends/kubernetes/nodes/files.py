@@ -99,7 +99,8 @@ def _decoded(path: str) -> str:
 
 def _listings_in(output: bytes) -> dict[str, Listing]:
     listings: dict[str, Listing] = {}
-    listing, mount_point = Listing(), LAYER
+    listing = Listing()
+    mount_point = LAYER
     for line in output.decode(errors="replace").split("\n")[:-1]:  # a timeout may have cut the last
         match line.split(" "):
             case ["begin", container_id]:
@@ -108,7 +109,14 @@ def _listings_in(output: bytes) -> dict[str, Listing]:
                 mount_point = _decoded(point)
                 listing.sources[mount_point] = _decoded(source)
             case ["file", path, inode, size, changed, head]:
-                file = WrittenFile(_decoded(path), mount_point, inode, int(size), int(changed), bytes.fromhex(head))
+                file = WrittenFile(
+                    path=_decoded(path),
+                    mount_point=mount_point,
+                    inode=inode,
+                    size_bytes=int(size),
+                    changed_epoch_s=int(changed),
+                    head=bytes.fromhex(head),
+                )
                 listing.files.append(file)
             case ["end"]:
                 listing.is_complete = True
@@ -116,9 +124,10 @@ def _listings_in(output: bytes) -> dict[str, Listing]:
 
 
 def _contents_in(output: bytes) -> Iterator[tuple[str, dict[str, bytes]]]:
-    """Those of each container whose answer is whole."""
+    """Yields the files of each container whose answer is whole."""
     stream = io.BytesIO(output)
-    container_id, contents = "", dict[str, bytes]()
+    container_id = ""
+    contents = dict[str, bytes]()
     while (line := stream.readline()).endswith(b"\n"):
         match line.decode(errors="replace").split():
             case ["begin", container_id]:

@@ -52,7 +52,10 @@ class NodeImages:
         self._resolving: dict[str, threading.Lock] = {}
 
     def find(self, reference: str) -> NodeImage | None:
-        """None if the engine does not have it and sim cannot build it. Raises RigError when a build fails."""
+        """Returns the image for that reference.
+
+        None if the engine does not have it and sim cannot build it. Raises RigError when a build fails.
+        """
         name = short_reference(reference)
         if repository_of(name) in {STAND_IN, repository_of(PAUSE)}:
             return self._local(self._cluster.pause_image)

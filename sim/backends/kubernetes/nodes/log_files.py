@@ -16,13 +16,16 @@ _RECORD = re.compile(r"^(\S+) (stdout|stderr) ([PF]) (.*)$", re.MULTILINE)
 
 
 def arguments(pod: Object, container: str, since: datetime | None, tail: int | None) -> tuple[str, str, str]:
-    """For :data:`SCRIPT`. ``since`` is in UTC."""
+    """Returns the arguments for :data:`SCRIPT`. ``since`` is in UTC."""
     folder = f"/var/log/pods/{namespace_of(pod)}_{name_of(pod)}_{uid_of(pod)}/{container}"
     return folder, f"{since:%FT%T}" if since else "", "+1" if tail is None else str(tail)
 
 
 def stamped_lines(records: str) -> list[str]:
-    """As the API gives them with ``timestamps``. A long line is several records, of which only the last has an F."""
+    """Returns the lines as the API gives them with ``timestamps``.
+
+    A long line is several records, of which only the last has an F.
+    """
     lines: list[str] = []
     begun: dict[str, str] = {}
     for stamp, stream, part, text in _RECORD.findall(records):

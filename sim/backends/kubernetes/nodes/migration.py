@@ -62,10 +62,11 @@ def migrate(client: docker.DockerClient, old: Cluster, say: Callable[[str], None
     cluster_state.stop_agent(cluster.id)
     containers = client.api.containers(all=True, filters=own)
     with ThreadPoolExecutor(16) as pool:
-        servers = [each["Id"] for each in containers if _CONTAINER in each["Labels"]]
+        servers = [container["Id"] for container in containers if _CONTAINER in container["Labels"]]
         list(pool.map(lambda each: client.api.stop(each, timeout=_STOP_S), servers))
         list(pool.map(lambda each: client.api.remove_container(each["Id"], force=True), containers))
-    nodes, moved = Nodes(client, cluster), []
+    nodes = Nodes(client, cluster)
+    moved = []
     for volume in client.api.volumes(filters=own)["Volumes"] or ():
         for target, path, ready in _places(volume["Name"], volume["Labels"], volume.get("Options")):
             _copy(client, cluster, (volume["Name"], nodes.volume(target)), path, ready)
@@ -85,7 +86,8 @@ def _places(name: str, of_volume: dict[str, str], options: object) -> Iterator[t
     if _VOLUME_UID in of_volume:
         yield "disks", f"{_UNFINISHED}/{of_volume[_VOLUME_UID]}", _UNFINISHED
     elif _POD_UID in of_volume and not options:  # one with options is in memory
-        pod, volume = f"pods/{of_volume[_POD_UID]}", re.sub(r".*_|-data$", "", name)
+        pod = f"pods/{of_volume[_POD_UID]}"
+        volume = re.sub(r".*_|-data$", "", name)
         kind = "kubernetes.io~empty-dir"
         yield f"{of_volume[_NODE]}-kubelet", f"{pod}/volumes/{kind}/{volume}", f"{pod}/plugins/{kind}/{volume}"
 
@@ -117,7 +119,7 @@ def finish_migration(client: docker.DockerClient, running: RunningCluster) -> No
     """What needs the API server, before the nodes and the agent start."""
     cluster, api = running.cluster, running.api
     # The old volumes knew their PersistentVolume by its uid, and a node knows it by its name.
-    names = [word for each in api.items(VOLUMES) for word in (uid_of(each), name_of(each))]
+    names = [word for volume in api.items(VOLUMES) for word in (uid_of(volume), name_of(volume))]
     rename = f'cd /to; while [ $# -gt 0 ]; do [ ! -d "{_UNFINISHED}/$1" ] || mv "{_UNFINISHED}/$1" "$2"; shift 2; done'
     _as_root(client, cluster, [Mount("/to", Nodes(client, cluster).volume("disks"))], rename, *names)
     for volume in api.items(VOLUMES):

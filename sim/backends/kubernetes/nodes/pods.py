@@ -43,7 +43,7 @@ class ControlGroup:
     place: tuple[str, int, str]
 
     def pid(self) -> int:
-        """Of its first process, on the engine's host; 0 without any."""
+        """Returns the number of its first process, on the engine's host; 0 without any."""
         return self.host.call(cgroups.first_process, *self.place)[0]
 
     def is_frozen(self) -> bool:
@@ -85,7 +85,10 @@ class NodePods:
         return ControlGroup(host_helper(self._client), (found["Id"], found["State"]["Pid"], below))
 
     def signal(self, pod: Object, status: Object, signal: str, *, hold: bool) -> None:
-        """With ``hold``, the kubelet's restart of the container waits for :meth:`release`, or for ten minutes."""
+        """Sends the container a signal.
+
+        With ``hold``, the kubelet's restart of the container waits for :meth:`release`, or for ten minutes.
+        """
         held = f"touch {_hold(pod, status)} && " if hold else ""
         self._run(pod, f'{held}{_RUNTIME} kill "$@"', container_id(status), signal)
 
@@ -96,14 +99,17 @@ class NodePods:
         return self._run(pod, script, container_id(status), query).strip() or "SIGTERM"
 
     def hold(self, pod: Object, status: Object) -> None:
-        """As :meth:`signal` does, for a container that something else ends."""
+        """Delays a restart as :meth:`signal` does, for a container that something else ends."""
         self._run(pod, f"touch {_hold(pod, status)}")
 
     def release(self, pod: Object, status: Object) -> None:
         self._run(pod, f"rm -f {_hold(pod, status)}")
 
     def freeze(self, pod: Object, status: Object, *, frozen: bool) -> None:
-        """By a signal: with a process in the freezer of cgroups v1, its node could not be killed or removed."""
+        """Stops or resumes a container by a signal.
+
+        With a process in the freezer of cgroups v1, its node could not be killed or removed.
+        """
         self._run(pod, f'{_RUNTIME} kill --all "$@"', container_id(status), "SIGSTOP" if frozen else "SIGCONT")
         group = self.group(pod, status)
         wait_until(
@@ -124,7 +130,7 @@ class NodePods:
         self._run(pod, f'{_RUNTIME} update "$@"', *words, container_id(status))
 
     def log(self, pod: Object, container: str, since: datetime | None, tail: int | None) -> list[str]:
-        """Each line after its time, of all runs that the kubelet has kept."""
+        """Returns each line after its time, of all runs that the kubelet has kept."""
         return log_files.stamped_lines(
             self._run(pod, log_files.SCRIPT, *log_files.arguments(pod, container, since, tail))
         )
@@ -137,7 +143,10 @@ class NodePods:
         raise RigError(f"The pod {name_of(pod)} has no network namespace.", next_step="kubectl describe pod")
 
     def namespaces(self, pod_of: Callable[[str], Object]) -> NetworkNamespaces:
-        """``pod_of`` gives the pod for the names that the caller will use."""
+        """Returns access to the pods' network namespaces.
+
+        ``pod_of`` gives the pod for the names that the caller will use.
+        """
         return _PodNamespaces(self._client, self._cluster, lambda name: self.sandbox(pod_of(name)))
 
     def _run(self, pod: Object, script: str, *words: str) -> str:
@@ -145,7 +154,8 @@ class NodePods:
         try:
             code, output = self._nodes.run(node, "sh", "-c", script, "sh", *words)
         except (DockerException, OSError) as error:
-            code, output = 1, engine_message(error)
+            code = 1
+            output = engine_message(error)
         if code:
             raise RigError(f"A command for {name_of(pod)} failed on {node}.", evidence=output[-300:])
         return output

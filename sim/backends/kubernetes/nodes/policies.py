@@ -25,7 +25,10 @@ _FILTERED = re.compile(r"rule to REJECT traffic destined for POD name:(\S+) name
 
 
 def wait_until_in_force(client: docker.DockerClient, running: RunningCluster) -> None:
-    """Each node rewrites all rules at once, so a policy that selects nothing marks that those before it are there."""
+    """Waits until every node enforces the policies.
+
+    Each node rewrites all rules at once, so a policy that selects nothing marks that those before it are there.
+    """
     name = f"sim-marker-{secrets.token_hex(4)}"
     spec = {"podSelector": {"matchLabels": {name: "none"}}, "policyTypes": ["Ingress"], "ingress": [{}]}
     running.api.create(NETWORK_POLICIES, {"metadata": {"name": name, "namespace": DNS_POD.namespace}, "spec": spec})
@@ -43,7 +46,7 @@ def wait_until_in_force(client: docker.DockerClient, running: RunningCluster) ->
 
 
 def filtered_pods(client: docker.DockerClient, running: RunningCluster) -> set[str]:
-    """``namespace/name`` of each pod whose packets pass through policies."""
+    """Returns ``namespace/name`` of each pod whose packets pass through policies."""
     found = (match for rules in _rules(client, running).values() for match in _FILTERED.findall(rules))
     return {f"{namespace}/{name}" for name, namespace in found}
 

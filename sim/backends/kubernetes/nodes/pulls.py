@@ -24,7 +24,8 @@ _log = logging.getLogger(__name__)
 
 
 def serve_pulls(context: AgentContext, events: Events) -> None:
-    images, pods = NodeImages(context.engine, context.cluster, _log.info), context.cache.store(PODS)
+    images = NodeImages(context.engine, context.cluster, _log.info)
+    pods = context.cache.store(PODS)
 
     def tell(reference: str, kind: str, reason: str, message: str) -> None:
         for pod in pods.objects():
@@ -55,4 +56,4 @@ def serve_pulls(context: AgentContext, events: Events) -> None:
 
 def _images_of(pod: Object) -> set[str]:
     containers = (*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"])
-    return {short_reference(each["image"]).replace(f":{DIGEST_TAG}", "@sha256:") for each in containers}
+    return {short_reference(container["image"]).replace(f":{DIGEST_TAG}", "@sha256:") for container in containers}

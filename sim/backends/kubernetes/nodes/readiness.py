@@ -38,10 +38,10 @@ def metrics_unready(api: KubernetesApi) -> str | None:
 def ready_at(api: KubernetesApi) -> dict[str, str]:
     """Node → when its kubelet last reported that it is ready; empty if it is not."""
     return {
-        name_of(node): each["lastHeartbeatTime"] if each["status"] == "True" else ""
+        name_of(node): condition["lastHeartbeatTime"] if condition["status"] == "True" else ""
         for node in api.items(NODES)
-        for each in node["status"].get("conditions", ())
-        if each["type"] == "Ready"
+        for condition in node["status"].get("conditions", ())
+        if condition["type"] == "Ready"
     }
 
 
@@ -54,7 +54,7 @@ def not_back(api: KubernetesApi, before: Mapping[str, str]) -> str | None:
 
 def _usable(node: Object) -> bool:
     return has_condition(node, "Ready") and _NOT_USABLE.isdisjoint(
-        each["key"] for each in node["spec"].get("taints", ())
+        taint["key"] for taint in node["spec"].get("taints", ())
     )
 
 

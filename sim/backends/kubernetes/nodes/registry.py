@@ -43,7 +43,7 @@ def registry_handler(
 
 
 def serve_in_folder(folder: Path, handler: type[BaseHTTPRequestHandler]) -> ThreadingUnixStreamServer:
-    """For a cluster of 0.5 or earlier, whose nodes mount that folder."""
+    """Serves on a socket in a folder, for a cluster of 0.5 or earlier, whose nodes mount that folder."""
     (folder / "socket").unlink(missing_ok=True)
     with chdir(folder):  # a socket's path has at most 107 bytes
         server = _Server("socket", handler)
@@ -106,4 +106,4 @@ class _Handler(BaseHTTPRequestHandler):
         return manifest
 
     def log_message(self, *_arguments: Any) -> None:
-        """Each start of a container asks."""
+        """Logs nothing: each start of a container asks."""

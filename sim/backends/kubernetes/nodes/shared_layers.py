@@ -58,7 +58,10 @@ class SharedLayers:
         self._pulled_by: dict[str, list[str]] = {}
 
     def before_pull(self, node: str, manifest: str) -> None:
-        """``manifest`` is a digest. The nodes of an earlier release do not give their name."""
+        """Shares another node's unpacked layers with this one.
+
+        ``manifest`` is a digest. The nodes of an earlier release do not give their name.
+        """
         pulled_by = self._pulled_by.setdefault(manifest, [])
         if node not in self._busy or node in pulled_by:
             return
@@ -84,13 +87,16 @@ class SharedLayers:
                 return
 
     def _folders(self, node: str, snapshot: str) -> list[str]:
-        """As every node sees them, the lowest layer first. None while the node is still unpacking, or has no power."""
+        """Returns the layers' folders as every node sees them, the lowest layer first.
+
+        None while the node is still unpacking, or has no power.
+        """
         try:
             output = self._run(node, "sh", "-c", _LIST, "sh", snapshot)[1]
         except DockerException:
             return []
         folders = [line for line in reversed(output.splitlines()) if line.startswith((IMAGES, ALL_IMAGES))]
-        return [re.sub(f"^{IMAGES}", f"{ALL_IMAGES}/{node}", each) for each in folders]
+        return [re.sub(f"^{IMAGES}", f"{ALL_IMAGES}/{node}", folder) for folder in folders]
 
 
 def _snapshots_of(manifest: str) -> list[str]:

@@ -37,7 +37,8 @@ class Provisioner:
 
     def _provision(self) -> None:
         for claim in self._claims.objects():
-            metadata, name = claim["metadata"], f"pvc-{uid_of(claim)}"
+            metadata = claim["metadata"]
+            name = f"pvc-{uid_of(claim)}"
             is_asked = metadata.get("annotations", {}).get(_ASKED_OF) == DRIVER and "deletionTimestamp" not in metadata
             if is_asked and not claim["spec"].get("volumeName") and self._volumes.get("", name) is None:
                 storage_class = self._context.api.get(_CLASSES, "", claim["spec"].get("storageClassName", "-")) or {}

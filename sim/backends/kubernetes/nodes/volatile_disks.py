@@ -48,13 +48,13 @@ class PodDisks:
         self._covers: dict[LoopDisk, str] = {}
 
     def move_onto_disks(self) -> None:
-        """Raises NoDiskError before it has touched a pod."""
+        """Restarts the containers on the disks. Raises NoDiskError before it has touched a pod."""
         if not self._pods:
             raise RigError("It had no ready pod.")
-        mounted = [each for pod in self._pods for each in self._mounted(pod)]
-        if {uid_of(each.pod) for each in mounted} != set(map(uid_of, self._pods)):
+        mounted = [mount for pod in self._pods for mount in self._mounted(pod)]
+        if {uid_of(mount.pod) for mount in mounted} != set(map(uid_of, self._pods)):
             raise NoDiskError("its data is not on a PVC of the default StorageClass")
-        if len({each.volume for each in mounted}) < len(mounted):
+        if len({mount.volume for mount in mounted}) < len(mounted):
             raise NoDiskError("its pods share a PVC")
         at_once(self._create, mounted)
         at_once(lambda disk: disk.ask("cover", at=self._covers[disk]), self._disks)
@@ -66,19 +66,22 @@ class PodDisks:
     def _mounted(self, pod: Object) -> Iterator[_Mounted]:
         api, spec = self._running.api, pod["spec"]
         own = next(
-            each for each in _containers(spec, "containers", "initContainers") if each["name"] == self._container
+            container
+            for container in _containers(spec, "containers", "initContainers")
+            if container["name"] == self._container
         )
         mounts = reversed(own.get("volumeMounts", ()))
-        paths = {each["name"]: each["mountPath"] for each in mounts if not each.get("readOnly")}
-        for each in spec.get("volumes", ()):
-            if each["name"] in paths and "persistentVolumeClaim" in each:
-                claim = api.get(CLAIMS, namespace_of(pod), each["persistentVolumeClaim"]["claimName"]) or {}
+        paths = {mount["name"]: mount["mountPath"] for mount in mounts if not mount.get("readOnly")}
+        for declared in spec.get("volumes", ()):
+            if declared["name"] in paths and "persistentVolumeClaim" in declared:
+                claim = api.get(CLAIMS, namespace_of(pod), declared["persistentVolumeClaim"]["claimName"]) or {}
                 volume = api.get(VOLUMES, "", claim.get("spec", {}).get("volumeName") or "-")
                 if volume and (csi := volume["spec"].get("csi", {})).get("driver") == DRIVER:
-                    yield _Mounted(pod, name_of(volume), csi["volumeHandle"], paths[each["name"]])
+                    yield _Mounted(pod, name_of(volume), csi["volumeHandle"], paths[declared["name"]])
 
     def _create(self, mounted: _Mounted) -> None:
-        cluster, node = self._running.cluster, self._nodes.container(mounted.pod["spec"]["nodeName"])
+        cluster = self._running.cluster
+        node = self._nodes.container(mounted.pod["spec"]["nodeName"])
         volume = Volume(self._nodes.volume("disks"), mounted.path, mounted.directory, node)
         disk = LoopDisk.create(self._client, cluster.tools_image, cluster.labels(), volume)
         self._disks.append(disk)
@@ -87,10 +90,10 @@ class PodDisks:
 
     def _status(self, pod: Object) -> Object:
         statuses = _containers(pod["status"], "containerStatuses", "initContainerStatuses")
-        return next(each for each in statuses if each["name"] == self._container)
+        return next(status for status in statuses if status["name"] == self._container)
 
     def _stop(self, pod: Object) -> None:
-        """By SIGKILL, which loses nothing that it has written."""
+        """Stops its container by SIGKILL, which loses nothing that it has written."""
         self._node_pods.signal(pod, self._status(pod), "SIGKILL", hold=True)
         group = self._node_pods.group(pod, self._status(pod))
         wait_until(
@@ -118,7 +121,10 @@ class PodDisks:
         return canary
 
     def roll_back(self, pods: Sequence[Object]) -> None:
-        """For a server that does not start on what it was left with. ``pods``: the same, as they are now."""
+        """Restores the old files, for a server that does not start on what it was left with.
+
+        ``pods``: the same, as they are now.
+        """
         for pod in pods:
             with suppress(RigError):  # it has crashed already, and is held all the same
                 self._stop(pod)
@@ -134,4 +140,4 @@ class PodDisks:
 
 
 def _containers(of: Object, *keys: str) -> Iterator[Object]:
-    return (each for key in keys for each in of.get(key, ()))
+    return (container for key in keys for container in of.get(key, ()))

@@ -28,7 +28,8 @@ _VALID, _SHORTEST, _LATEST_RENEWAL = timedelta(days=90), timedelta(hours=1), tim
 
 
 def certificates_controller(context: AgentContext) -> Controller:
-    reconciler, secrets = Reconciler(context.api, context.cache), context.cache.store(SECRETS)
+    reconciler = Reconciler(context.api, context.cache)
+    secrets = context.cache.store(SECRETS)
 
     def outcome_of(certificate: Object) -> Outcome:
         key = namespace_of(certificate), certificate["spec"]["secretName"]
@@ -49,7 +50,7 @@ def certificates_controller(context: AgentContext) -> Controller:
 
 
 def lifetime(spec: Object) -> tuple[timedelta, timedelta]:
-    """``duration`` and ``renewBefore``. Raises BadInput for values that cert-manager's webhook rejects."""
+    """Returns ``duration`` and ``renewBefore``. Raises BadInput for values that cert-manager's webhook rejects."""
     try:
         given = {
             key: timedelta(seconds=parse_duration_s(str(spec[key])))
@@ -65,7 +66,7 @@ def lifetime(spec: Object) -> tuple[timedelta, timedelta]:
 
 
 def is_due(values: Mapping[str, str], renew_before: timedelta, now: datetime) -> bool:
-    """Also if the Secret has no certificate that can be read."""
+    """Whether it must be renewed, also if the Secret has no certificate that can be read."""
     from cryptography import x509  # noqa: PLC0415 - slow to load
 
     try:

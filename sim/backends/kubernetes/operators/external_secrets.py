@@ -32,7 +32,8 @@ _EMPTY_PULL_SECRETS = {
 
 
 def external_secrets_controller(context: AgentContext) -> Controller:
-    reconciler, secrets = Reconciler(context.api, context.cache), context.cache.store(SECRETS)
+    reconciler = Reconciler(context.api, context.cache)
+    secrets = context.cache.store(SECRETS)
 
     def read(key: str, properties: set[str]) -> Mapping[str, str]:
         cached = secret_values(secrets.get(secret_store.NAMESPACE, secret_store.entry_name(key)))
@@ -55,7 +56,7 @@ def external_secrets_controller(context: AgentContext) -> Controller:
 
 
 def _supply_stores(api: KubernetesApi, externals: Sequence[Object], entries_of: Callable[[Object], _Entries]) -> None:
-    """With the operator's provider ``fake``, which has its entries in the object."""
+    """Creates the missing stores, with the operator's provider ``fake``, which has its entries in the object."""
     stores: dict[tuple[str, str], dict[str, Mapping[str, str]]] = {}
     for external in externals:
         named = external["spec"].get("secretStoreRef", {})
@@ -73,7 +74,10 @@ def _supply_stores(api: KubernetesApi, externals: Sequence[Object], entries_of: 
 
 
 def target_secret(external: Object, entries: Mapping[str, Mapping[str, str]]) -> Object:
-    """``entries``: the store's key → property → value. Raises BadInput for a template that it cannot render."""
+    """Returns an ExternalSecret's Secret.
+
+    ``entries``: the store's key → property → value. Raises BadInput for a template that it cannot render.
+    """
     target = external["spec"].get("target", {})
     template = target.get("template", {})
     values = {name: entries[key][property_] for name, (key, property_) in _references(external).items()}
@@ -95,7 +99,10 @@ def _valid_for(kind: str, values: Mapping[str, str]) -> dict[str, str]:
 
 
 def generated_secrets(externals: Sequence[Object]) -> list[Object | None]:
-    """Without a store. Those that name the same property share its value. None for one that cannot be rendered."""
+    """Returns their Secrets, without a store.
+
+    Those that name the same property share its value. None for one that cannot be rendered.
+    """
     entries: dict[str, dict[str, str]] = {}
 
     def generated(external: Object) -> Object | None:
@@ -112,8 +119,8 @@ def generated_secrets(externals: Sequence[Object]) -> list[Object | None]:
 def _references(external: Object) -> dict[str, tuple[str, str]]:
     """A key of the Secret → the store's key and property."""
     return {
-        each["secretKey"]: (each["remoteRef"]["key"], each["remoteRef"].get("property", _WHOLE_ENTRY))
-        for each in external["spec"].get("data", ())
+        entry["secretKey"]: (entry["remoteRef"]["key"], entry["remoteRef"].get("property", _WHOLE_ENTRY))
+        for entry in external["spec"].get("data", ())
     }
 
 

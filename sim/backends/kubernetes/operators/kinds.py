@@ -179,7 +179,7 @@ def definition_name(resource: Resource) -> str:
 def is_defined_by_sim(defined: Object | None) -> bool:
     """Whether nobody but sim has written this definition's schema. A real operator's installation does."""
     writers = defined["metadata"].get("managedFields", ()) if defined else ()
-    return all(each["manager"] == "sim" for each in writers if "f:versions" in each["fieldsV1"].get("f:spec", {}))
+    return all(writer["manager"] == "sim" for writer in writers if "f:versions" in writer["fieldsV1"].get("f:spec", {}))
 
 
 def definition(resource: Resource, kind: CustomKind) -> Object:

@@ -53,14 +53,15 @@ _ALERTMANAGER_FILE = "alertmanager.yaml"
 
 
 def monitoring_controller(context: AgentContext) -> Controller:
-    reconciler, store = Reconciler(context.api, context.cache), context.cache.store
+    reconciler = Reconciler(context.api, context.cache)
+    store = context.cache.store
     sources = (SERVICE_MONITORS, PROBES, PROMETHEUS_RULES, SERVICES, ENDPOINT_SLICES)
 
     def outcome(server: Object, objects: list[Object]) -> Outcome:
         return server_outcome(server, objects, store(STATEFUL_SETS).get(namespace_of(server), name_of(objects[-1])))
 
     def prometheus(server: Object) -> Outcome:
-        return outcome(server, prometheus_objects(server, Monitored(*(store(each).objects() for each in sources))))
+        return outcome(server, prometheus_objects(server, Monitored(*(store(source).objects() for source in sources))))
 
     def alertmanager(server: Object) -> Outcome:
         files = secret_values(store(SECRETS).get(namespace_of(server), _alertmanager_secret(server)))
@@ -72,12 +73,13 @@ def monitoring_controller(context: AgentContext) -> Controller:
 
     watched = (PROMETHEUSES, ALERTMANAGERS, STATEFUL_SETS, SECRETS, *sources)
     # Long enough that the monitors which are applied together mostly lead to one start of Prometheus.
-    return Controller("monitoring", reconcile, [store(each) for each in watched], gather_s=2.0)
+    return Controller("monitoring", reconcile, [store(resource) for resource in watched], gather_s=2.0)
 
 
 def server_outcome(server: Object, objects: list[Object], stateful_set: Object | None) -> Outcome:
-    """With the conditions of the real operator, which has no ``Ready``."""
-    ready, replicas = ready_replicas(stateful_set), server["spec"]["replicas"]
+    """Returns a server's state, with the conditions of the real operator, which has no ``Ready``."""
+    ready = ready_replicas(stateful_set)
+    replicas = server["spec"]["replicas"]
     return Outcome(
         objects,
         ready=ready >= replicas,
@@ -89,7 +91,8 @@ def server_outcome(server: Object, objects: list[Object], stateful_set: Object |
 
 def prometheus_objects(prometheus: Object, monitored: Monitored) -> list[Object]:
     """The StatefulSet comes last."""
-    name, files = f"{_PROMETHEUS}-{name_of(prometheus)}", prometheus_files(prometheus, monitored)
+    name = f"{_PROMETHEUS}-{name_of(prometheus)}"
+    files = prometheus_files(prometheus, monitored)
     arguments = [
         f"--config.file={FOLDER}/{CONFIGURATION}",
         f"--storage.tsdb.path=/{_PROMETHEUS}",
@@ -100,8 +103,12 @@ def prometheus_objects(prometheus: Object, monitored: Monitored) -> list[Object]
 
 
 def alertmanager_objects(alertmanager: Object, files: Mapping[str, str]) -> list[Object]:
-    """``files``: those of its Secret. The StatefulSet comes last. Raises BadInput without a configuration."""
-    name, spec = _alertmanager_secret(alertmanager), alertmanager["spec"]
+    """Returns the objects of an Alertmanager.
+
+    ``files``: those of its Secret. The StatefulSet comes last. Raises BadInput without a configuration.
+    """
+    name = _alertmanager_secret(alertmanager)
+    spec = alertmanager["spec"]
     if _ALERTMANAGER_FILE not in files:
         raise BadInput(f"There is no Secret {name} with {_ALERTMANAGER_FILE}.")
     pods = [f"{_ALERTMANAGER}-{name_of(alertmanager)}-{number}" for number in range(spec["replicas"])]
@@ -129,8 +136,11 @@ def _governing_service(program: str, server: Object) -> str:
 
 
 def _server(program: str, server: Object, arguments: list[str], files_secret: str, read_at_start: str) -> list[Object]:
-    spec, name, port = server["spec"], f"{program}-{name_of(server)}", _WEB_PORTS[program]
-    labels, data = {NAME: program, INSTANCE: name_of(server), program: name_of(server)}, f"{name}-db"
+    spec = server["spec"]
+    name = f"{program}-{name_of(server)}"
+    port = _WEB_PORTS[program]
+    labels = {NAME: program, INSTANCE: name_of(server), program: name_of(server)}
+    data = f"{name}-db"
     claim = spec.get("storage", {}).get("volumeClaimTemplate", {}).get("spec")
     container = {
         "name": program,

@@ -36,7 +36,7 @@ def secret(name: str, values: Mapping[str, str], *, namespace: str | None = None
 
 
 def secret_values(found: Object | None) -> dict[str, str]:
-    """Empty for a Secret that does not exist."""
+    """Decodes a Secret's values. Empty for a Secret that does not exist."""
     data = (found or {}).get("data") or {}
     return {key: b64decode(value).decode(errors="surrogateescape") for key, value in data.items()}
 
@@ -62,7 +62,9 @@ def ready_replicas(workload: Object | None) -> int:
 def port_name(service: Object, port: str | int) -> str | None:
     """The name of the Service's port that has this name or number, as its EndpointSlices have it."""
     named = (
-        each.get("name", "") for each in service["spec"].get("ports", ()) if port in (each.get("name"), each["port"])
+        declared.get("name", "")
+        for declared in service["spec"].get("ports", ())
+        if port in (declared.get("name"), declared["port"])
     )
     return next(named, None)
 
@@ -71,16 +73,18 @@ def backends(slices: Iterable[Object], namespace: str, service: str, port: str |
     """The pods behind the Service's port of that name, ready or not, without those that are terminating."""
     return sorted(
         found
-        for each in slices
-        if namespace_of(each) == namespace and each["metadata"].get("labels", {}).get(_SERVICE_NAME) == service
-        for found in _backends_of(each, port)
+        for endpoint_slice in slices
+        if namespace_of(endpoint_slice) == namespace
+        and endpoint_slice["metadata"].get("labels", {}).get(_SERVICE_NAME) == service
+        for found in _backends_of(endpoint_slice, port)
     )
 
 
 def _backends_of(endpoint_slice: Object, port: str | None) -> Iterator[Backend]:
-    numbers = [each["port"] for each in endpoint_slice.get("ports") or () if each.get("name", "") == port]
+    numbers = [declared["port"] for declared in endpoint_slice.get("ports") or () if declared.get("name", "") == port]
     for endpoint in endpoint_slice.get("endpoints") or ():
-        conditions, pod = endpoint.get("conditions", {}), endpoint.get("targetRef", {}).get("name", "")
+        conditions = endpoint.get("conditions", {})
+        pod = endpoint.get("targetRef", {}).get("name", "")
         if not conditions.get("terminating"):
             for number in numbers:
                 yield Backend(endpoint["addresses"][0], number, pod, conditions.get("ready", True))

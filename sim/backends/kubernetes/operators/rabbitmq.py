@@ -49,13 +49,14 @@ _RESYNC_S = 10.0
 
 
 def rabbitmq_controller(context: AgentContext) -> Controller:
-    reconciler, operator = Reconciler(context.api, context.cache), _Operator(context)
+    reconciler = Reconciler(context.api, context.cache)
+    operator = _Operator(context)
     watched = (RABBITMQ_CLUSTERS, STATEFUL_SETS, SERVICES, CONFIG_MAPS, SECRETS)
     context.cache.store(PODS)  # read only; a change that matters also changes the StatefulSet's status
     return Controller(
         "RabbitMQ clusters",
         lambda: reconciler.reconcile(RABBITMQ_CLUSTERS, operator.outcome_of),
-        [context.cache.store(each) for each in watched],
+        [context.cache.store(resource) for resource in watched],
         gather_s=0.3,
         resync_s=_RESYNC_S,
     )
@@ -68,7 +69,8 @@ class _Operator:
         """The status says the same, but reaches the cache later."""
 
     def outcome_of(self, cluster: Object) -> Outcome:
-        replicas, store = cluster["spec"]["replicas"], self._context.cache.store(PODS)
+        replicas = cluster["spec"]["replicas"]
+        store = self._context.cache.store(PODS)
         (cookie,) = self._generated(cluster, cookie_name(cluster), COOKIE)
         user, password = self._generated(cluster, default_user_name(cluster), "username", "password")
         objects = rabbitmq_objects(cluster, cookie, (user, password))
@@ -105,13 +107,16 @@ class _Operator:
                 raise Refused(f"Not every queue got a replica on {name_of(pod)}.", "grow", evidence=evidence)
 
     def _replace_hung(self, waiting: Sequence[Object]) -> None:
-        """Not while a peer is still starting: a node that joins a cluster exits when the node it joins goes away."""
+        """Replaces the pods that hang, but not while a peer is still starting.
+
+        A node that joins a cluster exits when the node it joins goes away.
+        """
         if all(map(self._is_hung, waiting)):
             for pod in waiting:
                 self._context.api.delete(PODS, namespace_of(pod), name_of(pod), {"gracePeriodSeconds": 1})
 
     def _is_hung(self, pod: Object) -> bool:
-        states = (each["state"].get("running") for each in pod.get("status", {}).get("containerStatuses", ()))
+        states = (status["state"].get("running") for status in pod.get("status", {}).get("containerStatuses", ()))
         running = next(states, None)
         if not running or datetime.now(UTC) - datetime.fromisoformat(running["startedAt"]) < _HUNG_AFTER:
             return False

@@ -73,8 +73,12 @@ def node_name(cluster: Object, pod: str) -> str:
 
 
 def rabbitmq_objects(cluster: Object, cookie: str, login: tuple[str, str]) -> list[Object]:
-    """``login``: the default user and its password, unless the cluster's configuration or a Secret names them."""
-    name, settings = name_of(cluster), _settings(cluster)
+    """Returns the objects of a RabbitmqCluster.
+
+    ``login``: the default user and its password, unless the cluster's configuration or a Secret names them.
+    """
+    name = name_of(cluster)
+    settings = _settings(cluster)
     labels = {**operator_labels(name, BROKER), PART_OF: "rabbitmq"}
     plugins = dict.fromkeys([*_PLUGINS, *cluster["spec"].get("rabbitmq", {}).get("additionalPlugins", ())])
     files = {
@@ -109,7 +113,8 @@ def _own_user_secret(cluster: Object) -> str:
 
 
 def _default_user(cluster: Object, settings: Mapping[str, str], login: tuple[str, str], port: int) -> Object:
-    user, password = settings.get("default_user", login[0]), settings.get("default_pass", login[1])
+    user = settings.get("default_user", login[0])
+    password = settings.get("default_pass", login[1])
     host = f"{name_of(cluster)}.{namespace_of(cluster)}.svc"
     values = {
         "username": user,
@@ -184,7 +189,8 @@ def _port(setting: str, usual: int) -> int:
 
 
 def _stateful_set(cluster: Object, labels: dict[str, str], files: dict[str, str], ports: dict[str, int]) -> Object:
-    name, spec = name_of(cluster), cluster["spec"]
+    name = name_of(cluster)
+    spec = cluster["spec"]
     storage = spec.get("persistence", {}).get("storage", "10Gi")
     claims = [data_claim("persistence", {"resources": {"requests": {"storage": storage}}})] if amount(storage) else []
     volumes = [
@@ -263,11 +269,14 @@ def _startup_probe(cluster: Object) -> Object:
 
 
 def _merged(base: Any, override: Any) -> Any:
-    """As a strategic merge patch: mappings by key, mounts by their path, other lists of objects by name."""
+    """Merges an override as a strategic merge patch.
+
+    Mappings by key, mounts by their path, other lists of objects by name.
+    """
     if isinstance(base, dict) and isinstance(override, dict):
         return base | {key: _merged(base.get(key), value) for key, value in override.items()}
     if isinstance(base, list) and isinstance(override, list) and all(map(_merge_key, [*base, *override])):
-        merged = _merged(*({_merge_key(each): each for each in listed} for listed in (base, override)))
+        merged = _merged(*({_merge_key(item): item for item in listed} for listed in (base, override)))
         return list(merged.values())
     return override
 

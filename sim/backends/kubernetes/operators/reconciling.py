@@ -33,7 +33,9 @@ from sim.backends.kubernetes.resources import (
 )
 from sim.errors import BadInput, Refused
 
-_RESOURCES = {each.kind: each for each in (CONFIG_MAPS, DEPLOYMENTS, NAMESPACES, SECRETS, SERVICES, STATEFUL_SETS)}
+_RESOURCES = {
+    resource.kind: resource for resource in (CONFIG_MAPS, DEPLOYMENTS, NAMESPACES, SECRETS, SERVICES, STATEFUL_SETS)
+}
 _INVALID = frozenset({"400", "422"})
 """Refusals that last until the custom resource changes."""
 
@@ -70,8 +72,11 @@ class Reconciler:
 
     def apply(self, wanted: Object) -> None:
         """Sends nothing while neither ``wanted`` nor the live object has changed since the last time."""
-        resource, namespace, name = _RESOURCES[wanted["kind"]], namespace_of(wanted), name_of(wanted)
-        live, key = self._cache.store(resource).get(namespace, name), (resource.kind, namespace, name)
+        resource = _RESOURCES[wanted["kind"]]
+        namespace = namespace_of(wanted)
+        name = name_of(wanted)
+        live = self._cache.store(resource).get(namespace, name)
+        key = (resource.kind, namespace, name)
         if live is None or self._applied.get(key) != (wanted, live["metadata"]["resourceVersion"]):
             is_new = live is None and key not in self._applied
             self._applied[key] = wanted, self._api.apply(resource, wanted)["metadata"]["resourceVersion"]
@@ -87,9 +92,10 @@ class Reconciler:
                     self._api.patch(PODS, namespace, name_of(pod), {"metadata": {"annotations": {REFRESHED: version}}})
 
     def reconcile(self, resource: Resource, outcome_of: Callable[[Object], Outcome]) -> None:
-        """For each object of that kind. One that is wrong says so in its status, and holds up no other.
+        """Applies the outcome for each object of that kind.
 
-        ``outcome_of`` raises BadInput for what it cannot do. A passing refusal is raised last, so the loop retries.
+        One that is wrong says so in its status, and holds up no other. ``outcome_of`` raises BadInput for what it
+        cannot do. A passing refusal is raised last, so the loop retries.
         """
         refusal = None
         for owner in self.objects(resource):
@@ -109,7 +115,8 @@ class Reconciler:
             raise refusal
 
     def _report(self, resource: Resource, owner: Object, outcome: Outcome) -> None:
-        status, present = status_of(resource, owner, outcome, datetime.now(UTC)), owner.get("status", {})
+        status = status_of(resource, owner, outcome, datetime.now(UTC))
+        present = owner.get("status", {})
         if present | status != present:
             try:
                 self._api.patch(resource, namespace_of(owner), name_of(owner), {"status": status}, "status")
@@ -119,7 +126,7 @@ class Reconciler:
 
 
 def owned(wanted: Object, resource: Resource, owner: Object) -> Object:
-    """``wanted`` in its owner's namespace, garbage-collected with it, and marked as a stand-in's work."""
+    """Returns ``wanted`` in its owner's namespace, garbage-collected with it, and marked as a stand-in's work."""
     reference = {
         "apiVersion": resource.api_version,
         "kind": resource.kind,
@@ -136,8 +143,8 @@ def status_of(resource: Resource, owner: Object, outcome: Outcome, now: datetime
     ignored = ignored_fields(resource, owner)
     note = f"; it ignores {', '.join(ignored)}" if ignored else ""
     since = {
-        (each["type"], each["status"]): each.get("lastTransitionTime")
-        for each in owner.get("status", {}).get("conditions", ())
+        (condition["type"], condition["status"]): condition.get("lastTransitionTime")
+        for condition in owner.get("status", {}).get("conditions", ())
     }
     conditions = [
         {

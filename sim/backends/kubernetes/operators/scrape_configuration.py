@@ -70,16 +70,16 @@ def prometheus_files(prometheus: Object, monitored: Monitored) -> dict[str, str]
 
 
 def _selected(prometheus: Object, field: str, candidates: Sequence[Object]) -> list[Object]:
-    """Those of its own namespace that the selector matches; none without a selector."""
+    """Returns the candidates of its own namespace that the selector matches; none without a selector."""
     if field not in prometheus["spec"]:
         return []
-    own = [each for each in candidates if namespace_of(each) == namespace_of(prometheus)]
+    own = [candidate for candidate in candidates if namespace_of(candidate) == namespace_of(prometheus)]
     return _matching(prometheus["spec"][field], own)
 
 
 def _matching(label_selector: Object, candidates: Sequence[Object]) -> list[Object]:
     wanted = selector(label_selector)
-    found = (each for each in candidates if wanted.matches(each["metadata"].get("labels", {})))
+    found = (candidate for candidate in candidates if wanted.matches(candidate["metadata"].get("labels", {})))
     return sorted(found, key=lambda each: (namespace_of(each), name_of(each)))
 
 
@@ -103,7 +103,8 @@ def _targets(monitor: Object, port: str | None, monitored: Monitored) -> Iterato
     where = monitor["spec"].get("namespaceSelector", {})
     namespaces = where.get("matchNames") or [namespace_of(monitor)]
     for service in _matching(monitor["spec"]["selector"], monitored.services):
-        name, namespace = name_of(service), namespace_of(service)
+        name = name_of(service)
+        namespace = namespace_of(service)
         if where.get("any") or namespace in namespaces:
             for pod in backends(monitored.slices, namespace, name, port):
                 labels = {"job": name, "namespace": namespace, "service": name, "pod": pod.pod, "endpoint": port}

@@ -30,7 +30,7 @@ _FORMS = {
 
 
 def entry_name(key: str) -> str:
-    """``shop/Database`` → ``shop-database``. Raises BadInput for a key without a letter or digit."""
+    """Names an entry: ``shop/Database`` → ``shop-database``. Raises BadInput for a key without a letter or digit."""
     name = re.sub(r"[^a-z0-9]+", "-", key.lower()).strip("-")
     if not name:
         raise BadInput(f"The key {key!r} cannot name an entry of the store: it has no letter or digit.")
@@ -72,7 +72,7 @@ def stored_secrets(
     entry = api.get(SECRETS, NAMESPACE, name)
     values = secret_values(entry)
     missing = generated_values(set(properties) - set(values))
-    missing |= {each: value for each, value in (initial or {}).items() if each in missing}
+    missing |= {name: value for name, value in (initial or {}).items() if name in missing}
     if missing and entry is None:
         create_entry(api, secret(name, missing))
     elif missing and entry is not None:

@@ -46,21 +46,23 @@ _START = f'traefik --help | grep -qi aliasHeadersStrategy && set -- "$@" {_ALIAS
 
 
 def traefik_controller(context: AgentContext, topology: Topology) -> Controller:
-    reconciler, store = Reconciler(context.api, context.cache), context.cache.store
+    reconciler = Reconciler(context.api, context.cache)
+    store = context.cache.store
     (name, namespace), machine = traefik_location(topology), ",".join(context.cluster.machine_addresses)
 
     def reconcile() -> None:
         if not reconciler.stands_in(INGRESS_ROUTES):
             return
-        routes, deployment = reconciler.objects(INGRESS_ROUTES), store(DEPLOYMENTS).get(namespace, name)
+        routes = reconciler.objects(INGRESS_ROUTES)
+        deployment = store(DEPLOYMENTS).get(namespace, name)
         if not routes and (deployment is None or STAND_IN not in deployment["metadata"].get("annotations", {})):
             return
         routing = Routing(
-            store(MIDDLEWARES).objects(),
-            store(TLS_OPTIONS).objects(),
-            store(ENDPOINT_SLICES).objects(),
-            store(SERVICES).get,
-            store(SECRETS).get,
+            middlewares=store(MIDDLEWARES).objects(),
+            tls_options=store(TLS_OPTIONS).objects(),
+            slices=store(ENDPOINT_SLICES).objects(),
+            service=store(SERVICES).get,
+            secret=store(SECRETS).get,
         )
         for wanted in traefik_objects(name, namespace, dynamic_configuration(routes, routing), machine):
             reconciler.apply(wanted)
@@ -73,7 +75,7 @@ def traefik_controller(context: AgentContext, topology: Topology) -> Controller:
         reconciler.reconcile(INGRESS_ROUTES, outcome_of)
 
     watched = (INGRESS_ROUTES, MIDDLEWARES, TLS_OPTIONS, ENDPOINT_SLICES, SERVICES, SECRETS, DEPLOYMENTS, NAMESPACES)
-    return Controller("ingress", reconcile, [store(each) for each in watched], gather_s=0.1)
+    return Controller("ingress", reconcile, [store(resource) for resource in watched], gather_s=0.1)
 
 
 def traefik_location(topology: Topology) -> tuple[str, str]:
@@ -83,7 +85,7 @@ def traefik_location(topology: Topology) -> tuple[str, str]:
 
 
 def traefik_objects(name: str, namespace: str, dynamic: Object, load_balancer: str) -> list[Object]:
-    """With the routes in a file."""
+    """Returns Traefik's objects, with the routes in a file."""
     volumes = [{"name": "routes", "secret": {"secretName": f"{name}-routes"}}]
     pod = {"automountServiceAccountToken": False, "volumes": volumes}
     objects = traefik_server(name, namespace, load_balancer, [f"--providers.file.directory={_FOLDER}"], pod)
@@ -92,8 +94,8 @@ def traefik_objects(name: str, namespace: str, dynamic: Object, load_balancer: s
     # Traefik reads the file as a Go template.
     routes = dump_yaml(dynamic).replace("{{", '{{ "{{" }}')
     objects.insert(1, secret(f"{name}-routes", {"routes.yaml": routes}, namespace=namespace))
-    for each in objects:
-        each["metadata"]["annotations"] = {STAND_IN: CUSTOM_KINDS[INGRESS_ROUTES].product}
+    for body in objects:
+        body["metadata"]["annotations"] = {STAND_IN: CUSTOM_KINDS[INGRESS_ROUTES].product}
     return objects
 
 
@@ -105,8 +107,9 @@ def traefik_server(
     From the addresses in ``load_balancer``, separated by commas, it takes a client's address in a PROXY header.
     """
     trusted = ",".join(f"{address}/32" for address in load_balancer.split(","))
-    trusting = [f"--entryPoints.{each}.proxyProtocol.trustedIPs={trusted}" for each in _SERVICE_PORTS]
-    labels, selector = operator_labels(name, "ingress"), {NAME: name}
+    trusting = [f"--entryPoints.{port}.proxyProtocol.trustedIPs={trusted}" for port in _SERVICE_PORTS]
+    labels = operator_labels(name, "ingress")
+    selector = {NAME: name}
     ping = {"httpGet": {"path": PING_PATH, "port": "metrics"}, "timeoutSeconds": 5}
     container = {
         "name": KIND,

@@ -44,17 +44,19 @@ def dynamic_configuration(routes: Sequence[Object], routing: Routing) -> Object:
     http = _filled(
         routers=routers,
         services=services,
-        middlewares={_qualified(each): each["spec"] for each in sorted(routing.middlewares, key=_qualified)},
+        middlewares={
+            _qualified(middleware): middleware["spec"] for middleware in sorted(routing.middlewares, key=_qualified)
+        },
     )
-    options = {_options_name(namespace_of(each), name_of(each)): each["spec"] for each in routing.tls_options}
-    if sum(name_of(each) == _DEFAULT_OPTIONS for each in routing.tls_options) > 1:
+    options = {_options_name(namespace_of(option), name_of(option)): option["spec"] for option in routing.tls_options}
+    if sum(name_of(option) == _DEFAULT_OPTIONS for option in routing.tls_options) > 1:
         del options[_DEFAULT_OPTIONS]  # as Traefik does: a cluster has only one default
     return _filled(http=http, tls=_filled(certificates=list(certificates.values()), options=_filled(**options)))
 
 
 def problem_of(route: Object, routing: Routing) -> str | None:
     """What the IngressRoute names and the cluster does not have, or Traefik does not allow."""
-    known = {_qualified(each) for each in routing.middlewares}
+    known = {_qualified(middleware) for middleware in routing.middlewares}
     try:
         _certificate(route, routing)
         for rule in route["spec"]["routes"]:
@@ -77,8 +79,11 @@ def _require_own_namespace(route: Object, rule: Object) -> None:
 
 
 def _router(route: Object, rule: Object) -> Object:
-    spec, namespace = route["spec"], namespace_of(route)
-    through = [f"{each.get('namespace', namespace)}-{each['name']}" for each in rule.get("middlewares", ())]
+    spec = route["spec"]
+    namespace = namespace_of(route)
+    through = [
+        f"{middleware.get('namespace', namespace)}-{middleware['name']}" for middleware in rule.get("middlewares", ())
+    ]
     found = _filled(
         rule=rule["match"], entryPoints=spec.get("entryPoints"), middlewares=through, priority=rule.get("priority")
     )
@@ -90,7 +95,8 @@ def _router(route: Object, rule: Object) -> Object:
 
 def _servers(route: Object, rule: Object, routing: Routing) -> list[Object]:
     """The ready pods themselves: Traefik does not use a Service's address."""
-    namespace, found = namespace_of(route), []
+    namespace = namespace_of(route)
+    found = []
     for target in rule.get("services", ()):
         service = routing.service(namespace, target["name"])
         port = port_name(service, target.get("port", 0)) if service else None

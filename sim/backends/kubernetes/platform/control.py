@@ -63,7 +63,8 @@ class ClusterControl(PodView, PodEngine):
         if not (pid := group.pid()):
             code = _EXIT_OF_SIGKILL if container_id(status) in self._killed else None
             return replace(reported, state="exited", exit_code=code)
-        limits, state = group.limits(), "paused" if group.is_frozen() else "running"
+        limits = group.limits()
+        state = "paused" if group.is_frozen() else "running"
         return replace(
             reported, state=state, pid=pid, memory_limit_bytes=limits.memory_bytes, cpu_limit_cores=limits.cpu_cores
         )
@@ -71,13 +72,17 @@ class ClusterControl(PodView, PodEngine):
     def usage(self, server: str) -> Usage:
         """The CPU time is the pod's, which goes on counting when its container is replaced."""
         pod, status = self._main(server, fresh=False)
-        whole, own = self._nodes.group(pod).usage(), self._nodes.group(pod, status).usage()
+        whole = self._nodes.group(pod).usage()
+        own = self._nodes.group(pod, status).usage()
         if whole is None:
             raise RigError(f"The pod of {server} has no cgroup.", next_step="sim cluster status")
         return replace(own or Usage(0, 0), cpu_s=whole.cpu_s)
 
     def _stamped(self, server: str, *, since: datetime | None = None, tail: int | None = None) -> list[str]:
-        """From the node's files. The API server passes a log on line by line, and takes a core from the drill."""
+        """Reads a log from the node's files.
+
+        The API server passes a log on line by line, and takes a core from the drill.
+        """
         pod = self.pods.of(server)
         try:
             return self._nodes.log(pod, main_container(pod, self._plan.server(server))["name"], since, tail)
@@ -140,7 +145,10 @@ class ClusterControl(PodView, PodEngine):
         self._nodes.limit(*self._main(server), memory_bytes, cpu_cores)
 
     def release(self) -> None:
-        """Also lets the kubelets restart what is still held, as after a kill that a node refused."""
+        """Ends its work on the pods.
+
+        Also lets the kubelets restart what is still held, as after a kill that a node refused.
+        """
         super().release()
         for server in tuple(self._held):
             with suppress(SimError):

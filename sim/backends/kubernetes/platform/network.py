@@ -70,12 +70,15 @@ class _ThroughApi(PolicyEnforcer):
         self.enforce(self.cluster.with_policies(()))
 
     def leave_open(self, direction: Direction) -> None:
-        other = next(one for one in Direction if one is not direction)
+        other = next(other for other in Direction if other is not direction)
         self._set_unplanned_aside()
         self.enforce(self.cluster.with_policies(one_way(self.cluster.policies, other)))
 
     def counters(self) -> Mapping[str, Counters]:
-        """Empty ones for the pods that are filtered: kube-router's start again with each change of any pod."""
+        """Returns counters, but empty ones for the pods that are filtered.
+
+        Kube-router's start again with each change of any pod.
+        """
         filtered = filtered_pods(self._client, self._running)
         return {name: Counters({}, {}, Tally()) for name, pod in self._in_cluster.items() if pod in filtered}
 
@@ -115,7 +118,10 @@ class _ThroughApi(PolicyEnforcer):
 def probed_network(
     client: docker.DockerClient, running: RunningCluster, plan: Plan, pods: Mapping[str, Object], extra: Sequence[Pod]
 ) -> Iterator[EnginePodNetwork]:
-    """``pods``: server → its pod. They have their servers' names here, and the plan's policies are the expectation."""
+    """Yields the network to probe.
+
+    ``pods``: server → its pod. They have their servers' names here, and the plan's policies are the expectation.
+    """
     cluster = running.cluster
     with ExitStack() as undo:
         added = [_add(running, pod, undo) for pod in extra]
@@ -124,7 +130,7 @@ def probed_network(
         placed = [replace(pod, addresses=(started[pod.full_name]["status"]["podIP"],)) for pod in extra]
         namespaces = NodePods(client, cluster).namespaces(started.__getitem__)
         expected = with_pods(cluster_of(with_addresses(plan, pods)), placed)
-        enforcer = _ThroughApi(client, running, namespaces, expected, started)
+        enforcer = _ThroughApi(client=client, running=running, networks=namespaces, cluster=expected, pods=started)
         undo.callback(enforcer.put_back)
         wait_until_in_force(client, running)
         network = EnginePodNetwork(namespaces, enforcer, {name: name for name in started})

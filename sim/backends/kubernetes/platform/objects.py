@@ -23,7 +23,10 @@ _OF_TRAEFIK = ("traefik.io/", "cert-manager.io/")
 
 
 def planned_objects(overlay: Sequence[Object], plan: Plan, complete: Plan) -> list[Object]:
-    """Without the objects of the servers that ``plan`` leaves out of ``complete``. Policies and credentials stay."""
+    """Returns the overlay without the objects of the servers that ``plan`` leaves out of ``complete``.
+
+    Policies and credentials stay.
+    """
     absent = {server.app for server in complete.servers} - {server.app for server in plan.servers}
     absent |= {f"{app}-setup" for app in absent} | _UNPLANNED
     unserved = () if plan.of_kind("traefik") else _OF_TRAEFIK
@@ -40,7 +43,9 @@ def _without_backup_account(found: Object) -> Object:
     changed = copy.deepcopy(found)
     for container in changed["spec"]["template"]["spec"]["containers"]:
         if "env" in container:
-            container["env"] = [each for each in container["env"] if each["name"] != backups.PASSWORD_VARIABLE]
+            container["env"] = [
+                variable for variable in container["env"] if variable["name"] != backups.PASSWORD_VARIABLE
+            ]
     return changed
 
 
@@ -50,7 +55,8 @@ def beside_the_overlay(plan: Plan, topology: Topology) -> list[Object]:
 
 def _deployed(server: ServerSpec, topology: Topology) -> list[Object]:
     """The image and the command that the server has in a stack. The folders of the machine are empty here."""
-    config, labels = f"{server.app}-config", dict(server.labels)
+    config = f"{server.app}-config"
+    labels = dict(server.labels)
     folders = {"data": server.data_path, "logs": server.container_logs}
     empty = {name: path for name, path in folders.items() if path}
     container = {

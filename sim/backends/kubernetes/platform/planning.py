@@ -43,7 +43,10 @@ def check_options(options: StackOptions) -> None:
 
 
 def checked_plan(document: TopologyFile, options: StackOptions) -> Plan:
-    """Without images. Raises BadInput for unknown names, and for servers that a cluster does not have."""
+    """Returns the plan, without images.
+
+    Raises BadInput for unknown names, and for servers that a cluster does not have.
+    """
     planned = check_names(document, options)
     if clusters := document.topology.environments[planned.environment].clusters:
         raise BadInput(
@@ -81,6 +84,6 @@ def _on_a_cluster(plan: Plan) -> Plan:
     departures = (
         *(Departure(s.name, "it does not run", "the rendered overlay does not have it", s.section) for s in absent),
         *(Departure(s.name, *_BESIDE, s.section) for s in kept if s.kind in OUTSIDE_THE_OVERLAY),
-        *(one for one in plan.departures if one.server not in {server.name for server in absent}),
+        *(departure for departure in plan.departures if departure.server not in {server.name for server in absent}),
     )
     return replace(plan, servers=kept, departures=departures)

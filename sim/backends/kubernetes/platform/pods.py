@@ -37,7 +37,7 @@ class ServerPods:
             return self._pods
 
     def of(self, server: str, *, fresh: bool = False) -> Object:
-        """Raises Unreachable when the server has no pod."""
+        """Returns the server's pod. Raises Unreachable when the server has no pod."""
         last = self._pods.get(server)
         if last is not None and not fresh and time.monotonic() - self._seen_s.get(server, -math.inf) < _FRESH_S:
             return last
@@ -66,7 +66,8 @@ def _can_be(pod: Object, server: ServerSpec) -> bool:
     labels = pod["metadata"].get("labels") or {}
     if namespace_of(pod) != server.namespace or server.app not in {labels.get(APP), labels.get(NAME)}:
         return False
-    ordinal, wanted = labels.get("apps.kubernetes.io/pod-index"), server.name.rpartition("-")[2]
+    ordinal = labels.get("apps.kubernetes.io/pod-index")
+    wanted = server.name.rpartition("-")[2]
     return ordinal is None or not wanted.isdigit() or ordinal == wanted
 
 

@@ -45,11 +45,24 @@ def raise_platform(
     images: Mapping[str, str],
     progress: Progress,
 ) -> ClusterStack:
-    """``images``: deployment → the user's own. Raises BadInput for refused manifests, NotReady for a server."""
-    access, cluster = _access(running, images), running.cluster
+    """Deploys the platform.
+
+    ``images``: deployment → the user's own. Raises BadInput for refused manifests, NotReady for a server.
+    """
+    access = _access(running, images)
+    cluster = running.cluster
     began = datetime.now(UTC).isoformat(timespec="seconds")
     secrets = platform_secrets(running.api, access.document.topology, plan.secret_names)
-    saved = StackState(cluster.id, began, running.keep, False, "", cluster.topology, plan, secrets)  # noqa: FBT003
+    saved = StackState(
+        id=cluster.id,
+        created_at=began,
+        kept=running.keep,
+        ready=False,
+        configuration="",
+        topology=cluster.topology,
+        plan=plan,
+        secrets=secrets,
+    )
     manifests = access.manifests(access.overlay(plan.environment))
     objects = planned_objects(manifests.objects, plan, complete_plan(access.document, plan.environment))
     objects += beside_the_overlay(plan, access.document.topology)
@@ -75,7 +88,7 @@ def raise_platform(
 
 
 def saved_platform(running: RunningCluster) -> SavedPlatform:
-    """Raises BadInput unless the platform has come up on that cluster."""
+    """Reads the saved platform. Raises BadInput unless the platform has come up on that cluster."""
     found = load_platform(running.cluster)
     if found is None or not found.state.ready:
         raise BadInput(
@@ -86,7 +99,7 @@ def saved_platform(running: RunningCluster) -> SavedPlatform:
 
 
 def open_platform(client: docker.DockerClient, running: RunningCluster) -> ClusterStack:
-    """Raises BadInput as :func:`saved_platform` does."""
+    """Opens the platform's stack. Raises BadInput as :func:`saved_platform` does."""
     saved = saved_platform(running)
     secrets = _secrets(running, saved.state.plan)
     parts = with_installed(saved.state.plan.cluster_parts, installed_operators(running.api))
@@ -107,7 +120,8 @@ def _access(running: RunningCluster, images: Mapping[str, str]) -> ClusterAccess
 
 
 def _apply(running: RunningCluster, manifests: Manifests, objects: Sequence[Object]) -> None:
-    applier, refusals = Applier(running.api, "sim"), []
+    applier = Applier(running.api, "sim")
+    refusals = []
     for wanted in in_order(objects):
         try:
             applier.apply(wanted)

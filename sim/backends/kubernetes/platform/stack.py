@@ -52,7 +52,7 @@ def save_platform(cluster: Cluster, saved: SavedPlatform) -> None:
 
 
 def load_platform(cluster: Cluster) -> SavedPlatform | None:
-    """None unless sim has applied the platform to this cluster."""
+    """Reads the saved platform. None unless sim has applied the platform to this cluster."""
     try:
         return _SAVED.validate_json(_file(cluster).read_bytes())
     except FileNotFoundError:
@@ -86,7 +86,12 @@ class ClusterStack(LiveStack):
             self.saved = replace(self.saved, plan=plan)
             engine = self.engine
             self.servers = LiveServers(
-                plan, engine.endpoint, self.secrets, engine.execute, engine.stream, local_socket=engine.local_socket
+                plan=plan,
+                endpoint=engine.endpoint,
+                secrets=self.secrets,
+                execute=engine.execute,
+                stream=engine.stream,
+                local_socket=engine.local_socket,
             )
 
     def rows(self) -> tuple[ServerRow, ...]:
@@ -105,7 +110,8 @@ class ClusterStack(LiveStack):
         return self._resetter(compare_policies=False).run()
 
     def _follow_gateway_queues(self) -> None:
-        fresh, gateways = freshness.load(self.id), self.plan.of_kind("gateway")
+        fresh = freshness.load(self.id)
+        gateways = self.plan.of_kind("gateway")
         if fresh.broker is not None and gateways:
             pods = self.cluster.api.items(PODS, gateways[0].namespace, labelSelector=f"{APP}={gateways[0].app}")
             fresh.broker = for_gateway_pods(fresh.broker, [name_of(pod) for pod in pods])

@@ -23,8 +23,12 @@ _STALLED_S = 300.0
 
 
 def wait_for_servers(stack: ClusterStack, progress: Progress) -> tuple[Span, ...]:
-    """Until Kubernetes calls each server's pod ready, and the server answers by its own protocol. Raises NotReady."""
-    clock, waiting = stack.clock, {server.name: server for server in stack.plan.servers}
+    """Waits until Kubernetes calls each server's pod ready, and the server answers by its own protocol.
+
+    Raises NotReady.
+    """
+    clock = stack.clock
+    waiting = {server.name: server for server in stack.plan.servers}
     began_s = clock.now_s()
     created: dict[str, float] = {}
     started: dict[str, float] = {}
@@ -32,7 +36,8 @@ def wait_for_servers(stack: ClusterStack, progress: Progress) -> tuple[Span, ...
     while True:
         pods = stack.engine.pods.all()
         for name, server in list(waiting.items()):
-            pod, now_s = pods.get(name), round(clock.now_s() - began_s, 3)
+            pod = pods.get(name)
+            now_s = round(clock.now_s() - began_s, 3)
             if pod is not None and name not in created:
                 created[name] = now_s
                 progress.server(name, "creating", now_s)

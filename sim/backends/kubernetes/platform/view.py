@@ -28,14 +28,19 @@ _ESCAPES = str.maketrans({"\\": r"\\", "\n": r"\n"})
 
 
 def main_container(pod: Object, server: ServerSpec) -> Object:
-    """By the server's ports, else by its name, else as kubectl chooses: a mesh may have put its proxy first."""
-    if named := [each for each in pod["spec"]["containers"] if each["name"] == server.facts.get("container")]:
+    """Finds its container by the server's ports, else by its name, else as kubectl chooses.
+
+    A mesh may have put its proxy first.
+    """
+    if named := [
+        container for container in pod["spec"]["containers"] if container["name"] == server.facts.get("container")
+    ]:
         return dict(named[0])
     ports = {port.number for port in server.ports}
     default = (pod["metadata"].get("annotations") or {}).get("kubectl.kubernetes.io/default-container")
 
     def likeness(container: Object) -> tuple[int, bool, bool, bool]:
-        shared = ports & {each["containerPort"] for each in container.get("ports", ())}
+        shared = ports & {port["containerPort"] for port in container.get("ports", ())}
         name = container["name"]
         return len(shared), name in {server.app, server.kind}, name == default, name not in _PROXIES
 
@@ -44,7 +49,7 @@ def main_container(pod: Object, server: ServerSpec) -> Object:
 
 
 def main_status(pod: Object, server: ServerSpec) -> Object:
-    """Raises Unreachable until the kubelet has reported on the container."""
+    """Returns that container's status. Raises Unreachable until the kubelet has reported on the container."""
     for status in pod["status"].get("containerStatuses", ()):
         if status["name"] == main_container(pod, server)["name"]:
             return dict(status)
@@ -62,7 +67,8 @@ class PodView:
     def state(self, server: str) -> ServerState:
         try:
             pod = self.pods.of(server)
-            status, container = main_status(pod, self._plan.server(server)), self._main_container(pod, server)
+            status = main_status(pod, self._plan.server(server))
+            container = self._main_container(pod, server)
         except Unreachable:
             return ServerState("missing")
         running = status["state"].get("running")
@@ -99,11 +105,11 @@ class PodView:
         return tuple(sorted(self.variables(server)))
 
     def variables(self, server: str) -> dict[str, str]:
-        """As the container has them, with those from Secrets."""
+        """Returns the variables as the container has them, with those from Secrets."""
         code, output = self.execute(server, ("cat", "/proc/self/environ"))
         if code:
             raise RigError(f"The environment of {server} cannot be read.", evidence=output[-300:])
-        return {name: value for name, _, value in (each.partition("=") for each in output.split("\0")) if name}
+        return {name: value for name, _, value in (variable.partition("=") for variable in output.split("\0")) if name}
 
     def exposed(self, server: str, values: Mapping[str, str]) -> tuple[str, ...]:
         container = self._main_container(self.pods.of(server), server)
@@ -116,11 +122,11 @@ class PodView:
         if code not in {0, 2}:
             raise RigError(f"{server} cannot resolve names.", evidence=output[-300:])
         found = {line.split()[0] for line in output.splitlines() if line.strip()}
-        services = (each for namespace in self.pods.namespaces for each in self.api.items(SERVICES, namespace))
-        for service in [each for each in services if each["spec"].get("clusterIP") in found]:
+        services = (service for namespace in self.pods.namespaces for service in self.api.items(SERVICES, namespace))
+        for service in [service for service in services if service["spec"].get("clusterIP") in found]:
             selector = f"kubernetes.io/service-name={name_of(service)}"
             slices = self.api.items(ENDPOINT_SLICES, namespace_of(service), labelSelector=selector)
-            endpoints = [endpoint for each in slices for endpoint in each.get("endpoints") or ()]
+            endpoints = [endpoint for endpoint_slice in slices for endpoint in endpoint_slice.get("endpoints") or ()]
             if ready := {endpoint["addresses"][0] for endpoint in endpoints if endpoint["conditions"].get("ready")}:
                 found = found - {service["spec"]["clusterIP"]} | ready
         return tuple(sorted(found))
@@ -143,8 +149,10 @@ class PodView:
 
     def _stamped(self, server: str, *, since: datetime | None = None, tail: int | None = None) -> list[str]:
         """A restart makes a new container, and drills also read what a server wrote before they killed it."""
-        pod, texts = self.pods.of(server), []
-        path, asked = PODS.path(namespace_of(pod), name_of(pod), "log"), {"timestamps": "true"}
+        pod = self.pods.of(server)
+        texts = []
+        path = PODS.path(namespace_of(pod), name_of(pod), "log")
+        asked = {"timestamps": "true"}
         asked |= {} if since is None else {"sinceTime": f"{since:%FT%TZ}"}
         asked |= {} if tail is None else {"tailLines": str(tail)}
         for previous in ("true", "false"):

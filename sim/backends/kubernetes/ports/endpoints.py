@@ -37,7 +37,7 @@ class ServicePort:
     sticky: bool = False
 
     def usable(self) -> tuple[Endpoint, ...]:
-        """Where a new connection may go: to terminating endpoints only if none is ready."""
+        """Returns where a new connection may go: to terminating endpoints only if none is ready."""
         return tuple(found for found in self.endpoints if found.ready) or self.endpoints
 
 
@@ -48,14 +48,20 @@ def service_key(service: Object) -> ServiceKey:
 def slices_by_service(slices: Iterable[Object]) -> Mapping[ServiceKey, Sequence[Object]]:
     """The IPv4 slices, since the pods have no other addresses."""
     found: dict[ServiceKey, list[Object]] = defaultdict(list)
-    for one in slices:
-        if one["addressType"] == "IPv4":
-            found[namespace_of(one), (one["metadata"].get("labels") or {}).get(SERVICE_NAME_LABEL, "")].append(one)
+    for endpoint_slice in slices:
+        if endpoint_slice["addressType"] == "IPv4":
+            found[
+                namespace_of(endpoint_slice),
+                (endpoint_slice["metadata"].get("labels") or {}).get(SERVICE_NAME_LABEL, ""),
+            ].append(endpoint_slice)
     return found
 
 
 def ipv4(written: str) -> str:
-    """In the usual form. The API server also accepts leading zeros, which a socket reads as octal, and ``::ffff:``."""
+    """Returns the address in the usual form.
+
+    The API server also accepts leading zeros, which a socket reads as octal, and ``::ffff:``.
+    """
     text = re.sub(r"\b0+(?=\d)", "", written)
     return str(ipaddress.IPv6Address(text).ipv4_mapped) if ":" in text else text
 
@@ -76,11 +82,14 @@ def service_ports(services: Iterable[Object], slices: Iterable[Object], subnet: 
     of_service = slices_by_service(slices)
     ports = []
     for service in sorted(services, key=service_key):
-        spec, key = service["spec"], service_key(service)
+        spec = service["spec"]
+        key = service_key(service)
         if spec.get("clusterIP", "") in {"", HEADLESS}:
             continue
         for port in spec.get("ports") or ():
-            endpoints = {found for one in of_service.get(key, ()) for found in _endpoints(one, port)}
+            endpoints = {
+                found for endpoint_slice in of_service.get(key, ()) for found in _endpoints(endpoint_slice, port)
+            }
             ports.append(
                 ServicePort(
                     key,

@@ -37,7 +37,7 @@ Slots = dict[str, int]
 
 
 def published_endpoint(client: docker.DockerClient, cluster: Cluster, address: str, port: int) -> Endpoint:
-    """Raises RigError."""
+    """Returns where this machine reaches that port of a pod. Raises RigError."""
     return published_endpoints(client, cluster, [Endpoint(address, port)])[0]
 
 

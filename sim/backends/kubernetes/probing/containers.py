@@ -68,7 +68,7 @@ class Session:
             raise OSError(error.what) from error
 
     def receive(self, timeout_s: float = _ANSWER_S) -> bytes:
-        """Empty once the program has ended."""
+        """Returns the next line. Empty once the program has ended."""
         try:
             while b"\n" not in self._heard and (message := self._channels.receive(timeout_s)):
                 self._heard += message[1] if message[0] == streams.OUTPUT else b""
@@ -115,7 +115,7 @@ def run_in_pod(
         )
     session = Session(streams.attach(api, pod, name))
     packages = {module.rsplit(".", cut)[0] for module in modules for cut in range(1, module.count(".") + 1)}
-    sources = [*((each, "") for each in sorted(packages)), *((each, source_of(each)) for each in modules)]
+    sources = [*((package, "") for package in sorted(packages)), *((module, source_of(module)) for module in modules)]
     try:
         session.send(json.dumps(sources).encode() + b"\n")
         session.resolv_conf = json.loads(session.receive())
@@ -128,7 +128,7 @@ def run_in_pod(
 
 def _user_of(pod: Object) -> int | None:
     spec = pod["spec"]
-    stated = (each.get("securityContext", {}).get("runAsUser") for each in (spec, *spec["containers"]))
+    stated = (holder.get("securityContext", {}).get("runAsUser") for holder in (spec, *spec["containers"]))
     return next(filter(None, stated), None)
 
 
@@ -137,7 +137,7 @@ def _state(api: KubernetesApi, pod: Object, container: str) -> Object:
     if live is None:
         return {"terminated": "the pod is gone"}
     statuses = live["status"].get("ephemeralContainerStatuses", ())
-    return next((each["state"] for each in statuses if each["name"] == container), {})
+    return next((status["state"] for status in statuses if status["name"] == container), {})
 
 
 def _is_decided(state: Object) -> bool:

@@ -32,7 +32,7 @@ class FileSystem:
 
 
 def read_file_system(api: KubernetesApi, pod: Object, container: str, paths: Sequence[str], image: str) -> FileSystem:
-    """Raises SimError, also where the account may add no ephemeral container."""
+    """Reads a container's mounts and paths. Raises SimError, also where the account may add no ephemeral container."""
     spec = pod["spec"]
     if spec.get("hostPID") or spec.get("shareProcessNamespace"):
         raise RigError(f"The container {container} of {name_of(pod)} shares its processes with others.")

@@ -53,20 +53,23 @@ class HttpAnswer:
 def answers_of(
     relay: Relay, clients: Sequence[HttpClient], clock: Clock, stop: threading.Event
 ) -> Iterator[HttpAnswer]:
-    """As they come, with times on ``clock``, until all are sent or ``stop``. Raises RigError when the relay fails."""
+    """Yields the answers as they come, with times on ``clock``, until all are sent or ``stop``.
+
+    Raises RigError when the relay fails.
+    """
     ahead_s = math.inf
     with relay.line() as line, suppress(OSError, ValueError), line.makefile("rb") as reports:
         line.sendall(b"get\n" + json.dumps(list(map(asdict, clients))).encode() + b"\n")
         for report in map(json.loads, reports):
             ahead_s = min(ahead_s, clock.now_s() - report["now_s"])  # the quickest report compares the clocks best
-            yield from (HttpAnswer(**each | {"sent_s": each["sent_s"] + ahead_s}) for each in report["answers"])
+            yield from (HttpAnswer(**answer | {"sent_s": answer["sent_s"] + ahead_s}) for answer in report["answers"])
             if report["done"] or stop.is_set():
                 return
     raise RigError("sim's relay has stopped sending requests.", next_step="run it again")
 
 
 def all_answers(relay: Relay, clients: Sequence[HttpClient], clock: Clock) -> list[HttpAnswer]:
-    """Raises RigError."""
+    """Sends all requests, and returns their answers. Raises RigError."""
     for _ in range(_ATTEMPTS - 1 if clients else 0):
         with suppress(RigError):
             return list(answers_of(relay, clients, clock, threading.Event()))

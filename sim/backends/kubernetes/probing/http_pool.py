@@ -38,7 +38,7 @@ class HttpPool:
             return self._endpoints[address, port]
 
     def send(self, request: HttpRequest) -> HttpResponse:
-        """Raises RigError."""
+        """Sends the request once. Raises RigError."""
         endpoint = self.endpoint(request.address, request.port)
         connection = self._take_idle(endpoint) or connection_to(endpoint.host, endpoint.port)
         values = {declared.name: getattr(request, declared.name) for declared in fields(request)}
@@ -65,12 +65,12 @@ class HttpPool:
         return connection
 
     def close_unneeded(self, idle_s: float = _MAX_IDLE_S) -> None:
-        """Each idle connection may occupy one of a server's workers."""
+        """Closes those that have been idle for that long. Each idle connection may occupy one of a server's workers."""
         with self._lock:
             for idle in self._idle.values():
                 while idle and time.monotonic() - idle[0][0] >= idle_s:
                     idle.popleft()[1].close()
 
     def close(self) -> None:
-        """It can be used again."""
+        """Closes all idle connections. It can be used again."""
         self.close_unneeded(idle_s=0.0)

@@ -55,7 +55,7 @@ class HttpSender:
         self._line: socket.socket | None = None
 
     def send(self, request: HttpRequest) -> HttpResponse:
-        """Raises RigError when the relay fails. The request may then have been sent."""
+        """Sends the request once. Raises RigError when the relay fails. The request may then have been sent."""
         encoded = asdict(request) | {"body": base64.b64encode(request.body).decode()}
         with suppress(OSError, ValueError):
             line = self._open_line()

@@ -20,7 +20,9 @@ def kill(api: KubernetesApi, pod: Object, container: str, image: str) -> float:
     spec = pod["spec"]
     if spec.get("hostPID") or spec.get("shareProcessNamespace"):
         raise RigError(f"{name_of(pod)} is not killed: its container shares its processes with others.")
-    own = next(each for each in (*spec["containers"], *spec.get("initContainers", ())) if each["name"] == container)
+    own = next(
+        declared for declared in (*spec["containers"], *spec.get("initContainers", ())) if declared["name"] == container
+    )
     stated = spec.get("securityContext", {}) | own.get("securityContext", {})
     owner = [stated.get("runAsUser", NOBODY), stated.get("runAsGroup", NOBODY)]
     # Only the process's own user may end it, and an image or its entrypoint may have chosen that.

@@ -51,7 +51,7 @@ def is_own(found: Object) -> bool:
 
 
 def pod_spec(image: str, command: Sequence[str], **of_container: object) -> Object:
-    """It meets ``restricted``, and states what a quota asks for."""
+    """Returns the spec of a pod of sim's. It meets ``restricted``, and states what a quota asks for."""
     container = {"name": "sim", "image": image, "command": list(command), "resources": RESOURCES}
     return {
         "automountServiceAccountToken": False,
@@ -66,7 +66,7 @@ def python_spec(image: str, program: str, *arguments: str) -> Object:
 
 
 def deployment(role: str, namespace: str, spec: Object) -> Object:
-    """Its pod is replaced when somebody evicts it."""
+    """Returns a Deployment of sim's. Its pod is replaced when somebody evicts it."""
     labels = {ROLE: role}
     template = {"metadata": {"labels": labels}, "spec": spec}
     return {"metadata": named(role, namespace), "spec": {"selector": {"matchLabels": labels}, "template": template}}
@@ -87,8 +87,10 @@ def way_in(namespace: str, role: str, from_role: str) -> Object:
 
 def ways_in(home: str, namespace: str, policies: Iterable[Object]) -> list[Object]:
     """One for each selector that isolates pods there already: a policy for any other pod would isolate that one."""
-    isolating = (each["spec"] for each in policies if "Ingress" in each["spec"]["policyTypes"] and not is_own(each))
-    selectors = sorted({json.dumps(each.get("podSelector", {}), sort_keys=True) for each in isolating})
+    isolating = (
+        policy["spec"] for policy in policies if "Ingress" in policy["spec"]["policyTypes"] and not is_own(policy)
+    )
+    selectors = sorted({json.dumps(policy.get("podSelector", {}), sort_keys=True) for policy in isolating})
     client = {
         "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": home}},
         "podSelector": {"matchExpressions": [{"key": ROLE, "operator": "In", "values": list(CLIENTS)}]},
@@ -96,7 +98,7 @@ def ways_in(home: str, namespace: str, policies: Iterable[Object]) -> list[Objec
     return [
         {
             "metadata": named("policy", namespace, f"sim-way-in-{number}"),
-            "spec": {"podSelector": json.loads(each), "policyTypes": ["Ingress"], "ingress": [{"from": [client]}]},
+            "spec": {"podSelector": json.loads(selector), "policyTypes": ["Ingress"], "ingress": [{"from": [client]}]},
         }
-        for number, each in enumerate(["{}"] if "{}" in selectors else selectors, 1)
+        for number, selector in enumerate(["{}"] if "{}" in selectors else selectors, 1)
     ]

@@ -64,7 +64,7 @@ class PodProber:
         return self._ask(pod, "resolve", 1, names=[(NODE, name, "UDP")], timeout_s=timeout_s, server=server)[0]
 
     def search_domains(self, pod: str) -> list[str]:
-        """Those of the pod's ``resolv.conf``; none if its prober did not start."""
+        """Returns the search domains of the pod's ``resolv.conf``; none if its prober did not start."""
         session = self._sessions[pod]
         lines = re.findall(r"^search\s+(.*)", session.resolv_conf, re.MULTILINE) if isinstance(session, Session) else []
         return [domain.removesuffix(".") for line in lines[-1:] for domain in line.split()]
@@ -85,7 +85,7 @@ class PodProber:
 def probing_from(
     api: KubernetesApi, pods: Sequence[Object], image: str, *, also_to: Sequence[Object] = ()
 ) -> Iterator[PodProber]:
-    """Raises the error of the first pod if no prober starts at all."""
+    """Starts a prober in each pod. Raises the error of the first pod if no prober starts at all."""
     sessions: dict[str, Session | SimError] = {}
 
     def start(pod: Object) -> None:
@@ -97,7 +97,7 @@ def probing_from(
     pool = ThreadPoolExecutor(_AT_ONCE)
     try:
         list(pool.map(start, pods))
-        failures = [each for each in sessions.values() if isinstance(each, SimError)]
+        failures = [session for session in sessions.values() if isinstance(session, SimError)]
         if failures and len(failures) == len(sessions):
             raise failures[0]
         yield PodProber(sessions, {full_name(pod): pod["status"]["podIP"] for pod in (*pods, *also_to)})

@@ -42,10 +42,10 @@ def ready_pod(cluster: DrilledCluster, role: str) -> Object:
     found = poll(pods, SystemClock(), deadline_s=_READY_S, satisfied=is_decided, poll_s=0.5)
     if ready := [pod for pod in found if has_condition(pod, "Ready")]:
         return ready[0]
-    states = [each["state"] for pod in found for each in pod["status"].get("containerStatuses", ())]
+    states = [status["state"] for pod in found for status in pod["status"].get("containerStatuses", ())]
     raise RigError(
         f"sim's pod {role} in the namespace {cluster.home} did not start.",
-        evidence=str(states or [each["status"].get("conditions") for each in found] or "no pod was admitted")[:400],
+        evidence=str(states or [pod["status"].get("conditions") for pod in found] or "no pod was admitted")[:400],
         next_step=f"kubectl -n {cluster.home} get events; if it is the image, --probe-image with one that has Python",
     )
 
@@ -133,7 +133,10 @@ class Relay:
 
 @contextmanager
 def relay_in(cluster: DrilledCluster) -> Iterator[Relay]:
-    """Its objects go with the rest of sim's. It reaches no isolated pod before :func:`admit_clients`."""
+    """Starts the relay.
+
+    Its objects go with the rest of sim's. It reaches no isolated pod before :func:`admit_clients`.
+    """
     program = source_of("sim.backends.kubernetes.probing.in_pod.relay")
     spec = own_pods.python_spec(cluster.probe_image, program, str(_PORT))
     cluster.create(DEPLOYMENTS, own_pods.deployment(_ROLE, cluster.home, spec))
@@ -142,7 +145,7 @@ def relay_in(cluster: DrilledCluster) -> Iterator[Relay]:
     relay = Relay(cluster)
 
     def silence() -> str | None:
-        """Its pod is Ready before its program listens."""
+        """Says why the relay does not answer yet. Its pod is Ready before its program listens."""
         cluster.raise_if_stopped()
         try:
             return relay.refusal(LOOPBACK, _PORT) or None

@@ -52,7 +52,7 @@ class NamedContext(Backend):
         on_a_cluster = checked_plan(file, options)
         plan = planner(file, options, documented_images(file.topology))(on_a_cluster.subnet)
         kept = {server.name for server in on_a_cluster.servers}
-        return replace(plan, servers=tuple(each for each in plan.servers if each.name in kept), departures=())
+        return replace(plan, servers=tuple(server for server in plan.servers if server.name in kept), departures=())
 
     def remit(self, name: str, plan: Plan) -> Remit:
         from sim.backends.kubernetes.api import Context, KubernetesApi
@@ -64,7 +64,7 @@ class NamedContext(Backend):
         return Remit(consent, ACTIVITIES, self.limits)
 
     def find(self, name: str | None, topology_path: Path | None, say: Say) -> FoundStack:
-        """Only reads."""
+        """Finds the stack, and only reads."""
         from sim.backends.kubernetes.shared.stack import as_it_runs
 
         file = read_topology_file(topology_path, say)

@@ -62,7 +62,10 @@ class SharedCluster:
         return self.hold.create(resource, own_pods.fitted(resource, new, self.user_in(self.home)))
 
     def user_in(self, namespace: str) -> int | None:
-        """Of sim's pods: the one that was given, or the first that OpenShift has allotted to the namespace."""
+        """Returns the user of sim's pods.
+
+        The one that was given, or the first that OpenShift has allotted to the namespace.
+        """
         found = self.api.get(NAMESPACES, "", namespace) or {"metadata": {}}
         allotted = re.match(r"\d+", (found["metadata"].get("annotations") or {}).get(_UID_RANGE, ""))
         return self._remit.limits.probe_user or (int(allotted[0]) if allotted else None)
@@ -139,7 +142,7 @@ def shared_cluster(api: KubernetesApi, remit: Remit, say: Callable[[str], None])
 
 def _start_guard(cluster: SharedCluster, remit: Remit, hold: lease.Hold) -> None:
     allowed = filter(remit.does, remit.activities)
-    undoing = rights.rules_of(right for each in allowed if isinstance(each, Disruption) for right in each.undoing)
+    undoing = rights.rules_of(right for work in allowed if isinstance(work, Disruption) for right in work.undoing)
     for namespace in cluster.namespaces:
         guarding.grant(cluster, namespace, [*guarding.ON_THE_LEASE, *undoing])
     if remit.consent.nodes:

@@ -85,11 +85,23 @@ def ask_consent(
                 evidence=refused.get(name, "none of the platform's workloads is there"),
                 next_step=f"one of {', '.join(allowed)}; the flag does not replace the label {LABEL}={ALLOWED}",
             )
-    drains = [each for each in activities if isinstance(each, Disruption) and each.cordons and each not in left_out]
+    drains = [
+        activity
+        for activity in activities
+        if isinstance(activity, Disruption) and activity.cordons and activity not in left_out
+    ]
     nodes = tuple(map(name_of, api.items(NODES, labelSelector=f"{LABEL}={ALLOWED}"))) if drains else ()
     if not nodes:
         left_out |= dict.fromkeys(drains, f"no node has the label {LABEL}={ALLOWED}")
-    return Consent(api.context.name, api.server, allowed, refused, left_out, nodes, frozenset(disposable))
+    return Consent(
+        context=api.context.name,
+        server=api.server,
+        namespaces=allowed,
+        refused=refused,
+        left_out=left_out,
+        nodes=nodes,
+        disposable=frozenset(disposable),
+    )
 
 
 def lacking_rights(api: KubernetesApi, namespace: str, activities: Iterable[Work]) -> dict[Work, list[Right]]:

@@ -42,7 +42,8 @@ class PodSecrets:
 
     def read(self, pod: Object) -> str:
         """Why one of its Secrets cannot be read; empty if all were."""
-        namespace, spec = namespace_of(pod), pod["spec"]
+        namespace = namespace_of(pod)
+        spec = pod["spec"]
         if any("csi" in volume for volume in spec.get("volumes", ())):
             return "a CSI volume may hold secrets that are in no Secret"
         for name, is_optional in _secrets_named(spec):
@@ -57,14 +58,14 @@ class PodSecrets:
             for key, text in secret_values(secret).items():
                 # Replacing every "true", or a database's name, would ruin the report.
                 is_whole = names_a_secret(key) or (len(text) >= _LONG and text not in self._public)
-                for each in (*([text.strip()] if is_whole else ()), *secrets_inside(text, is_secret=True)):
-                    self.values[f"{namespace}/{name}/{key} {len(self.values)}"] = each
+                for value in (*([text.strip()] if is_whole else ()), *secrets_inside(text, is_secret=True)):
+                    self.values[f"{namespace}/{name}/{key} {len(self.values)}"] = value
             self._read.add((namespace, name))
         return ""
 
 
 def _secrets_named(part: object) -> Iterator[tuple[str, bool]]:
-    """In variables and volumes, each with whether it is optional."""
+    """Yields the Secrets that are named in variables and volumes, each with whether it is optional."""
     for key, value in part.items() if isinstance(part, dict) else enumerate(part) if isinstance(part, list) else ():
         if key in {"secretKeyRef", "secretRef", "secret"}:
             yield value.get("secretName") or value["name"], bool(value.get("optional"))
@@ -97,10 +98,10 @@ def _of_external_secrets(view: PodView, plan: Plan, topology: Topology) -> Itera
                 target = external["spec"].get("target", {})
                 values = secret_values(view.api.get(SECRETS, namespace, target.get("name", name_of(external))))
                 values |= filled_in(target.get("template", {}).get("data", {}), values)
-                for each in external["spec"].get("data", ()):
-                    name = names.get((each["remoteRef"]["key"], each["remoteRef"].get("property")))
-                    if name and each["secretKey"] in values:
-                        yield name, values[each["secretKey"]]
+                for entry in external["spec"].get("data", ()):
+                    name = names.get((entry["remoteRef"]["key"], entry["remoteRef"].get("property")))
+                    if name and entry["secretKey"] in values:
+                        yield name, values[entry["secretKey"]]
 
 
 def filled_in(templates: Mapping[str, str], values: Mapping[str, str]) -> dict[str, str]:

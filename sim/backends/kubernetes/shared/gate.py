@@ -34,7 +34,7 @@ class Gate:
         self._lock = threading.Lock()
 
     def stop(self, reason: str) -> None:
-        """For good. The first reason is the one that is reported."""
+        """Stops the run for good. The first reason is the one that is reported."""
         self._stop_reason = self._stop_reason or reason
 
     def raise_if_stopped(self) -> None:
@@ -59,7 +59,7 @@ class Gate:
         self._require_consent(effect, namespace)
 
     def permit_declared(self, namespace: str) -> None:
-        """For a command or a connection, whose effect only its sender knows."""
+        """Asks for permission for a command or a connection, whose effect only its sender knows."""
         self.permit(self._declared, namespace)
 
     @contextmanager

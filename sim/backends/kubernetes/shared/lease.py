@@ -56,7 +56,7 @@ class Hold:
         self._lock = threading.Lock()
 
     def take(self, namespace: str, say: Callable[[str], None]) -> None:
-        """Raises RigError while another drill has it."""
+        """Takes the namespace's Lease. Raises RigError while another drill has it."""
         if earlier := self._api.get(LEASES, namespace, NAME):
             self._open += _take_over(self._api, earlier, self._consent, say)
         try:
@@ -94,20 +94,23 @@ class Hold:
             self.renew()
 
     def owe(self, leftover: Object) -> None:
-        """Before a change on a server, which the guard cannot undo. ``what`` says what has to be done."""
+        """Notes a leftover before a change on a server, which the guard cannot undo.
+
+        ``what`` says what has to be done.
+        """
         self._open.append(leftover)
         self.renew()
 
     def settle(self, leftover: Object) -> None:
         """The next renewal stores it."""
         with self._lock:
-            self._open[:] = [each for each in self._open if each is not leftover]
+            self._open[:] = [other for other in self._open if other is not leftover]
 
     def owed(self) -> list[Object]:
         return list(self._open)
 
     def renew(self) -> None:
-        """Raises SimError, also when a Lease is no longer ours."""
+        """Renews the Leases. Raises SimError, also when a Lease is no longer ours."""
         with self._lock:
             for namespace in list(self._leases):
                 patch = [
@@ -124,7 +127,7 @@ class Hold:
 
     def _duties(self, namespace: str) -> str:
         is_home = namespace == self._consent.home
-        others = [*self._beyond, *(LEASES.path(each, NAME) for each in self._leases if each != namespace)]
+        others = [*self._beyond, *(LEASES.path(lease, NAME) for lease in self._leases if lease != namespace)]
         duties = {"undo": list(map(asdict, self._undos)), "delete": others, "open": self.owed()}
         return json.dumps(
             (duties if is_home else {name: [] for name in duties})
@@ -156,7 +159,7 @@ class Hold:
         for leftover in self._open:
             say(f"NOT UNDONE: see that {leftover['what']}. {leftover.get('why', '')}".strip())
         if self._undos:
-            raise self._left_to_the_guard("Not every fault is undone.", "; ".join(each.what for each in self._undos))
+            raise self._left_to_the_guard("Not every fault is undone.", "; ".join(undo.what for undo in self._undos))
         try:
             self._remove()
         except SimError as error:
@@ -189,7 +192,8 @@ class Hold:
 
 @contextmanager
 def holding(api: KubernetesApi, gate: Gate, consent: Consent, say: Callable[[str], None]) -> Iterator[Hold]:
-    hold, ended = Hold(api, gate, consent), threading.Event()
+    hold = Hold(api, gate, consent)
+    ended = threading.Event()
     keeper = threading.Thread(target=hold.keep, args=(ended,), name="lease", daemon=True)
     keeper.start()
     try:
@@ -205,7 +209,8 @@ def holding(api: KubernetesApi, gate: Gate, consent: Consent, say: Callable[[str
 
 def _take_over(api: KubernetesApi, lease: Object, consent: Consent, say: Callable[[str], None]) -> list[Object]:
     """Heals what a dead drill has left, if its guard has not. Returns what is still open."""
-    namespace, holder = namespace_of(lease), lease["spec"].get("holderIdentity", "")
+    namespace = namespace_of(lease)
+    holder = lease["spec"].get("holderIdentity", "")
     if holder not in _NOBODY:
         _require_dead(api, lease, say)
     duties = duties_of(lease)
@@ -215,7 +220,7 @@ def _take_over(api: KubernetesApi, lease: Object, consent: Consent, say: Callabl
             evidence=f"it names the uid {duties.get('namespace_uid')}, not {consent.namespaces[namespace]}",
             next_step=f"kubectl --context {consent.context} -n {namespace} delete lease {NAME}",
         )
-    still_open = [each for each in reversed(owed_in(duties)) if not _heal(api, each, consent, say)]
+    still_open = [duty for duty in reversed(owed_in(duties)) if not _heal(api, duty, consent, say)]
     for path in filter(GUARD_ROLE.fullmatch, duties.get("delete", ())):
         try:
             api.request("DELETE", path)
@@ -255,7 +260,8 @@ def _heal(api: KubernetesApi, owed: Object, consent: Consent, say: Callable[[str
 
 
 def _require_dead(api: KubernetesApi, lease: Object, say: Callable[[str], None]) -> None:
-    namespace, holder = namespace_of(lease), lease["spec"]["holderIdentity"]
+    namespace = namespace_of(lease)
+    holder = lease["spec"]["holderIdentity"]
     say(f"checking whether the drill of {holder} in {namespace} is still alive")
     if is_renewed(api, namespace, lease):
         raise RigError(
@@ -288,7 +294,7 @@ def is_within(path: str, consent: Consent) -> bool:
 
 
 def _delete(api: KubernetesApi, lease: Object) -> None:
-    """With all that it owns, which is gone when this returns."""
+    """Deletes the Lease with all that it owns, which is gone when this returns."""
     namespace = namespace_of(lease)
     try:
         api.delete(

@@ -56,7 +56,7 @@ def as_leftover(what: str, undo: Callable[[], object], secrets: Mapping[str, str
     if not isinstance(undo, partial) or (call not in _REMOVALS and call not in _RESTORATIONS):
         return {"what": what}
     named = {digest: name for name, digest in _digests(secrets).items()}
-    arguments = [named.get(each, each) if isinstance(each, str) else each for each in undo.args]
+    arguments = [named.get(arg, arg) if isinstance(arg, str) else arg for arg in undo.args]
     server = getattr(client, "name", "")
     return {
         "what": what,
@@ -68,13 +68,14 @@ def as_leftover(what: str, undo: Callable[[], object], secrets: Mapping[str, str
 
 def effect_of(leftover: Object) -> Effect:
     """Whoever may write a Lease must not be able to have a run change accounts: only test names count as sim's."""
-    place, arguments = _REMOVALS.get(leftover.get("call", "")), leftover.get("args", ())
+    place = _REMOVALS.get(leftover.get("call", ""))
+    arguments = leftover.get("args", ())
     is_sims = place is not None and place < len(arguments) and _TEST_NAME.fullmatch(str(arguments[place]))
     return Effect.ADDS_TEST_DATA if is_sims else Effect.CHANGES_USER_DATA
 
 
 def apply_leftover(leftover: Object, servers: Servers, secrets: Mapping[str, str]) -> None:
-    """Raises SimError."""
+    """Undoes a change on a server. Raises SimError."""
     call = leftover.get("call", "")
     if call not in _REMOVALS and call not in _RESTORATIONS:
         raise RigError("sim cannot repeat that undo.")
@@ -82,7 +83,7 @@ def apply_leftover(leftover: Object, servers: Servers, secrets: Mapping[str, str
     digests = _digests(secrets)
     try:
         undo: Any = getattr(_CLIENTS[kind](servers, leftover["server"]), method)
-        arguments = [digests.get(each, each) if isinstance(each, str) else each for each in leftover["args"]]
+        arguments = [digests.get(arg, arg) if isinstance(arg, str) else arg for arg in leftover["args"]]
         validate_call(undo)(*arguments, **leftover["kwargs"])
     except (KeyError, ValidationError) as error:
         raise RigError("It does not fit the servers of this run.", evidence=str(error)[:200]) from error

@@ -21,13 +21,13 @@ def own_objects(api: KubernetesApi, remit: Remit) -> Iterator[str]:
         yield f"Disposable: data, accounts and settings in {name} may be changed or lost."
     for name in consent.namespaces:
         owed = lease.owed_in(lease.duties_of(api.get(LEASES, name, lease.NAME)))
-        yield from (f"First, if it may, it undoes what an earlier run has left: {each['what']}." for each in owed)
+        yield from (f"First, if it may, it undoes what an earlier run has left: {duty['what']}." for duty in owed)
     yield ""
     yield f"Creates; undo: deleted at the end, or by sim-guard {lease.DURATION_S} s after sim has died"
     for name in consent.namespaces:
         policies = ways_in(consent.home, name, api.items(NETWORK_POLICIES, name))
         yield f"  {name}: Lease {lease.NAME}; Role and RoleBinding sim-guard"
-        yield from (f"  {name}: NetworkPolicy {name_of(each)}, which admits only sim's pods" for each in policies)
+        yield from (f"  {name}: NetworkPolicy {name_of(policy)}, which admits only sim's pods" for policy in policies)
     yield f"  {consent.home}: ServiceAccount sim-guard; NetworkPolicy sim-way-out, for sim's pods"
     yield f"  {consent.home}: Deployments sim-guard and sim-relay, with the image {limits.probe_image}"
     if consent.nodes:

@@ -46,7 +46,7 @@ def effect_of(method: str, target: Target, body: Any) -> Effect:
         case "POST" | "DELETE", _, "" if _is_sims(method, target, body):
             return Effect.ADDS_TEST_DATA
         case "PATCH", "pods", "ephemeralcontainers":
-            kills = any("targetContainerName" in each for each in body["spec"]["ephemeralContainers"])
+            kills = any("targetContainerName" in container for container in body["spec"]["ephemeralContainers"])
             return Effect.DISRUPTS_PODS if kills else Effect.ADDS_TEST_DATA
         case ("DELETE", "pods", "") | ("POST", "pods", "eviction") if target.name:
             return Effect.DISRUPTS_PODS
@@ -60,7 +60,7 @@ def _is_sims(method: str, target: Target, body: Any) -> bool:
 
 
 def _changed_fields(patch: Any, above: str = "") -> Iterator[str]:
-    """As JSON pointers, for a JSON patch or a merge patch."""
+    """Yields the changed fields as JSON pointers, for a JSON patch or a merge patch."""
     if isinstance(patch, list) and not above:
         yield from (step[key] for step in patch if step["op"] != "test" for key in ("path", "from") if key in step)
     elif isinstance(patch, dict) and patch:

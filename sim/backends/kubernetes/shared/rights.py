@@ -53,7 +53,7 @@ def needs_of(work: Work) -> Sequence[Right]:
 
 
 def missing_rights(api: KubernetesApi, namespace: str, activities: Iterable[Work]) -> dict[Work, list[Right]]:
-    """Only the activities that lack some. Asking changes nothing in the cluster."""
+    """Returns only the activities that lack some. Asking changes nothing in the cluster."""
     wanted = {activity: needs_of(activity) for activity in activities}
 
     def is_allowed(right: Right) -> bool:
@@ -84,8 +84,8 @@ def rules_of(rights: Iterable[Right]) -> list[Object]:
 def smallest_roles(namespaces: Iterable[str], activities: Collection[Work]) -> list[Object]:
     """A Role for each namespace, and a ClusterRole if an activity needs one."""
     rights = [right for activity in activities for right in needs_of(activity)]
-    inside, beyond = (rules_of(each for each in rights if each.cluster_wide is wide) for wide in (False, True))
-    roles = [("Role", {"name": "sim", "namespace": each}, inside) for each in namespaces]
+    inside, beyond = (rules_of(right for right in rights if right.cluster_wide is wide) for wide in (False, True))
+    roles = [("Role", {"name": "sim", "namespace": namespace}, inside) for namespace in namespaces]
     roles += [("ClusterRole", {"name": "sim-drains"}, beyond)] if beyond else []
     return [
         {"apiVersion": f"{RBAC}/v1", "kind": kind, "metadata": metadata, "rules": rules}

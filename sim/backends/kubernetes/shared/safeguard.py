@@ -51,7 +51,7 @@ class ContextSafeguard(Safeguard):
     def heal(self, servers: Servers, say: Callable[[str], None]) -> None:
         """Applies what this run or an earlier one has left open on servers, newest first."""
         with self._gate.cleaning_up():
-            for leftover in reversed([each for each in self._hold.owed() if "path" not in each]):
+            for leftover in reversed([duty for duty in self._hold.owed() if "path" not in duty]):
                 try:
                     with self._gate.declaring(effect_of(leftover)):
                         apply_leftover(leftover, servers, self._secrets)

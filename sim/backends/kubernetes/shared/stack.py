@@ -49,7 +49,7 @@ def namespaces_of(plan: Plan) -> list[str]:
 
 
 def as_it_runs(plan: Plan, consent: Consent) -> Plan:
-    """Only the servers that have a pod where sim may look. Raises BadInput if there is none."""
+    """Returns only the servers that have a pod where sim may look. Raises BadInput if there is none."""
     for activity, why in consent.left_out.items():
         raise BadInput(f"Scenarios have to {activity}, and {why}.", next_step="sim run --print-role")
     pods = ServerPods(KubernetesApi(Context(consent.context)), plan, tuple(consent.namespaces)).all()
@@ -63,8 +63,9 @@ def as_it_runs(plan: Plan, consent: Consent) -> Plan:
 
 
 def _with_image(server: ServerSpec, pod: Object) -> ServerSpec:
-    """Only the name is known of what the nodes have pulled."""
-    reference, image = main_container(pod, server)["image"], server.image
+    """Returns the server with its pod's image. Only the name is known of what the nodes have pulled."""
+    reference = main_container(pod, server)["image"]
+    image = server.image
     if reference == image.reference:
         return server
     fidelity = Fidelity.STAND_IN if reference.startswith("sim/") else Fidelity.SAME_SOFTWARE
@@ -91,7 +92,7 @@ class _Inspection(PodView):
         return self.endpoints(server)[self._plan.server(server).port(port).number]
 
     def _stamped(self, server: str, *, since: datetime | None = None, tail: int | None = None) -> list[str]:
-        """No log is read before the report can redact what the pod may have written of its Secrets."""
+        """Reads a log. No log is read before the report can redact what the pod may have written of its Secrets."""
         if unread := self.secrets.read(self.pods.of(server)):
             raise Unreachable(f"The log of {server} is not read, since its Secrets could not be.", evidence=unread)
         return super()._stamped(server, since=since, tail=tail)
@@ -119,11 +120,14 @@ class SharedStack:
         self.secrets = ChainMap(view.secrets.values, dict(planned))
         self.safeguard = ContextSafeguard(cluster.gate, cluster.hold, planned)
         self.control = without(view, LACKS)
-        self.servers = LiveServers(self.plan, view.endpoint, planned, view.execute, view.stream)
+        self.servers = LiveServers(
+            plan=self.plan, endpoint=view.endpoint, secrets=planned, execute=view.execute, stream=view.stream
+        )
 
     def rows(self) -> tuple[ServerRow, ...]:
         def row(server: ServerSpec) -> ServerRow:
-            state, ready = self._view.state(server.name).state, self._view.ready(server.name)
+            state = self._view.state(server.name).state
+            ready = self._view.ready(server.name)
             return server_row(server, state, dict, lambda: None if ready else "its pod is not Ready")
 
         with ThreadPoolExecutor(PROBED_AT_ONCE) as pool:
@@ -152,9 +156,9 @@ def shared_stack(remit: Remit, found: FoundStack, say: Say) -> Iterator[SharedSt
         for namespace in cluster.namespaces:
             admit_clients(cluster, namespace)
         stack = SharedStack(cluster, relay, found, remit.consent)
-        served = [each for each in found.plan.servers if each.ports and stack.control.ready(each.name)]
+        served = [server for server in found.plan.servers if server.ports and stack.control.ready(server.name)]
         poll(
-            lambda: not any(relay.refusal(each.address, each.ports[0].number) for each in served),
+            lambda: not any(relay.refusal(server.address, server.ports[0].number) for server in served),
             SystemClock(),
             deadline_s=_ADMITTED_S,  # for the policies that admit the relay
         )

@@ -42,7 +42,7 @@ def may_be_unavailable(audited: Audited, workload: Workload) -> int | None:
 
 
 def _rollout(audited: Audited) -> Iterator[Remark]:
-    served = {each.id for _, selected in audited.selecting.values() for each in selected}
+    served = {workload.id for _, selected in audited.selecting.values() for workload in selected}
     for workload in audited.templates:
         unavailable = may_be_unavailable(audited, workload)
         if workload.id in served and unavailable and unavailable >= workload.replicas:
@@ -55,8 +55,8 @@ def _rollout(audited: Audited) -> Iterator[Remark]:
 
 def _single_writer(audited: Audited) -> Iterator[Remark]:
     """A rolling update starts the new pod first; on another node it waits for the volume that the old pod holds."""
-    told = {each.workload.id for each in audited.inventory.servers if each.shares_data_directory}
-    for workload in (each for each in audited.templates if each.id.kind in {"Deployment", "StatefulSet"}):
+    told = {server.workload.id for server in audited.inventory.servers if server.shares_data_directory}
+    for workload in (template for template in audited.templates if template.id.kind in {"Deployment", "StatefulSet"}):
         for path, volume in members(workload.spec, workload.path, "volumes") if workload.id not in told else ():
             name = at(volume, "persistentVolumeClaim", "claimName")
             claim = audited.named("PersistentVolumeClaim", name).get(workload.namespace)
@@ -77,9 +77,13 @@ def _single_writer(audited: Audited) -> Iterator[Remark]:
 
 
 def _autoscalers(audited: Audited, *kinds: str) -> Iterator[tuple[ObjectId, Data, tuple[str, str, str]]]:
-    """With the namespace, kind and name of the target. KEDA's ScaledObject may leave out the kind."""
+    """Yields each autoscaler, with the namespace, kind and name of the target.
+
+    KEDA's ScaledObject may leave out the kind.
+    """
     for known, data in audited.of(*kinds or ("HorizontalPodAutoscaler", "ScaledObject")):
-        kind, name = at(data, *_TARGET, "kind") or "Deployment", at(data, *_TARGET, "name")
+        kind = at(data, *_TARGET, "kind") or "Deployment"
+        name = at(data, *_TARGET, "name")
         yield known, data, (known.created_in, str(kind), str(name))
 
 
@@ -106,7 +110,9 @@ def _scaling_metric(audited: Audited) -> Iterator[Remark]:
         if workload is None or at(workload.spec, "resources"):
             continue
         for resource, only, path in _by_utilization(data):
-            measured = [each for each in workload.containers if not each.init and only in {"", each.name}]
+            measured = [
+                container for container in workload.containers if not container.init and only in {"", container.name}
+            ]
             if only and not measured:
                 facts = Facts.about(workload.id, only)
                 yield Remark(known, f"{workload.id} has no container {only}: nothing to scale by", path, facts=facts)
@@ -122,7 +128,7 @@ def _scaling_metric(audited: Audited) -> Iterator[Remark]:
 
 
 def _by_utilization(data: Data) -> Iterator[tuple[str, str, FieldPath]]:
-    """Each resource of which the autoscaler wants a percentage of the request, and the one container, if any."""
+    """Yields each resource of which the autoscaler wants a percentage of the request, and the one container, if any."""
     if not at(data, "spec", "metrics"):  # the default is CPU
         yield "cpu", "", ("spec", "targetCPUUtilizationPercentage")
     for path, metric in members(data, (), "spec", "metrics"):
@@ -148,7 +154,9 @@ def _shared_pods(audited: Audited) -> Iterator[Remark]:
             if at(written, "matchLabels") or at(written, "matchExpressions")
             else ()
         )
-        for other in islice((each for each in selected if each.id != known and each.id.kind == known.kind), _LISTED):
+        for other in islice(
+            (workload for workload in selected if workload.id != known and workload.id.kind == known.kind), _LISTED
+        ):
             facts = Facts.about(other.id)
             yield Remark(known, f"selects the pods of {other.id}, too", ("spec", "selector"), facts=facts)
 
@@ -158,7 +166,8 @@ def _affinity(audited: Audited) -> Iterator[Remark]:
         for path, term, what in _placement_terms(workload):
             if term.get("namespaceSelector") is not None:
                 continue
-            wanted, namespaces = selector(term.get("labelSelector")), texts(term.get("namespaces"))
+            wanted = selector(term.get("labelSelector"))
+            namespaces = texts(term.get("namespaces"))
             if term.get("labelSelector") is None:
                 facts = Facts.about(what)
                 yield Remark(
@@ -169,8 +178,8 @@ def _affinity(audited: Audited) -> Iterator[Remark]:
                 facts = Facts.about(what, wanted, workload.id.kind, replicas_of=[workload.id])
                 yield Remark(workload.id, message, (*path, "labelSelector"), doubtful=True, facts=facts)
             elif not any(
-                audited.pods.select(each, wanted) or audited.pods.made_elsewhere(each, wanted)
-                for each in namespaces or [workload.namespace]
+                audited.pods.select(namespace, wanted) or audited.pods.made_elsewhere(namespace, wanted)
+                for namespace in namespaces or [workload.namespace]
             ):
                 blocks = what == "podAffinity" and _REQUIRED in path
                 message = (
@@ -185,7 +194,7 @@ def _affinity(audited: Audited) -> Iterator[Remark]:
 def _misses_its_own_pods(workload: Workload) -> bool:
     """An operator chooses their labels, and its examples have those of another name."""
     terms = (term for _, term, what in _placement_terms(workload) if what == "podAntiAffinity")
-    is_spread = any(selector(each.get("labelSelector")).matches(workload.labels) for each in terms)
+    is_spread = any(selector(term.get("labelSelector")).matches(workload.labels) for term in terms)
     return workload.id.kind in OPERANDS and workload.replicas > 1 and not is_spread
 
 

@@ -25,8 +25,10 @@ def _drain(audited: Audited) -> Iterator[Remark]:
     first: dict[ObjectId, ObjectId] = {}
     for known, spec, selected in audited.pods.under_budgets():
         key = "minAvailable" if spec.get("maxUnavailable") is None else "maxUnavailable"
-        evicted = [each for each in selected if each.id.kind != "DaemonSet" and each.replicas]  # a drain leaves those
-        without_scale = (each for each in selected if each.id.kind in _WITHOUT_SCALE)
+        evicted = [
+            workload for workload in selected if workload.id.kind != "DaemonSet" and workload.replicas
+        ]  # a drain leaves those
+        without_scale = (workload for workload in selected if workload.id.kind in _WITHOUT_SCALE)
         unscaled = min(without_scale, key=lambda workload: _is_soon_deleted(audited, workload), default=None)
         budget = budgets[known]
         if evicted and unscaled and (key == "maxUnavailable" or isinstance(spec.get(key), str)):
@@ -36,14 +38,14 @@ def _drain(audited: Audited) -> Iterator[Remark]:
             message += "no pod of the PDB may be evicted"
             is_passing = _is_soon_deleted(audited, unscaled) and bool(budget.evictable)
             yield Remark(known, message, ("spec", key), doubtful=is_passing, expected=is_passing, facts=facts, fix=fix)
-        elif budget.pods and not budget.evictable and all(each.id.kind != "DaemonSet" for each in selected):
+        elif budget.pods and not budget.evictable and all(workload.id.kind != "DaemonSet" for workload in selected):
             pods = f"none of its {budget.pods} pods may" if budget.pods > 1 else "its only pod may not"
             facts = Facts.about(budget.pods, replicas_of=[workload.id for workload in selected])
             fix = _allow_eviction(selected)
             yield Remark(known, f"{pods} be evicted: a drain never ends", ("spec", key), facts=facts, fix=fix)
         if names_single_pods(selector(spec.get("selector"))):
             continue
-        shared = [each for each in evicted if first.setdefault(each.id, known) != known]
+        shared = [workload for workload in evicted if first.setdefault(workload.id, known) != known]
         if shared:
             message = f"the pods of {shared[0].id} are also under PDB {first[shared[0].id].name}"
             facts = Facts(problem=Problem.TWO_PDBS, referenced=str(first[shared[0].id]), values=(str(shared[0].id),))

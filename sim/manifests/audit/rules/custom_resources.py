@@ -39,7 +39,9 @@ def _references(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, str, Da
         yield known, (*path, "name"), kind, mapping(at(data, *path))
     for known, data in audited.of("IngressRoute"):
         for where, route in members(data, (), "spec", "routes"):
-            yield from ((known, path, "Middleware", each) for path, each in members(route, where, "middlewares"))
+            yield from (
+                (known, path, "Middleware", middleware) for path, middleware in members(route, where, "middlewares")
+            )
     for known, data in audited.of("Ingress"):
         for key, name in labels(at(data, "metadata", "annotations")).items():
             if key in _ISSUERS:
@@ -51,7 +53,8 @@ def _references(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, str, Da
 
 def _missing(audited: Audited) -> Iterator[Remark]:
     for known, path, usual, reference in _references(audited):
-        kind, name = str(reference.get("kind") or usual), reference.get("name")
+        kind = str(reference.get("kind") or usual)
+        name = reference.get("name")
         found = audited.named(kind, name)
         if (kind, name) == _OF_FLUX_BOOTSTRAP or not name or "@" in str(name) or (found and is_cluster_wide(kind)):
             continue
@@ -113,7 +116,7 @@ def _owned_twice(audited: Audited) -> Iterator[Remark]:
 
 
 def _overlap(audited: Audited) -> Iterator[Remark]:
-    """By their paths. Those that were followed are compared by their objects."""
+    """Finds Applications that overlap by their paths. Those that were followed are compared by their objects."""
     sources = [
         (known, path, source, mapping(at(data, "spec", "destination")))
         for known, data in audited.of("Application")
@@ -160,10 +163,13 @@ def _not_permitted(audited: Audited) -> Iterator[Remark]:
         projects[known.name].append(mapping(data.get("spec")))
     for known, data in audited.of("Application"):
         name = str(at(data, "spec", "project"))
-        namespace, repository = at(data, "spec", "destination", "namespace"), at(data, "spec", "source", "repoURL")
+        namespace = at(data, "spec", "destination", "namespace")
+        repository = at(data, "spec", "source", "repoURL")
         # An empty spec leaves Argo CD's own default project as it is.
         for project in (project for project in projects[name][:1] if project or name != "default"):
-            namespaces = [str(at(each, "namespace") or "") for each in entries(project.get("destinations"))]
+            namespaces = [
+                str(at(destination, "namespace") or "") for destination in entries(project.get("destinations"))
+            ]
             if namespace and not _permits(namespaces, str(namespace)):
                 facts = Facts.about(name, namespace)
                 yield Remark(
@@ -181,8 +187,8 @@ def _not_permitted(audited: Audited) -> Iterator[Remark]:
 
 def _permits(patterns: list[str], text: str) -> bool:
     """Patterns that exclude (``!name``) are left to Argo CD."""
-    plain, *allowed = (each.lower().removesuffix("/").removesuffix(".git") for each in (text, *patterns))
-    return any(each.startswith("!") or fnmatchcase(plain, each) for each in allowed)
+    plain, *allowed = (pattern.lower().removesuffix("/").removesuffix(".git") for pattern in (text, *patterns))
+    return any(pattern.startswith("!") or fnmatchcase(plain, pattern) for pattern in allowed)
 
 
 def _never_ready(audited: Audited) -> Iterator[Remark]:

@@ -70,19 +70,21 @@ def _refused_mount(server: Server, refused: RefusedMount) -> Remark:
         data_directory=server.data_path,
         values=(refused.mount.path,),
     )
-    path, fix = _mount_path_field(server, refused.mount), persistence_fix(server)
+    path = _mount_path_field(server, refused.mount)
+    fix = persistence_fix(server)
     return Remark(server.workload.id, refused.why, path, facts=facts, fix=fix, breaks=refused.is_certain)
 
 
 def _without_pvc(server: Server) -> Remark | None:
-    """Where its data is instead. None if it may be on a PVC at a path that sim does not know."""
+    """Returns where its data is instead. None if it may be on a PVC at a path that sim does not know."""
     workload, container, data, name = server.workload, server.container, server.data, server.store.title
     facts = Facts(problem=Problem.NO_PVC, server=name, data_directory=server.data_path)
     if data is not None and data.kind in {"emptyDir", "ephemeral"}:
         return _on_temporary_volume(server, data)
 
     message = f"the data of {name} in {server.data_path} is on no volume"
-    misplaced, above = server.misplaced_volume, container.mount_over(server.data_path)
+    misplaced = server.misplaced_volume
+    above = container.mount_over(server.data_path)
     if misplaced and not above:
         message += f": its PVC is mounted at {misplaced.path}"
         facts = replace(facts, problem=Problem.PVC_MOUNTED_ELSEWHERE, values=(misplaced.path,))
@@ -125,7 +127,7 @@ def _diverging(audited: Audited) -> Iterator[Remark]:
 
 
 def _shared_directory(audited: Audited) -> Iterator[Remark]:
-    for server in (each for each in audited.inventory.servers if each.shares_data_directory):
+    for server in (server for server in audited.inventory.servers if server.shares_data_directory):
         message = f"{server.workload.replicas} {server.store.title} servers use one data directory, {server.data_path}"
         facts = Facts.about(
             server.store.title, server.data_path, server.workload.replicas, replicas_of=[server.workload.id]
@@ -138,7 +140,7 @@ def _lost_and_found(audited: Audited) -> Iterator[Remark]:
     for server in audited.inventory.servers:
         data, container = server.data, server.container
         if data and data.claim and data.path == server.data_path and not data.sub_path and server.known_image:
-            cleaned = any("lost+found" in each.command_line for each in server.workload.containers)
+            cleaned = any("lost+found" in container.command_line for container in server.workload.containers)
             if server.store.data_directory(container).must_be_empty and not cleaned:
                 message = f"a PVC is mounted directly at {data.path}, which {server.store.title} needs to be empty"
                 facts = Facts(server=server.store.title, data_directory=data.path)
@@ -158,7 +160,7 @@ def _without_class(audited: Audited) -> Iterator[Remark]:
     for known, field, keys, data in audited.settings:
         is_passed_on = not {"helm", "values"}.intersection(keys) or "volumeClaimTemplate" in keys
         if data.get("storageClassName") == "" and not data.get("volumeName") and is_passed_on:
-            inner = ".".join(str(each) for each in keys[len(field) :] if each)
+            inner = ".".join(str(key) for key in keys[len(field) :] if key)
             setting = f"{inner}.storageClassName" if inner else "storageClassName"
             message = f"{setting} is empty, so no volume is provisioned"
             yield Remark(known, message, field if inner else (*field, "storageClassName"), facts=Facts(field=setting))
@@ -201,7 +203,7 @@ def _settings(audited: Audited, *kinds: str) -> Iterator[tuple[ObjectId, FieldPa
 
 
 def _commands(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, str]]:
-    """As written: a password that a variable brings in is not in the command."""
+    """Yields the commands as written: a password that a variable brings in is not in the command."""
     for workload, container in audited.containers():
         for key in ("command", "args"):
             if isinstance(words := container.spec.get(key), list):

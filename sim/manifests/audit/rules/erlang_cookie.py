@@ -29,8 +29,8 @@ def _runs_as_root(workload: Workload, container: Container) -> bool:
 
 
 def _is_given_a_cookie(workload: Workload, container: Container) -> bool:
-    """In a variable, as a mounted file, or by a command of the pod."""
-    words = [word.text or "" for each in workload.containers for word in each.words]
+    """Whether it gets an Erlang cookie in a variable, as a mounted file, or by a command of the pod."""
+    words = [word.text or "" for container in workload.containers for word in container.words]
     paths = [*container.files, *(mount.path for mount in container.mounts)]
     return "RABBITMQ_ERLANG_COOKIE" in container.variables or any(_COOKIE in text for text in (*words, *paths))
 

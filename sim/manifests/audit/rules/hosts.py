@@ -57,7 +57,7 @@ class _Use:
 @lru_cache(maxsize=1)
 def _uses(audited: Audited) -> Sequence[_Use]:
     found = [*_in_variables(audited), *_in_commands(audited)]
-    seen = {(each.subject, each.path, each.host) for each in found}
+    seen = {(use.subject, use.path, use.host) for use in found}
     for known, data in audited.of("ConfigMap"):
         for key, text in mapping(data.get("data")).items():
             for host, port in dict.fromkeys(
@@ -65,66 +65,90 @@ def _uses(audited: Audited) -> Sequence[_Use]:
             ):
                 if (known, ("data", key), host) not in seen:
                     service = resolve(host, known.created_in, audited.services)
-                    found.append(_Use(known, ("data", key), key, host, int(port) if port else None, service))
-    found += (each for each in _in_secrets(audited) if (each.subject, each.path, each.host) not in seen)
-    return [each for each in found if not _API_SERVER.fullmatch(each.host)]
+                    found.append(
+                        _Use(
+                            subject=known,
+                            path=("data", key),
+                            variable=key,
+                            host=host,
+                            port=int(port) if port else None,
+                            service=service,
+                        )
+                    )
+    found += (use for use in _in_secrets(audited) if (use.subject, use.path, use.host) not in seen)
+    return [use for use in found if not _API_SERVER.fullmatch(use.host)]
 
 
 def _in_secrets(audited: Audited) -> Iterator[_Use]:
-    """Also of keys that no pod here reads. Only full names: anything else may be part of a password."""
+    """Yields the hosts in Secrets, also of keys that no pod here reads.
+
+    Only full names: anything else may be part of a password.
+    """
     for known, data in audited.of("Secret"):
         for key, text in content_of(known.kind, data).items():
             path = ("stringData" if key in mapping(data.get("stringData")) else "data", key)
-            for host, port in (each for each in hosts_in(key, text) if _QUALIFIED.fullmatch(each[0])):
-                yield _Use(known, path, key, host, port, resolve(host, known.created_in, audited.services))
+            for host, port in (address for address in hosts_in(key, text) if _QUALIFIED.fullmatch(address[0])):
+                yield _Use(
+                    subject=known,
+                    path=path,
+                    variable=key,
+                    host=host,
+                    port=port,
+                    service=resolve(host, known.created_in, audited.services),
+                )
 
 
 def _in_variables(audited: Audited) -> Iterator[_Use]:
-    for each in audited.inventory.hosts:
-        container = next(one for one in each.workload.containers if one.name == each.container)
+    for host in audited.inventory.hosts:
+        container = next(container for container in host.workload.containers if container.name == host.container)
         listed = members(container.spec, container.path, "env")
-        own = next((path for path, variable in listed if variable.get("name") == each.variable), None)
-        subject, path = each.workload.id, own or (*container.path, "envFrom")
-        if each.source is not None and each.source in audited.objects:
-            subject, key = each.source, container.variables[each.variable].key
+        own = next((path for path, variable in listed if variable.get("name") == host.variable), None)
+        subject, path = host.workload.id, own or (*container.path, "envFrom")
+        if host.source is not None and host.source in audited.objects:
+            subject, key = host.source, container.variables[host.variable].key
             path = ("stringData" if key in mapping(audited.objects[subject].get("stringData")) else "data", key)
         yield _Use(
-            subject,
-            path,
-            each.variable,
-            each.host,
-            each.port,
-            each.service,
-            each.in_cluster,
-            each.workload,
-            own is not None,
+            subject=subject,
+            path=path,
+            variable=host.variable,
+            host=host.host,
+            port=host.port,
+            service=host.service,
+            in_cluster=host.in_cluster,
+            client=host.workload,
+            own=own is not None,
         )
 
 
 def _in_commands(audited: Audited) -> Iterator[_Use]:
-    """Only URLs and the hosts of servers' clients, and only of the cluster: a script names many things."""
+    """Yields the hosts in commands.
+
+    Only URLs and the hosts of servers' clients, and only of the cluster: a script names many things.
+    """
     for workload, container in audited.containers():
         text = " ".join(word.text or "" for word in container.words if word.source is None)
         path = (*container.path, "args" if "://" in str(container.spec.get("args")) else "command")
-        written = [(each.host, None) for each in logins_in(container) if each.host in text]
+        written = [(login.host, None) for login in logins_in(container) if login.host in text]
         for host, port in dict.fromkeys((*(hosts_in("", text) if "://" in text else ()), *written)):
             if host in host_aliases(workload):
                 continue
             service = resolve(host, workload.namespace, audited.services)
             if service is not None or "." not in host or _QUALIFIED.fullmatch(host):
-                yield _Use(workload.id, path, "", host, port, service, client=workload)
+                yield _Use(
+                    subject=workload.id, path=path, variable="", host=host, port=port, service=service, client=workload
+                )
 
 
 def _without_service(audited: Audited) -> Iterator[Remark]:
-    populated = {each.namespace for each in audited.pods.workloads} | {
-        each.id.created_in for each in audited.inventory.services
+    populated = {workload.namespace for workload in audited.pods.workloads} | {
+        service.id.created_in for service in audited.inventory.services
     }
-    for each in _uses(audited):
-        if each.service is not None or not each.in_cluster:
+    for use in _uses(audited):
+        if use.service is not None or not use.in_cluster:
             continue
-        parts = each.host.removesuffix(".cluster.local").removesuffix(".svc").split(".")
+        parts = use.host.removesuffix(".cluster.local").removesuffix(".svc").split(".")
         name, namespace = (
-            parts[-2:] if len(parts) > 1 else (parts[0], (each.client.id if each.client else each.subject).created_in)
+            parts[-2:] if len(parts) > 1 else (parts[0], (use.client.id if use.client else use.subject).created_in)
         )
         alike = audited.named("Service", name)
         if any(not known.namespace for known in alike.values()) and len(parts) > 1:
@@ -133,57 +157,55 @@ def _without_service(audited: Audited) -> Iterator[Remark]:
             continue
         if namespace in alike:
             why = f"Service {name} is not headless, or leads to a Service that does not exist"
-            facts = each.facts
+            facts = use.facts
         else:
             why = f"namespace {namespace} has no Service {name}" + (f", but {min(alike)} has" if alike else "")
-            facts = replace(each.facts, values=(namespace, *sorted(alike)[:1]))
-        yield Remark(each.subject, f"{each.what} names {each.host}: {why}", each.path, facts=facts)
+            facts = replace(use.facts, values=(namespace, *sorted(alike)[:1]))
+        yield Remark(use.subject, f"{use.what} names {use.host}: {why}", use.path, facts=facts)
 
 
 def _wrong_port(audited: Audited) -> Iterator[Remark]:
-    for each in _uses(audited):
-        service = each.service
+    for use in _uses(audited):
+        service = use.service
         if (
             service is None
-            or each.port is None
+            or use.port is None
             or service.headless
             or service.external_name
             or service.id not in audited.objects
         ):
             continue
         numbers = [port.number for port in service.ports]
-        if numbers and each.port not in numbers:
+        if numbers and use.port not in numbers:
             message = (
-                f"{each.what} names {each.host}:{each.port}, but that Service has port {', '.join(map(str, numbers))}"
+                f"{use.what} names {use.host}:{use.port}, but that Service has port {', '.join(map(str, numbers))}"
             )
-            facts = replace(each.facts, values=tuple(map(str, (each.port, *numbers))))
-            yield Remark(each.subject, message, each.path, facts=facts)
+            facts = replace(use.facts, values=tuple(map(str, (use.port, *numbers))))
+            yield Remark(use.subject, message, use.path, facts=facts)
 
 
 def _blocked(audited: Audited) -> Iterator[Remark]:
     isolation = audited.isolation
-    for each in _uses(audited) if isolation.policies else ():
-        client, address = each.client, each.host if each.port is None else f"{each.host}:{each.port}"
+    for use in _uses(audited) if isolation.policies else ():
+        client, address = use.client, use.host if use.port is None else f"{use.host}:{use.port}"
         if client is None:
             continue
-        path = (
-            each.path if each.subject == client.id else (*client.containers[0].path, "env" if each.own else "envFrom")
-        )
-        if not each.in_cluster and not isolation.may_leave(client, each.port):
-            message = f"{each.what} names {address}, but no egress rule lets its pods leave the cluster"
-            facts = replace(each.facts, denied=(Direction.EGRESS.value,), values=(address,))
+        path = use.path if use.subject == client.id else (*client.containers[0].path, "env" if use.own else "envFrom")
+        if not use.in_cluster and not isolation.may_leave(client, use.port):
+            message = f"{use.what} names {address}, but no egress rule lets its pods leave the cluster"
+            facts = replace(use.facts, denied=(Direction.EGRESS.value,), values=(address,))
             yield Remark(client.id, message, path, doubtful=True, facts=facts)
-        if each.service is None:
+        if use.service is None:
             continue
-        ports = [port for port in each.service.ports if each.port in (None, port.number)]
+        ports = [port for port in use.service.ports if use.port in (None, port.number)]
         targets = [
-            one
-            for one in audited.selecting.get(each.service.id, (None, each.service.workloads))[1]
-            if not one.runs_to_completion
+            workload
+            for workload in audited.selecting.get(use.service.id, (None, use.service.workloads))[1]
+            if not workload.runs_to_completion
         ]
         tried = [
-            (one, each.port if each.service.headless else port.target_in(one))
-            for one in targets
+            (target, use.port if use.service.headless else port.target_in(target))
+            for target in targets
             for port in ports
             if port.protocol == "TCP"
         ]
@@ -191,28 +213,29 @@ def _blocked(audited: Audited) -> Iterator[Remark]:
         if sides and None not in sides:
             target, port_number = tried[0]
             if Direction.EGRESS in sides:
-                side, facts = "its egress", replace(each.facts, denied=(Direction.EGRESS.value,))
+                side = "its egress"
+                facts = replace(use.facts, denied=(Direction.EGRESS.value,))
             else:
                 side = f"the ingress of {target.id}"
-                facts = replace(each.facts, denied=(Direction.INGRESS.value,), referenced=str(target.id))
-            message = f"{each.what} names {address}, but no policy allows {side}"
+                facts = replace(use.facts, denied=(Direction.INGRESS.value,), referenced=str(target.id))
+            message = f"{use.what} names {address}, but no policy allows {side}"
             if port_number:
                 message += f" on port {port_number}"
                 facts = replace(facts, ports=(port_number,))
-            yield Remark(client.id, message, path, doubtful=not each.own, facts=facts)
+            yield Remark(client.id, message, path, doubtful=not use.own, facts=facts)
 
 
 def _dns_blocked(audited: Audited) -> Iterator[Remark]:
-    needing = {each.client.id: each.host for each in _uses(audited) if each.client and each.own}
+    needing = {use.client.id: use.host for use in _uses(audited) if use.client and use.own}
     servers = tuple(
-        Pod(each.name, each.namespace, each.labels, ports=(PodPort(_DNS_PORT, Protocol.UDP),))
-        for each in audited.pods.workloads
-        if any(_DNS_PORT in container.ports for container in each.containers)
+        Pod(workload.name, workload.namespace, workload.labels, ports=(PodPort(_DNS_PORT, Protocol.UDP),))
+        for workload in audited.pods.workloads
+        if any(_DNS_PORT in container.ports for container in workload.containers)
     )
 
     @cache
     def protocol(policies: tuple[NetworkPolicy, ...]) -> Protocol | None:
-        names = {"kube-system", policies[0].namespace, *(each.namespace for each in servers)}
+        names = {"kube-system", policies[0].namespace, *(server.namespace for server in servers)}
         namespaces = tuple(audited.namespaces[name] for name in names if name in audited.namespaces)
         return dns_protocol(Cluster(namespaces, servers, policies))
 

@@ -47,9 +47,9 @@ def _servers(audited: Audited) -> list[_Prometheus]:
 def _not_selected(audited: Audited) -> Iterator[Remark]:
     servers = _servers(audited)
     for kind, key in _SELECTORS.items():
-        wanted = [selector(each.spec.get(key)) for each in servers]
+        wanted = [selector(server.spec.get(key)) for server in servers]
         for known, data in audited.of(kind) if servers else ():
-            if not any(each.matches(labels(at(data, "metadata", "labels"))) for each in wanted):
+            if not any(selector.matches(labels(at(data, "metadata", "labels"))) for selector in wanted):
                 facts = Facts.about(servers[0].known, wanted[0])
                 yield Remark(
                     known, f"the {key} of {servers[0].known} asks for {wanted[0]}", ("metadata", "labels"), facts=facts
@@ -57,34 +57,46 @@ def _not_selected(audited: Audited) -> Iterator[Remark]:
 
 
 def _scraped(audited: Audited) -> Iterator[tuple[ObjectId, tuple[str | int, ...], Workload, int]]:
-    """Each monitor's endpoint, with each workload and port that it leads to."""
+    """Yields each monitor's endpoint, with each workload and port that it leads to."""
     for known, data, selected in monitored(audited):
         key = "podMetricsEndpoints" if known.kind == "PodMonitor" else "endpoints"
         for path, endpoint in members(data, (), "spec", key):
-            for each in selected or ():
-                yield from ((known, path, *found) for found in _ports(audited, each, endpoint.get("port")))
+            for service in selected or ():
+                yield from ((known, path, *found) for found in _ports(audited, service, endpoint.get("port")))
 
 
 def _ports(audited: Audited, selected: ObjectId, name: object) -> Iterator[tuple[Workload, int]]:
     if service := audited.services.get((selected.created_in, selected.name)) if selected.kind == "Service" else None:
-        found = ((one, port.target_in(one)) for one in service.workloads for port in service.ports if port.name == name)
+        found = (
+            (workload, port.target_in(workload))
+            for workload in service.workloads
+            for port in service.ports
+            if port.name == name
+        )
         yield from ((workload, port) for workload, port in found if port)
     elif workload := audited.workloads.get((selected.created_in, selected.kind, selected.name)):
-        yield from ((workload, port) for each in workload.containers for port, own in each.ports.items() if own == name)
+        yield from (
+            (workload, port)
+            for container in workload.containers
+            for port, own in container.ports.items()
+            if own == name
+        )
 
 
 def _blocked(audited: Audited) -> Iterator[Remark]:
     isolation = audited.isolation
     servers = _servers(audited) if isolation.policies else []
-    for each in servers:
-        if not any(isolation.may_send(each.namespace, _POD_LABELS, port) for port in _API_PORTS):
-            yield Remark(each.known, "no egress rule lets Prometheus reach the API server, so it finds no target")
-    namespaces = [each.namespace for each in servers]
+    for server in servers:
+        if not any(isolation.may_send(server.namespace, _POD_LABELS, port) for port in _API_PORTS):
+            yield Remark(server.known, "no egress rule lets Prometheus reach the API server, so it finds no target")
+    namespaces = [server.namespace for server in servers]
     for known, path, workload, port in _scraped(audited) if isolation.policies else ():
         if not isolation.may_admit(workload, port, namespaces):
             facts = Facts.about("ingress", workload.id, port)
             yield Remark(known, f"no policy lets Prometheus in to port {port} of {workload.id}", path, facts=facts)
-        elif namespaces and not any(isolation.may_send(each, _POD_LABELS, port, workload) for each in namespaces):
+        elif namespaces and not any(
+            isolation.may_send(namespace, _POD_LABELS, port, workload) for namespace in namespaces
+        ):
             facts = Facts.about("egress", port)
             yield Remark(known, f"no egress rule lets Prometheus out to port {port}", path, facts=facts)
 

@@ -34,7 +34,8 @@ def _role_of(audited: Audited, binding: ObjectId, data: Data) -> ObjectId | None
 
 def _role(audited: Audited) -> Iterator[Remark]:
     for known, data in audited.of(*_BINDINGS):
-        kind, name = str(at(data, "roleRef", "kind")), str(at(data, *_ROLE_NAME))
+        kind = str(at(data, "roleRef", "kind"))
+        name = str(at(data, *_ROLE_NAME))
         built_in = name.startswith("system:") or (
             name in _BUILT_IN_ROLES and (kind != "Role" or known.namespace == "kube-system")
         )
@@ -44,16 +45,21 @@ def _role(audited: Audited) -> Iterator[Remark]:
 
 def _accounts(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, str, str]]:
     for known, data in audited.of(*_BINDINGS):
-        for path, each in members(data, (), "subjects"):
-            if each.get("kind") == "ServiceAccount" and each.get("name") != "default":
-                yield known, (*path, "name"), str(each.get("namespace") or known.created_in), str(each.get("name"))
+        for path, subject in members(data, (), "subjects"):
+            if subject.get("kind") == "ServiceAccount" and subject.get("name") != "default":
+                yield (
+                    known,
+                    (*path, "name"),
+                    str(subject.get("namespace") or known.created_in),
+                    str(subject.get("name")),
+                )
 
 
 def _account(audited: Audited) -> Iterator[Remark]:
-    populated = {each.namespace for each in audited.pods.workloads}
+    populated = {workload.namespace for workload in audited.pods.workloads}
     used = {
-        (each.namespace, str(each.spec.get("serviceAccountName") or each.spec.get("serviceAccount")))
-        for each in audited.pods.workloads
+        (workload.namespace, str(workload.spec.get("serviceAccountName") or workload.spec.get("serviceAccount")))
+        for workload in audited.pods.workloads
     }
     mentioned = {
         text for known, data in audited.objects.items() if is_custom(known) for text in _texts(data.get("spec"))
@@ -67,7 +73,9 @@ def _account(audited: Audited) -> Iterator[Remark]:
         if namespace in found:
             if namespace in populated and (namespace, name) not in used and name not in mentioned:
                 yield Remark(known, f"no pod runs as ServiceAccount {name}", path, facts=Facts.about(name))
-        elif not all(each.namespace for each in found.values()) or audited.pods.named_by_operator(namespace, name):
+        elif not all(account.namespace for account in found.values()) or audited.pods.named_by_operator(
+            namespace, name
+        ):
             continue  # one without a namespace goes where it is applied
         elif found or namespace in populated:
             where = f", but {min(found)} has" if found else ""
@@ -87,13 +95,16 @@ def _wide(audited: Audited) -> Iterator[Remark]:
         scope = None if known.kind == "ClusterRoleBinding" else known.created_in
         where = f"namespace {scope}" if scope else "the cluster"
         subjects = ", ".join(
-            str(each.get("name")) for _, each in members(data, (), "subjects") if each.get("kind") == "ServiceAccount"
+            str(subject.get("name"))
+            for _, subject in members(data, (), "subjects")
+            if subject.get("kind") == "ServiceAccount"
         )
         role = _role_of(audited, known, data)
         if subjects and at(data, *_ROLE_NAME) == "cluster-admin":
             yield Remark(known, f"{subjects} may do everything in {where}", _ROLE_NAME, facts=Facts.about(subjects))
         for path, rule in members(audited.objects[role], (), "rules") if role and subjects else ():
-            resources, verbs = set(texts(rule.get("resources"))), set(texts(rule.get("verbs")))
+            resources = set(texts(rule.get("resources")))
+            verbs = set(texts(rule.get("verbs")))
             if role and not rule.get("resourceNames") and {"", "*"} & set(texts(rule.get("apiGroups"))):
                 allowed = [
                     (name, what) for name, any_of, what in _WIDE if resources & {name, "*"} and verbs & {*any_of, "*"}

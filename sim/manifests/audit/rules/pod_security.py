@@ -106,7 +106,8 @@ def _restricted(workload: Workload) -> _Found:
             facts = Facts.about(*sorted(types), volume.get("name"))
             yield f"{', '.join(sorted(types))} volume {volume.get('name')} is not allowed", path, facts
     for container in workload.containers:
-        context, path = mapping(container.spec.get("securityContext")), (*container.path, "securityContext")
+        context = mapping(container.spec.get("securityContext"))
+        path = (*container.path, "securityContext")
         profile = _setting(workload, container, "seccompProfile", "type")
         required = {
             "allowPrivilegeEscalation: false": context.get("allowPrivilegeEscalation") is False,
@@ -132,7 +133,7 @@ def _added_capabilities(workload: Workload, allowed: frozenset[str]) -> _Found:
 
 
 def _setting(workload: Workload, container: Container, *keys: str) -> Plain:
-    """From the container's own security context, or its pod's."""
+    """Reads a setting from the container's own security context, or its pod's."""
     own = at(container.spec, "securityContext", *keys)
     return at(workload.spec, "securityContext", *keys) if own is None else own
 

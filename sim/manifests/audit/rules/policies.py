@@ -72,7 +72,10 @@ def _named(selector: LabelSelector | None) -> Iterator[str]:
     if selector is not None:
         yield from (value for key, value in selector.match_labels if key == NAMESPACE_NAME_LABEL)
         yield from (
-            value for each in selector.match_expressions if each.key == NAMESPACE_NAME_LABEL for value in each.values
+            value
+            for expression in selector.match_expressions
+            if expression.key == NAMESPACE_NAME_LABEL
+            for value in expression.values
         )
 
 
@@ -81,27 +84,28 @@ class _Peers:
 
     def __init__(self, audited: Audited) -> None:
         self._audited = audited
-        self._populated = {each.namespace for each in audited.pods.workloads}
-        self._declared = LabelIndex(("", each.labels, name) for name, each in audited.namespaces.items())
+        self._populated = {workload.namespace for workload in audited.pods.workloads}
+        self._declared = LabelIndex(("", namespace.labels, name) for name, namespace in audited.namespaces.items())
         undeclared = sorted(self._populated.difference(audited.namespaces))
         self._undeclared = LabelIndex(("", {NAMESPACE_NAME_LABEL: name}, name) for name in undeclared)
         self._workloads: dict[tuple[str, Peer], Sequence[Workload]] = {}
 
     def namespaces(self, own: str, peer: Peer) -> tuple[Sequence[str], Sequence[str]]:
-        """Those that it selects, and those that it may select, for their labels are not known."""
+        """Returns the namespaces that it selects, and those that it may select, for their labels are not known."""
         if peer.namespace_selector is None:
             return [own], ()
         by_name = by_name_only(peer.namespace_selector)
-        declared, others = self._declared.select("", peer.namespace_selector), self._undeclared.select("", by_name)
+        declared = self._declared.select("", peer.namespace_selector)
+        others = self._undeclared.select("", by_name)
         return ([*declared, *others], ()) if by_name == peer.namespace_selector != EVERYTHING else (declared, others)
 
     def workloads(self, own: str, peer: Peer) -> Sequence[Workload]:
-        """No more than a few."""
+        """Returns the workloads that a peer selects, but no more than a few."""
         key = own if peer.namespace_selector is None else "", peer
         if key not in self._workloads:
             selected = (
-                self._audited.pods.select(each, peer.pod_selector or EVERYTHING)
-                for each in chain(*self.namespaces(own, peer))
+                self._audited.pods.select(namespace, peer.pod_selector or EVERYTHING)
+                for namespace in chain(*self.namespaces(own, peer))
             )
             self._workloads[key] = list(islice(chain.from_iterable(selected), _MOST_PAIRS + 1))
         return self._workloads[key]
@@ -111,7 +115,7 @@ class _Peers:
         selected, uncertain = self.namespaces(own, peer)
         if peer.pod_selector is None or peer.namespace_selector == EVERYTHING or uncertain or self.workloads(own, peer):
             return False
-        elsewhere = any(self._audited.pods.made_elsewhere(each, peer.pod_selector) for each in selected)
+        elsewhere = any(self._audited.pods.made_elsewhere(namespace, peer.pod_selector) for namespace in selected)
         return not elsewhere and not self._populated.isdisjoint(selected)
 
 
@@ -144,9 +148,9 @@ def _one_sided(audited: Audited) -> Iterator[Remark]:
     for known, policy, direction, path, rule in _rules(audited):
         own = audited.pods.select(known.created_in, policy.pod_selector)
         ports = [
-            each.port if isinstance(each.port, int) and not each.end_port else None
-            for each in rule.ports
-            if each.protocol is Protocol.TCP
+            port.port if isinstance(port.port, int) and not port.end_port else None
+            for port in rule.ports
+            if port.protocol is Protocol.TCP
         ]
         for index, peer in enumerate(rule.peers if ports or not rule.ports else ()):
             if peer.pod_selector in (None, EVERYTHING) or not 0 < len(own) <= _MOST_PAIRS:
@@ -172,7 +176,7 @@ def _closed(audited: Audited) -> Iterator[Remark]:
         ports = [port for port in audited.services[known.created_in, known.name].ports if port.protocol == "TCP"]
         for workload in selected:
             served.setdefault(workload.id, set()).update(filter(None, (port.target_in(workload) for port in ports)))
-    servers = {each.workload.id: {each.port} for each in audited.inventory.servers}
+    servers = {server.workload.id: {server.port} for server in audited.inventory.servers}
     for workload in audited.pods.workloads:
         numbers = sorted(served.get(workload.id) or servers.get(workload.id, set()))
         isolating = isolation.isolating(workload, Direction.INGRESS)

@@ -22,12 +22,19 @@ _MIN_PORTS_OF_A_RANGE = 10
 
 
 def _declared(workload: Workload) -> dict[int, str]:
-    return {number: name for each in workload.containers if not each.init for number, name in each.ports.items()}
+    return {
+        number: name
+        for container in workload.containers
+        if not container.init
+        for number, name in container.ports.items()
+    }
 
 
 def _names(workload: Workload) -> set[str]:
     """One number may have several names."""
-    return {str(port.get("name")) for each in workload.containers for _, port in members(each.spec, (), "ports")}
+    return {
+        str(port.get("name")) for container in workload.containers for _, port in members(container.spec, (), "ports")
+    }
 
 
 def _probed(workload: Workload) -> Iterator[tuple[FieldPath, str, Plain, set[str]]]:
@@ -37,16 +44,16 @@ def _probed(workload: Workload) -> Iterator[tuple[FieldPath, str, Plain, set[str
             for action in ("httpGet", "tcpSocket", "grpc") if probe in container.spec else ():
                 port = at(container.spec, probe, action, "port")
                 if port is not None and not at(container.spec, probe, action, "host"):
-                    names = {str(each.get("name")) for _, each in members(container.spec, (), "ports")}
+                    names = {str(port.get("name")) for _, port in members(container.spec, (), "ports")}
                     yield (*container.path, probe, action, "port"), probe, port, names
 
 
 def _is_configured(workload: Workload, port: int) -> bool:
     """Whether a command, a variable or a mounted file sets this port: a program can listen without declaring it."""
     number = re.compile(rf"(?<![\w.]){port}(?![\w.])")
-    for each in workload.containers:
-        settings = [value for name, value in each.variables.items() if _LISTENS.search(name)]
-        if any(number.search(value.text or "") for value in (*each.words, *settings, *each.files.values())):
+    for container in workload.containers:
+        settings = [value for name, value in container.variables.items() if _LISTENS.search(name)]
+        if any(number.search(value.text or "") for value in (*container.words, *settings, *container.files.values())):
             return True
     return False
 
@@ -63,11 +70,15 @@ def _listed(ports: Sequence[object]) -> str:
 
 
 def _service_port(audited: Audited) -> Iterator[Remark]:
-    written = {each.id for each in audited.templates}
+    written = {template.id for template in audited.templates}
     for known, path, target, _ in _targets(audited):
         selected = audited.selecting[known][1]
         named = isinstance(target, str) and not target.isdecimal()
-        if named and selected and all(each.id in written and target not in _names(each) for each in selected):
+        if (
+            named
+            and selected
+            and all(workload.id in written and target not in _names(workload) for workload in selected)
+        ):
             facts = Facts.about(target)
             yield Remark(
                 known, f"targetPort {target}: no container of its pods has a port of that name", path, facts=facts
@@ -75,11 +86,11 @@ def _service_port(audited: Audited) -> Iterator[Remark]:
 
 
 def _undeclared(audited: Audited) -> Iterator[Remark]:
-    written = {each.id for each in audited.templates if not each.runs_to_completion}
+    written = {template.id for template in audited.templates if not template.runs_to_completion}
     for known, path, target, protocol in _targets(audited):
-        for workload in (each for each in audited.selecting[known][1] if each.id in written):
-            ports = [port for each in workload.containers for _, port in members(each.spec, (), "ports")]
-            protocols = {str(each.get("protocol") or "TCP") for each in ports if each.get("containerPort") == target}
+        for workload in (workload for workload in audited.selecting[known][1] if workload.id in written):
+            ports = [port for container in workload.containers for _, port in members(container.spec, (), "ports")]
+            protocols = {str(port.get("protocol") or "TCP") for port in ports if port.get("containerPort") == target}
             if protocols and protocol not in protocols:
                 facts = Facts.about(workload.id, target, min(protocols), protocol)
                 yield Remark(
@@ -117,17 +128,17 @@ def _probe_port(audited: Audited) -> Iterator[Remark]:
 
 
 def _backend_port(audited: Audited) -> Iterator[Remark]:
-    for each in backends(audited):
-        service = audited.services.get((each.namespace, each.name))
-        if service is None or service.external_name or each.port is None or service.id not in audited.objects:
+    for backend in backends(audited):
+        service = audited.services.get((backend.namespace, backend.name))
+        if service is None or service.external_name or backend.port is None or service.id not in audited.objects:
             continue
-        if not any(str(each.port) in (str(port.number), port.name) for port in service.ports):
+        if not any(str(backend.port) in (str(port.number), port.name) for port in service.ports):
             ports = _listed([f"{port.number} ({port.name})" if port.name else port.number for port in service.ports])
-            facts = Facts.about(each.name, each.port, ports)
+            facts = Facts.about(backend.name, backend.port, ports)
             yield Remark(
-                each.route,
-                f"Service {each.name} has no port {each.port}, only {ports}",
-                (*each.path, "port"),
+                backend.route,
+                f"Service {backend.name} has no port {backend.port}, only {ports}",
+                (*backend.path, "port"),
                 facts=facts,
             )
 
@@ -138,21 +149,23 @@ def _monitor_port(audited: Audited) -> Iterator[Remark]:
             continue
         if known.kind == "PodMonitor":
             names = {
-                name for each in selected for name in _names(audited.workloads[each.created_in, each.kind, each.name])
+                name
+                for workload in selected
+                for name in _names(audited.workloads[workload.created_in, workload.kind, workload.name])
             }
         else:
             names = {
                 str(port.get("name"))
-                for each in selected
-                for _, port in members(audited.objects[each], (), "spec", "ports")
+                for service in selected
+                for _, port in members(audited.objects[service], (), "spec", "ports")
             }
         endpoints = list(
             members(data, (), "spec", "podMetricsEndpoints" if known.kind == "PodMonitor" else "endpoints")
         )
         wrong = [
-            (path, each["port"])
-            for path, each in endpoints
-            if each.get("port") and str(each["port"]) not in names | _OF_INJECTED_SIDECARS
+            (path, endpoint["port"])
+            for path, endpoint in endpoints
+            if endpoint.get("port") and str(endpoint["port"]) not in names | _OF_INJECTED_SIDECARS
         ]
         for path, port in wrong:
             message = f"{selected[0]} has no port named {port}, only {_listed(sorted(names - {'None'}))}"

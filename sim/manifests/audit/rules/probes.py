@@ -22,7 +22,7 @@ def _number(probe: Data, key: str, default: int) -> int:
 
 
 def _killed_early(audited: Audited) -> Iterator[Remark]:
-    servers = {(each.workload.id, each.container.name): each.store for each in audited.inventory.servers}
+    servers = {(server.workload.id, server.container.name): server.store for server in audited.inventory.servers}
     for workload, container in audited.containers():
         key = next((key for key in PROBES[:2] if container.spec.get(key)), None)
         if key is None:
@@ -46,13 +46,13 @@ def _killed_early(audited: Audited) -> Iterator[Remark]:
 def _unexpanded(audited: Audited) -> Iterator[Remark]:
     for workload, container in audited.containers():
         listed = list(members(container.spec, container.path, "env"))
-        first = {str(each.get("name")): index for index, (_, each) in reversed(list(enumerate(listed)))}
-        literal = {str(each.get("name")) for _, each in listed if not each.get("valueFrom")}
-        for index, (path, each) in enumerate(listed):
-            for name in _REFERENCE.findall(str(each.get("value"))):
+        first = {str(variable.get("name")): index for index, (_, variable) in reversed(list(enumerate(listed)))}
+        literal = {str(variable.get("name")) for _, variable in listed if not variable.get("valueFrom")}
+        for index, (path, declared) in enumerate(listed):
+            for name in _REFERENCE.findall(str(declared.get("value"))):
                 if first.get(name, -1) > index and not container.spec.get("envFrom"):
-                    message = f"{each.get('name')}: $({name}) is not expanded because {name} is defined after it"
-                    yield Remark(workload.id, message, (*path, "value"), facts=Facts.about(each.get("name"), name))
+                    message = f"{declared.get('name')}: $({name}) is not expanded because {name} is defined after it"
+                    yield Remark(workload.id, message, (*path, "value"), facts=Facts.about(declared.get("name"), name))
         for key in PROBES:
             for name in _REFERENCE.findall(" ".join(texts(at(container.spec, key, "exec", "command")))):
                 if name in container.variables and name not in literal:

@@ -27,33 +27,36 @@ def _quota(audited: Audited) -> Iterator[Remark]:
     by_namespace: dict[str, list[Workload]] = defaultdict(list)
     for workload in audited.templates:
         by_namespace[workload.namespace].append(workload)
-    ranges, counted = LimitRanges(audited), _counted(audited)
+    ranges = LimitRanges(audited)
+    counted = _counted(audited)
     for known, data in audited.of("ResourceQuota"):
         spec = mapping(data.get("spec"))
         if spec.get("scopes") or spec.get("scopeSelector"):  # for some pods only, which depends on more than they say
             continue
         workloads = by_namespace[known.created_in]
         for key, limit in mapping(spec.get("hard")).items():
-            most, path, name = quantity(limit), ("spec", "hard", key), key.removeprefix("count/")
+            most = quantity(limit)
+            path = ("spec", "hard", key)
+            name = key.removeprefix("count/")
             if most is None:
                 continue
             yield from _unstated(known, key, workloads, ranges)
             lasting = [
-                each
-                for each in workloads
-                if not each.runs_to_completion and (name == "pods" or _COMPUTED.fullmatch(key))
+                workload
+                for workload in workloads
+                if not workload.runs_to_completion and (name == "pods" or _COMPUTED.fullmatch(key))
             ]
-            of_pod = [(each, 1.0 if name == "pods" else _of_pod(each, key, ranges)) for each in lasting]
-            total = counted[known.created_in][name] + sum(used * each.replicas for each, used in of_pod)
+            of_pod = [(workload, 1.0 if name == "pods" else _of_pod(workload, key, ranges)) for workload in lasting]
+            total = counted[known.created_in][name] + sum(used * workload.replicas for workload, used in of_pod)
             if total > most * _ROUNDING:
                 share = f"{total / most:.1f} times as much" if most else "some"
                 facts = Facts.about(key, limit, round(total / most, 1) if most else None)
                 yield Remark(known, f"{key}: {limit} for workloads that take {share}", path, facts=facts)
                 continue
-            for each, used in of_pod:
-                if total + used > most * _ROUNDING and may_be_unavailable(audited, each) == 0:
-                    message = f"{key}: {limit} leaves no room for the extra pod with which {each.id} is updated"
-                    facts = Facts.about(key, limit, each.id, replicas_of=[each.id])
+            for rolled, used in of_pod:
+                if total + used > most * _ROUNDING and may_be_unavailable(audited, rolled) == 0:
+                    message = f"{key}: {limit} leaves no room for the extra pod with which {rolled.id} is updated"
+                    facts = Facts.about(key, limit, rolled.id, replicas_of=[rolled.id])
                     yield Remark(known, message, path, doubtful=True, facts=facts)
 
 
@@ -79,14 +82,14 @@ def _of_pod(workload: Workload, key: str, ranges: LimitRanges) -> float:
     side, _, resource = key.rpartition(".")
     own = quantity(at(workload.spec, "resources", side or "requests", resource))
     used = [
-        (each.init, quantity(ranges.resources(workload, each)[side or "requests"].get(resource)) or 0.0)
-        for each in workload.containers
+        (container.init, quantity(ranges.resources(workload, container)[side or "requests"].get(resource)) or 0.0)
+        for container in workload.containers
     ]
     return own or max([math.fsum(size for init, size in used if not init), *(size for _, size in used)])
 
 
 def _counted(audited: Audited) -> Mapping[str, Counter[str]]:
-    """By namespace, what the objects other than pods take of each key of a quota."""
+    """Counts, by namespace, what the objects other than pods take of each key of a quota."""
     found: dict[str, Counter[str]] = defaultdict(Counter)
     for known, data in audited.of(*_COUNTED):
         found[known.created_in][_COUNTED[known.kind]] += 1

@@ -77,21 +77,24 @@ def _pod_references(audited: Audited) -> Iterator[Remark]:
 def _keys(audited: Audited) -> Iterator[Remark]:
     known = contents(audited)
     for workload in audited.templates:
-        for each in required_by(workload):
-            keys = known.get((workload.namespace, each.kind, each.name))
-            if each.key and keys is not None and each.key not in keys:
-                similar = near(each.key, sorted(keys)) if len(keys) <= _MOST_SUGGESTED else None
+        for required in required_by(workload):
+            keys = known.get((workload.namespace, required.kind, required.name))
+            if required.key and keys is not None and required.key not in keys:
+                similar = near(required.key, sorted(keys)) if len(keys) <= _MOST_SUGGESTED else None
                 hint = f"; did you mean {similar}?" if similar else ""
-                facts = Facts(referenced=f"{each.kind} {each.name}", key=each.key)
-                yield Remark(workload.id, f"{facts.referenced} has no key {each.key}{hint}", each.path, facts=facts)
+                facts = Facts(referenced=f"{required.kind} {required.name}", key=required.key)
+                yield Remark(
+                    workload.id, f"{facts.referenced} has no key {required.key}{hint}", required.path, facts=facts
+                )
         yield from _sub_paths(workload, known)
 
 
 def _sub_paths(workload: Workload, known: Contents) -> Iterator[Remark]:
-    volumes = {str(each.get("name")): each for _, each in members(workload.spec, (), "volumes")}
+    volumes = {str(volume.get("name")): volume for _, volume in members(workload.spec, (), "volumes")}
     for container in workload.containers:
         for path, mount in members(container.spec, container.path, "volumeMounts"):
-            volume, file = volumes.get(str(mount.get("name")), {}), str(mount.get("subPath") or "")
+            volume = volumes.get(str(mount.get("name")), {})
+            file = str(mount.get("subPath") or "")
             for kind, source in (("ConfigMap", volume.get("configMap")), ("Secret", volume.get("secret"))):
                 name = at(source, "name") or at(source, "secretName")
                 keys = known.get((workload.namespace, kind, str(name)))

@@ -37,45 +37,59 @@ class Backend:
 def backends(audited: Audited) -> Iterator[Backend]:
     for known, data in audited.of("Ingress"):
         found = [(("spec", "defaultBackend"), at(data, "spec", "defaultBackend"))]
-        entries = [((*path, "backend"), each.get("backend")) for path, _, each in _ingress_paths(data)]
+        entries = [((*path, "backend"), route.get("backend")) for path, _, route in _ingress_paths(data)]
         for path, backend in (*found, *entries):
-            name, port = at(backend, "service", "name"), mapping(at(backend, "service", "port"))
+            name = at(backend, "service", "name")
+            port = mapping(at(backend, "service", "port"))
             if name and port.get("name") != "use-annotation":  # an action of AWS's load balancer
                 yield Backend(
-                    known, (*path, "service"), known.created_in, str(name), port.get("number") or port.get("name")
+                    route=known,
+                    path=(*path, "service"),
+                    namespace=known.created_in,
+                    name=str(name),
+                    port=port.get("number") or port.get("name"),
                 )
     for kinds, outer, inner in (
         (("IngressRoute", "IngressRouteTCP"), "routes", "services"),
         (("HTTPRoute", "GRPCRoute", "TCPRoute", "TLSRoute"), "rules", "backendRefs"),
     ):
         for known, data in audited.of(*kinds):
-            for path, each in (
+            for path, reference in (
                 found for where, rule in members(data, (), "spec", outer) for found in members(rule, where, inner)
             ):
-                if each.get("kind", "Service") == "Service" and "@" not in str(each.get("name")):
-                    namespace = str(each.get("namespace") or known.created_in)
-                    yield Backend(known, path, namespace, str(each.get("name")), each.get("port"))
+                if reference.get("kind", "Service") == "Service" and "@" not in str(reference.get("name")):
+                    namespace = str(reference.get("namespace") or known.created_in)
+                    yield Backend(
+                        route=known,
+                        path=path,
+                        namespace=namespace,
+                        name=str(reference.get("name")),
+                        port=reference.get("port"),
+                    )
 
 
 def _ingress_paths(data: Data) -> Iterator[tuple[FieldPath, Plain, Data]]:
     for where, rule in members(data, (), "spec", "rules"):
-        yield from ((path, rule.get("host"), each) for path, each in members(rule, where, "http", "paths"))
+        yield from ((path, rule.get("host"), route) for path, route in members(rule, where, "http", "paths"))
 
 
 def monitored(audited: Audited) -> Iterator[tuple[ObjectId, Data, Sequence[ObjectId] | None]]:
-    """Each monitor with the Services or workloads that it selects; None if they may be anywhere else."""
+    """Yields each monitor with the Services or workloads that it selects; None if they may be anywhere else."""
     services = [(known, labels(at(data, "metadata", "labels"))) for known, data in audited.of("Service")]
-    pods = [(each.id, each.labels) for each in audited.pods.workloads]
+    pods = [(workload.id, workload.labels) for workload in audited.pods.workloads]
     present = {_ANYWHERE, *(known.created_in for known in audited.objects)}
     for kind, targets in (("ServiceMonitor", services), ("PodMonitor", pods)):
         index = LabelIndex((place, own, known) for known, own in targets for place in (known.created_in, _ANYWHERE))
         for known, data in audited.of(kind):
-            wanted, scope = selector(at(data, *_SELECTOR)), mapping(at(data, "spec", "namespaceSelector"))
+            wanted = selector(at(data, *_SELECTOR))
+            scope = mapping(at(data, "spec", "namespaceSelector"))
             namespaces = [_ANYWHERE] if scope.get("any") else texts(scope.get("matchNames"))
             if not namespaces or not known.namespace:  # without one it goes where the objects beside it go
                 namespaces.append(known.created_in)
-            selected = [each for namespace in namespaces for each in index.select(namespace, wanted)]
-            elsewhere = any(each not in present or audited.pods.made_elsewhere(each, wanted) for each in namespaces)
+            selected = [workload for namespace in namespaces for workload in index.select(namespace, wanted)]
+            elsewhere = any(
+                namespace not in present or audited.pods.made_elsewhere(namespace, wanted) for namespace in namespaces
+            )
             yield known, data, None if elsewhere and not selected else selected
 
 
@@ -85,19 +99,19 @@ def _routed_by_a_mesh(audited: Audited) -> Iterator[str]:
         yield str(at(data, "spec", "service"))
     for _, data in audited.of("VirtualService"):
         targets = str([at(data, "spec", key) for key in ("http", "tcp", "tls")])
-        names = (each.partition(".")[0] for each in texts(at(data, "spec", "hosts")))
-        yield from (each for each in names if not re.search(rf"'host': '{re.escape(each)}[.']", targets))
+        names = (host.partition(".")[0] for host in texts(at(data, "spec", "hosts")))
+        yield from (name for name in names if not re.search(rf"'host': '{re.escape(name)}[.']", targets))
     for known, data in audited.of("ServiceProfile"):
         if at(data, "spec", "dstOverrides"):
             yield known.name.partition(".")[0]
     for _, data in audited.of("HTTPRoute", "GRPCRoute"):
-        parents = (each for _, each in members(data, (), "spec", "parentRefs"))
-        yield from (str(each.get("name")) for each in parents if each.get("kind") == "Service")
+        parents = (parent for _, parent in members(data, (), "spec", "parentRefs"))
+        yield from (str(parent.get("name")) for parent in parents if parent.get("kind") == "Service")
 
 
 def _without_pods(audited: Audited) -> Iterator[Remark]:
     routed = set(_routed_by_a_mesh(audited))
-    for known, (wanted, selected) in (each for each in audited.selecting.items() if each[0].name not in routed):
+    for known, (wanted, selected) in (entry for entry in audited.selecting.items() if entry[0].name not in routed):
         # Whatever else is deployed, it was written for the workload of its name.
         named = (audited.workloads.get((known.created_in, kind, known.name)) for kind in ("Deployment", "StatefulSet"))
         is_plain = any(named) and not audited.pods.is_operated(known.created_in, known.name)
@@ -136,43 +150,47 @@ def _creator_of_pods(service: ObjectId, audited: Audited) -> str:
     """Names a workload beside it that may create its pods."""
     part = audited.found.manifests[service].part
     beside = (workload for workload in audited.templates if audited.found.manifests[workload.id].part == part)
-    return next((each.name for each in beside if may_create_pods(audited.inventory, each, service.created_in)), "")
+    return next(
+        (resource.name for resource in beside if may_create_pods(audited.inventory, resource, service.created_in)), ""
+    )
 
 
 def _selects_job(audited: Audited) -> Iterator[Remark]:
     for known, (_, selected) in audited.selecting.items():
-        jobs = [each for each in selected if each.id.kind in {"Job", "CronJob"}]
+        jobs = [workload for workload in selected if workload.id.kind in {"Job", "CronJob"}]
         if jobs and len(jobs) < len(selected):
             ports = audited.services[known.created_in, known.name].ports
             # A pod without the named port is no endpoint.
-            for job in (each for each in jobs if any(port.target_in(each) for port in ports)):
+            for job in (job for job in jobs if any(port.target_in(job) for port in ports)):
                 facts = Facts.about(job.id)
                 yield Remark(known, f"the pods of {job.id} get a share of its traffic", _SELECTOR, facts=facts)
     for known, spec, selected in audited.pods.under_budgets():
-        if isinstance(spec.get("minAvailable"), int) and not all(each.runs_to_completion for each in selected):
-            for job in (each for each in selected if each.id.kind in {"Job", "CronJob"}):
+        if isinstance(spec.get("minAvailable"), int) and not all(workload.runs_to_completion for workload in selected):
+            for job in (workload for workload in selected if workload.id.kind in {"Job", "CronJob"}):
                 facts = Facts.about(job.id)
                 yield Remark(known, f"the pods of {job.id} count as available replicas", _SELECTOR, facts=facts)
 
 
 def _backend_missing(audited: Audited) -> Iterator[Remark]:
-    for each in backends(audited):
-        if (each.namespace, each.name) not in audited.services and not audited.pods.named_by_operator(
-            each.namespace, each.name
+    for backend in backends(audited):
+        if (backend.namespace, backend.name) not in audited.services and not audited.pods.named_by_operator(
+            backend.namespace, backend.name
         ):
-            facts = audited.absence_facts("Service", each.name)
-            remark = Remark(each.route, audited.absence("Service", each.name), (*each.path, "name"), facts=facts)
-            names = each.name, re.sub("-(?:service|svc)$", "", each.name)
+            facts = audited.absence_facts("Service", backend.name)
+            remark = Remark(
+                backend.route, audited.absence("Service", backend.name), (*backend.path, "name"), facts=facts
+            )
+            names = backend.name, re.sub("-(?:service|svc)$", "", backend.name)
             for workload in audited.without_service:
                 # One that was exported from a cluster has left its Service there.
                 is_exported = at(audited.objects[workload.id], "metadata", "resourceVersion")
                 if (
-                    workload.namespace == each.namespace
+                    workload.namespace == backend.namespace
                     and workload.name in names
                     and not (facts.values or is_exported)
                 ):
                     message = f"{remark.message}, and none selects {workload.id.kind} {workload.name}"
-                    fix = f"Add a Service named {each.name} that selects its pods."
+                    fix = f"Add a Service named {backend.name} that selects its pods."
                     remark = replace(remark, message=message, breaks=True, fix=fix)
             yield remark
 
@@ -200,8 +218,8 @@ def _taken(audited: Audited) -> Iterator[Remark]:
     for known, data in audited.of("Ingress"):
         annotations = labels(at(data, "metadata", "annotations"))
         controller = at(data, "spec", "ingressClassName") or annotations.get("kubernetes.io/ingress.class")
-        for path, host, each in _ingress_paths(data) if not any("canary" in key for key in annotations) else ():
-            route = str(controller), str(host), str(each.get("path") or "/"), each.get("pathType") == "Exact"
+        for path, host, rule in _ingress_paths(data) if not any("canary" in key for key in annotations) else ():
+            route = str(controller), str(host), str(rule.get("path") or "/"), rule.get("pathType") == "Exact"
             if host and first.setdefault(route, known) != known:
                 facts = Facts.about(host, route[2], first[route])
                 yield Remark(
@@ -211,10 +229,8 @@ def _taken(audited: Audited) -> Iterator[Remark]:
 
 def _governing(audited: Audited) -> Iterator[Remark]:
     for known, data in audited.of("StatefulSet"):
-        name, workload = (
-            at(data, "spec", "serviceName"),
-            audited.workloads.get((known.created_in, known.kind, known.name)),
-        )
+        name = at(data, "spec", "serviceName")
+        workload = audited.workloads.get((known.created_in, known.kind, known.name))
         if name and workload and workload.replicas > 1 and (known.created_in, str(name)) not in audited.services:
             facts = audited.absence_facts("Service", name)
             yield Remark(known, audited.absence("Service", name), ("spec", "serviceName"), facts=facts)

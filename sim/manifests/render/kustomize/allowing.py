@@ -29,7 +29,10 @@ def dns_rule() -> Object:
 
 
 def is_isolated(plan: Plan, server: ServerSpec) -> bool:
-    """Where a server is not, a policy that lets one client in would keep all others out."""
+    """Whether a policy isolates that server.
+
+    Where a server is not, a policy that lets one client in would keep all others out.
+    """
     return any(
         policy.namespace == server.namespace
         and Direction.INGRESS in policy.policy_types
@@ -46,7 +49,10 @@ def allow(
     namespace: str | None = None,
     part_of: str = "",
 ) -> Object:
-    """``allow-NAME-ingress`` or ``-egress``, as its rules have ``from`` or ``to``. ``part_of``: its label ``name``."""
+    """Returns the policy ``allow-NAME-ingress`` or ``-egress``, as its rules have ``from`` or ``to``.
+
+    ``part_of``: its label ``name``.
+    """
     way = "ingress" if "from" in rules[0] else "egress"
     policy = kubernetes_object(
         "NetworkPolicy",

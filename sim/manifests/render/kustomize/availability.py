@@ -30,7 +30,7 @@ def autoscalers(topology: Topology, environment: Environment) -> list[Object]:
 
 
 def disruption_budgets(topology: Topology, environment: Environment) -> list[Object]:
-    """Only budgets that allow at least one eviction: any other blocks every drain (C18)."""
+    """Returns only budgets that allow at least one eviction: any other blocks every drain (C18)."""
     found = []
     for budgeted in budgeted_deployments(topology, environment):
         budget = budgeted.budget

@@ -84,7 +84,7 @@ if [ -e /backup/failed ]; then cat /backup/failed; exit 1; fi"""
 
 
 def backups_of(plan: Plan, topology: Topology) -> Backups | None:
-    """None for an environment without backups."""
+    """Returns the backups' settings. None for an environment without backups."""
     documented = topology.backups
     possible = plan.of_kind("mysql") and plan.of_kind("object-store")
     return documented if documented and possible and plan.environment in documented.environments else None
@@ -94,7 +94,8 @@ def backup_objects(plan: Plan, topology: Topology) -> list[Object]:
     documented = backups_of(plan, topology)
     if documented is None:
         return []
-    store, databases = plan.of_kind("object-store")[0], plan.of_kind("mysql")
+    store = plan.of_kind("object-store")[0]
+    databases = plan.of_kind("mysql")
     expiry = {"ID": EXPIRY_RULE, "Expiration": {"Days": documented.retention_days}}
     commands = [
         *bucket_commands(documented.bucket, expiry),
@@ -110,7 +111,7 @@ def backup_objects(plan: Plan, topology: Topology) -> list[Object]:
 
 
 def password_variable(server: ServerSpec) -> Object:
-    """For the database's container, whose first start creates the account."""
+    """Returns the variable for the database's container, whose first start creates the account."""
     return {"name": PASSWORD_VARIABLE, "valueFrom": {"secretKeyRef": {"name": NAME, "key": server.app}}}
 
 
@@ -188,7 +189,8 @@ def _step(name: str, image: str, script: str, databases: Sequence[ServerSpec]) -
 
 def _policies(plan: Plan, store: ServerSpec, database: ServerSpec) -> list[Object]:
     job, databases, target = {APP: NAME}, {COMPONENT: DATABASE}, {APP: store.app}
-    sql, s3 = tcp(database.ports[0].number), tcp(store.port("s3").number)
+    sql = tcp(database.ports[0].number)
+    s3 = tcp(store.port("s3").number)
     reason = "the document asks for backups, and has no rule for their traffic"
     out = {"to": [peer(databases)], "ports": sql}, {"to": [peer(target, store.namespace)], "ports": s3}, dns_rule()
     found = [allow(NAME, job, *out, reason=reason, part_of=NAME)]

@@ -43,7 +43,8 @@ def setup_name(store: ServerSpec) -> str:
 def bucket_setup_objects(plan: Plan, topology: Topology) -> list[Object]:
     """Unlike the document's Job it holds no password (C8), and leaves a private bucket private (C3)."""
     store = plan.of_kind("object-store")[0]
-    name, lines = setup_name(store), list[str]()
+    name = setup_name(store)
+    lines = list[str]()
     for bucket in topology.object_store.buckets:
         rule = {"ID": NONCURRENT_RULE, "NoncurrentVersionExpiration": {"NoncurrentDays": bucket.noncurrent_expiry_days}}
         lines += bucket_commands(bucket.name, rule, public=bucket.policy == "public-read")
@@ -103,7 +104,7 @@ def store_url(store: ServerSpec) -> str:
 
 
 def client_container(name: str, script: str, url: str) -> Object:
-    """Its pod needs a volume ``tmp``."""
+    """Returns a container that runs a script with the store's client. Its pod needs a volume ``tmp``."""
     return {
         "name": name,
         "image": CLIENT_IMAGE,
@@ -123,7 +124,8 @@ def _setup_policies(plan: Plan, store: ServerSpec) -> list[Object]:
     """Lets the Jobs reach only the store."""
     if not is_isolated(plan, store):
         return []
-    name, ports = setup_name(store), tcp(store.ports[0].number)
+    name = setup_name(store)
+    ports = tcp(store.ports[0].number)
     job, target = {APP: name}, {APP: store.app}
     reason = "a Job creates the buckets, and the document has no rule for its traffic"
     return [

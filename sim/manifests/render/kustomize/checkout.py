@@ -69,7 +69,7 @@ contains = "{answer.user_id}"
 
 
 def checkout_journey(topology: Topology) -> str:
-    """Its lines; empty unless the gateway and all services of a checkout keep the documented contract."""
+    """Returns its lines; empty unless the gateway and all services of a checkout keep the documented contract."""
     gateway = topology.gateway
     if not gateway.keeps_contract or not programs.contract_services(topology).keys() >= _SERVICES:
         return ""

@@ -57,7 +57,7 @@ def files_secret(topology: Topology, name: str, files: Iterable[FileSpec], names
     texts = {file_key(file): file.content for file in files}
     names = dict.fromkeys(name for text in texts.values() for name in PLACEHOLDER.findall(text))
     filled = {key: PLACEHOLDER.sub(r"{{ .\1 }}", text) for key, text in texts.items()}
-    return external_secret(topology, name, {each: each for each in names}, namespace=namespace, template=filled)
+    return external_secret(topology, name, {name: name for name in names}, namespace=namespace, template=filled)
 
 
 def file_key(file: FileSpec) -> str:

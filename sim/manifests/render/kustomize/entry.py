@@ -14,7 +14,7 @@ _TRAEFIK = "traefik.io/v1alpha1"
 
 
 def ingress_objects(topology: Topology) -> list[Object]:
-    """Each overlay sets the host name."""
+    """Returns the objects of the ingress. Each overlay sets the host name."""
     ingress, gateway = topology.ingress, topology.gateway
     if ingress is None:
         return []
@@ -53,7 +53,10 @@ def certificate(topology: Topology, environment: Environment) -> list[Object]:
 
 
 def solver_policy(topology: Topology) -> list[Object]:
-    """For an HTTP-01 challenge cert-manager starts a pod beside the Certificate, which deny-all would cut off."""
+    """Returns the policy that admits the challenge.
+
+    For an HTTP-01 challenge cert-manager starts a pod beside the Certificate, which deny-all would cut off.
+    """
     if topology.ingress is None or not topology.ingress.tls_termination:
         return []
     rule = {"from": [peer({}, topology.ingress.namespace)], "ports": tcp(_SOLVER_PORT)}

@@ -9,7 +9,7 @@ _ARGOCD = "argocd"
 
 
 def applications(topology: Topology, repository: str, folders: dict[EnvironmentName, str]) -> list[Object]:
-    namespace = next((each.name for each in topology.namespaces if each.role == "gitops"), _ARGOCD)
+    namespace = next((namespace.name for namespace in topology.namespaces if namespace.role == "gitops"), _ARGOCD)
     found = []
     for sync in topology.gitops:
         environment, name = topology.environments[sync.environment], f"{topology.name}-{sync.environment}"

@@ -21,7 +21,7 @@ class Layout:
 
     @classmethod
     def of(cls, topology: Topology) -> Layout:
-        """Raises BadInput for a path outside the tree, or for two equal paths."""
+        """Reads the layout from the topology. Raises BadInput for a path outside the tree, or for two equal paths."""
         given = topology.kustomize
         overlays = {name: f"{_ROOT}/overlays/{name}" for name in topology.environments}
         manifests = {part: f"{_ROOT}/manifests/{part}" for part in _PARTS}

@@ -32,7 +32,8 @@ _LISTED_PEERS = (
 
 def broker_objects(plan: Plan, topology: Topology) -> list[Object]:
     """The operator creates the StatefulSet, its Services and the Erlang cookie; the configuration is the plan's."""
-    broker, node = topology.broker, plan.of_kind("rabbitmq")[0]
+    broker = topology.broker
+    node = plan.of_kind("rabbitmq")[0]
     files = {file.path.rpartition("/")[2]: file for file in node.files}
     secret = files_secret(topology, f"{broker.name}-definitions", [files[_DEFINITIONS]], broker.namespace)
     mounted = {

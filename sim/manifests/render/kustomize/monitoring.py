@@ -132,7 +132,9 @@ def _service(topology: Topology, name: str, selector: Object, port: int) -> Obje
 def _prometheus(plan: Plan, topology: Topology) -> list[Object]:
     """Prometheus discovers targets through the Kubernetes API; it may only list them and scrape kubelets."""
     monitoring, prometheus = topology.monitoring, topology.monitoring.prometheus
-    server, name, namespace = plan.of_kind("prometheus")[0], prometheus.name, monitoring.namespace
+    server = plan.of_kind("prometheus")[0]
+    name = prometheus.name
+    namespace = monitoring.namespace
     spec = {
         **_image(server),
         "replicas": prometheus.replicas,
@@ -174,7 +176,8 @@ def _prometheus(plan: Plan, topology: Topology) -> list[Object]:
 
 def _alertmanager(plan: Plan, topology: Topology) -> list[Object]:
     alertmanager = topology.monitoring.alertmanager
-    server, name = plan.of_kind("alertmanager")[0], alertmanager.name
+    server = plan.of_kind("alertmanager")[0]
+    name = alertmanager.name
     spec = {
         **_image(server),
         "replicas": alertmanager.replicas,
@@ -228,7 +231,7 @@ def _notifications(topology: Topology, name: str) -> Object:
         config = {"global": {f"smtp_{word}": vault("smtp", word) for word in words}, **config}
     template = {"alertmanager.yaml": yaml_text(config)}
     return external_secret(
-        topology, name, {each: each for each in names}, namespace=topology.monitoring.namespace, template=template
+        topology, name, {name: name for name in names}, namespace=topology.monitoring.namespace, template=template
     )
 
 
@@ -242,7 +245,8 @@ def _monitors(topology: Topology, job: ScrapeJob) -> list[Object]:
     match job.target:
         case "microservices":
             # All Services use the same name for their metrics port, whatever its number.
-            selector, namespaces = monitored_labels(topology), _main_namespaces(topology)
+            selector = monitored_labels(topology)
+            namespaces = _main_namespaces(topology)
             endpoint["port"] = "metrics"
             if documented is not None:
                 interval = format_duration(documented.interval_s)
@@ -285,4 +289,4 @@ def _job_label(job: ScrapeJob) -> Object:
 
 def _main_namespaces(topology: Topology) -> list[str]:
     own = [namespace.name for namespace in topology.namespaces if namespace.role == "main"]
-    return list(dict.fromkeys([*own, *(each.namespace for each in topology.environments.values())]))
+    return list(dict.fromkeys([*own, *(environment.namespace for environment in topology.environments.values())]))

@@ -30,7 +30,7 @@ def kubernetes_object(
     namespace: str | None = None,
     **fields: Any,
 ) -> Object:
-    """``namespace``: None for the main one, which each overlay names."""
+    """Returns an object with its metadata. ``namespace``: None for the main one, which each overlay names."""
     metadata: Object = {"name": name}
     if namespace is not None:
         metadata["namespace"] = namespace

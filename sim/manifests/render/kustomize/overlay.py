@@ -46,7 +46,7 @@ def overlay_files(
     environment = topology.environments[name]
     others = _other_namespaces(plan)
     # Not the monitoring namespace: agents that read a node's files, such as FluentBit, run as root.
-    ruled = dict.fromkeys((plan.namespace, *(each.namespace for each in plan.pods if each.kind in _RULED_KINDS)))
+    ruled = dict.fromkeys((plan.namespace, *(pod.namespace for pod in plan.pods if pod.kind in _RULED_KINDS)))
     rules = admission.admission_rules(topology, name, list(ruled))
     own = {
         "namespaces.yaml": [kubernetes_object("Namespace", "v1", other) for other in others],
@@ -94,7 +94,7 @@ def _shared(layout: Layout, name: EnvironmentName) -> list[str]:
 
 
 def _other_namespaces(plan: Plan) -> list[str]:
-    """Without the ingress controller's namespace, which belongs to the cluster."""
+    """Lists the other namespaces, without the ingress controller's namespace, which belongs to the cluster."""
     names = dict.fromkeys(server.namespace for server in plan.pods if server.kind != TRAEFIK)
     return [name for name in names if name != plan.namespace]
 
@@ -140,7 +140,8 @@ def _deployment(spec: Object) -> Object:
 
 def _binary_log(plan: Plan, topology: Topology) -> Mapping[str, tuple[Any, Mapping[str, Any]]]:
     """The databases' arguments where recovery to a point in time is promised (C6)."""
-    kept, databases = arguments_in(topology, plan.environment), plan.of_kind("mysql")
+    kept = arguments_in(topology, plan.environment)
+    databases = plan.of_kind("mysql")
     if not databases or kept == topology.database_server.args:
         return {}
     path = "/spec/template/spec/containers/0/args"

@@ -15,7 +15,10 @@ _OF_A_MIGRATION = ("image", "envFrom", "env", "securityContext", "volumeMounts")
 
 
 def own_probes(server: ServerSpec) -> Object:
-    """No liveness probe: a readiness check may ask the database, whose outage must not restart every pod."""
+    """Returns the program's probes.
+
+    No liveness probe: a readiness check may ask the database, whose outage must not restart every pod.
+    """
     check = server.program.readiness if server.program else None
     if check is None or not (check.command or check.port):
         return {}

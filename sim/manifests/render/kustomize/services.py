@@ -29,7 +29,10 @@ _MOST_START_PERIODS = 30
 
 
 def in_any_namespace(value: str, namespace: str, cluster_domain: str) -> str:
-    """``auth-service-mysql.e-commerce-dev.svc.cluster.local`` → ``auth-service-mysql``: valid in every overlay."""
+    """Shortens ``auth-service-mysql.e-commerce-dev.svc.cluster.local`` → ``auth-service-mysql``.
+
+    Valid in every overlay.
+    """
     return value.replace(f".{namespace}.svc.{cluster_domain}", "")
 
 
@@ -56,7 +59,8 @@ def shared_environment(environments: Sequence[Mapping[str, str]]) -> dict[str, s
 
 
 def service_objects(server: ServerSpec, topology: Topology, shared: Mapping[str, str]) -> list[Object]:
-    app, labels = server.app, _labels(server, topology)
+    app = server.app
+    labels = _labels(server, topology)
     ports = [{"name": port.name, "port": port.number, "targetPort": port.name} for port in server.ports]
     deployment = kubernetes_object(
         "Deployment", "apps/v1", app, labels=labels, spec=_deployment(server, topology, shared)
@@ -143,7 +147,7 @@ def _deployment(server: ServerSpec, topology: Topology, shared: Mapping[str, str
 
 def _container(server: ServerSpec, topology: Topology, shared: Mapping[str, str]) -> Object:
     values = {name: value for name, value in environment_of(server, topology).items() if shared.get(name) != value}
-    own = next(one for one in programs(topology).values() if one.name == server.app)
+    own = next(program for program in programs(topology).values() if program.name == server.app)
     return {
         "name": CONTAINER,
         "image": server.image.reference,

@@ -96,7 +96,10 @@ def database_secret(server: ServerSpec, topology: Topology) -> Object:
 
 
 def cache_objects(server: ServerSpec, topology: Topology) -> list[Object]:
-    """Without ``maxmemory`` a full Redis is OOM-killed. With it, it rejects writes and keeps the sessions it has."""
+    """Returns the cache's objects.
+
+    Without ``maxmemory`` a full Redis is OOM-killed. With it, it rejects writes and keeps the sessions it has.
+    """
     cache, limit_bytes = topology.cache, server.limits.memory_bytes
     if cache and limit_bytes and Arguments.of(cache.args).value("maxmemory") is None:
         server = replace(server, command=(*server.command, "--maxmemory", str(int(limit_bytes * _CACHE_DATA_SHARE))))

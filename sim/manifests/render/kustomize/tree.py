@@ -43,10 +43,16 @@ _CREDENTIALS = "secrets/secrets-template.yaml"
 
 
 def kustomize_tree(plans: Sequence[Plan], topology: Topology, repository: str) -> Mapping[str, str]:
-    """``plans``: one for each environment. They differ in what an overlay patches, so any one gives the base."""
-    layout, plan = Layout.of(topology), plans[0]
-    base_namespace = next((each.name for each in topology.namespaces if each.role == "main"), topology.name)
-    policies = {each.environment: [_without_main(policy, each) for policy in each.policies] for each in plans}
+    """Returns the tree's files by their paths.
+
+    ``plans``: one for each environment. They differ in what an overlay patches, so any one gives the base.
+    """
+    layout = Layout.of(topology)
+    plan = plans[0]
+    base_namespace = next(
+        (namespace.name for namespace in topology.namespaces if namespace.role == "main"), topology.name
+    )
+    policies = {plan.environment: [_without_main(policy, plan) for policy in plan.policies] for plan in plans}
     common = [policy for policy in policies[plan.environment] if all(policy in own for own in policies.values())]
     tree: dict[str, Files] = {layout.base: _base(plan, topology, base_namespace)}
     tree[layout.manifests["messaging"]] = _with_kustomization({"rabbitmq-cluster.yaml": broker_objects(plan, topology)})
@@ -54,13 +60,14 @@ def kustomize_tree(plans: Sequence[Plan], topology: Topology, repository: str) -
         {"prometheus-stack.yaml": monitoring_objects(plan, topology), "grafana-boards.yaml": board_objects(topology)}
     )
     tree[layout.manifests["security"]] = _with_kustomization(_security(plan, topology, common))
-    for each in plans:
-        own = [policy for policy in policies[each.environment] if policy not in common]
-        tree[layout.overlays[each.environment]] = overlay_files(each, topology, layout, base_namespace, own)
+    for planned in plans:
+        own = [policy for policy in policies[planned.environment] if policy not in common]
+        tree[layout.overlays[planned.environment]] = overlay_files(planned, topology, layout, base_namespace, own)
     if found := applications(topology, repository, layout.overlays):
         # Each environment needs a cluster of its own, and so a file for that cluster's Argo CD.
         own_files = {
-            f"{sync.environment}/application.yaml": [one] for sync, one in zip(topology.gitops, found, strict=True)
+            f"{sync.environment}/application.yaml": [application]
+            for sync, application in zip(topology.gitops, found, strict=True)
         }
         tree[layout.manifests["argocd"]] = {"applications.yaml": found, **own_files}
     tree[layout.base][_CREDENTIALS] = _credentials(tree)
@@ -71,8 +78,8 @@ def kustomize_tree(plans: Sequence[Plan], topology: Topology, repository: str) -
 
 def _credentials(tree: Mapping[str, Files]) -> list[Object]:
     """A template of the vault's entries, without values: to be filled in outside of Git, and never applied."""
-    objects = [each for files in tree.values() for found in files.values() for each in found if isinstance(each, dict)]
-    data = [entry for each in objects if each.get("kind") == "ExternalSecret" for entry in each["spec"]["data"]]
+    objects = [body for files in tree.values() for found in files.values() for body in found if isinstance(body, dict)]
+    data = [entry for body in objects if body.get("kind") == "ExternalSecret" for entry in body["spec"]["data"]]
     entries: dict[str, dict[str, str]] = {}
     for path, name in sorted((entry["remoteRef"]["key"], entry["remoteRef"]["property"]) for entry in data):
         entries.setdefault(path, {})[name] = ""
@@ -132,7 +139,7 @@ def _base(plan: Plan, topology: Topology, namespace: str) -> Files:
     files |= {
         f"services/{server.facts['service']}-mysql.yaml": database_objects(server, topology) for server in databases
     }
-    if topology.broker.namespace not in {each.namespace for each in topology.environments.values()}:
+    if topology.broker.namespace not in {environment.namespace for environment in topology.environments.values()}:
         files["services/rabbitmq.yaml"] = [broker_alias(plan, topology)]
     files["services/host-names.yaml"] = host_name_services(plan, topology)
     return _with_kustomization(files)

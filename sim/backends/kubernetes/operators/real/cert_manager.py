@@ -17,7 +17,7 @@ _RENDERED_S = 120
 
 
 def _objects(folder: Path) -> list[Object]:
-    """Its makers' chart, which has no version until they release it."""
+    """Returns its makers' chart, which has no version until they release it."""
     version = str(load_lock().component(_NAME).build[0].go_source).partition("@")[2]
     values = [
         *(f"{part}image.tag={version}" for part in ("", "webhook.", "cainjector.", "acmesolver.")),
@@ -49,7 +49,7 @@ def local_issuer(name: str, namespace: str = "") -> list[Object]:
 
 
 def _on_platform(objects: list[Object], platform: Platform) -> list[Object]:
-    """With the ClusterIssuer that the rendered Certificate names."""
+    """Returns the objects, with the ClusterIssuer that the rendered Certificate names."""
     ingress = platform.topology.ingress
     return [*objects, *local_issuer(ingress.certificate_issuer)] if ingress else objects
 

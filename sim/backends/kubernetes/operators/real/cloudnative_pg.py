@@ -9,7 +9,7 @@ from sim.backends.kubernetes.resources import DEPLOYMENTS, Object
 
 
 def _objects(folder: Path) -> list[Object]:
-    """Its makers' release, without its limit of a tenth of a core, which an unoptimised build would exceed."""
+    """Returns its makers' release, without its limit of a tenth of a core, which an unoptimised build would exceed."""
     upstream = read_objects(next(folder.glob("cnpg-*.yaml")))
     for found in upstream:
         if found["kind"] == DEPLOYMENTS.kind:

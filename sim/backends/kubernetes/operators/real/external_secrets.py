@@ -10,7 +10,7 @@ from sim.backends.kubernetes.resources import Object
 
 
 def _objects(folder: Path) -> list[Object]:
-    """Without the webhook, which only validates."""
+    """Returns the operator's objects, without the webhook, which only validates."""
     name = "external-secrets"
     own, labels = {"name": name, "namespace": name}, {"app.kubernetes.io/name": name}
     container = {

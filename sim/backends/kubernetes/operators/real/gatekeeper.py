@@ -9,7 +9,10 @@ from sim.backends.kubernetes.resources import DEPLOYMENTS, Object, name_of
 
 
 def _objects(folder: Path) -> list[Object]:
-    """Its makers' manifests, with one replica, and time for a busy machine: a late answer would admit the pod."""
+    """Returns its makers' manifests, with one replica, and time for a busy machine.
+
+    A late answer would admit the pod.
+    """
     upstream = read_objects(folder / "gatekeeper.yaml")
     for found in upstream:
         if found["kind"] == DEPLOYMENTS.kind:

@@ -36,7 +36,7 @@ def overwrite(api: KubernetesApi, path: str, wanted: Object, manager: str) -> No
 
 
 def retire_stand_in(api: KubernetesApi, kinds: Collection[Resource]) -> None:
-    """Its status would say Ready before the real operator has done anything."""
+    """Removes what the stand-in has made. Its status would say Ready before the real operator has done anything."""
     for resource in kinds:
         for found in api.items(resource):
             with suppress(Refused):  # the real kind may have no status
@@ -46,7 +46,7 @@ def retire_stand_in(api: KubernetesApi, kinds: Collection[Resource]) -> None:
 
 def release_secrets(api: KubernetesApi, kinds: Collection[Resource]) -> None:
     """A custom resource's Secret is the real operator's now. Others, such as Traefik's routes, have no reader left."""
-    products = {CUSTOM_KINDS[each].product for each in kinds}
+    products = {CUSTOM_KINDS[kind].product for kind in kinds}
     for found in api.items(SECRETS):
         if found["metadata"].get("annotations", {}).get(STAND_IN) not in products:
             continue
@@ -57,8 +57,11 @@ def release_secrets(api: KubernetesApi, kinds: Collection[Resource]) -> None:
 
 
 def delete_servers(api: KubernetesApi, kinds: Collection[Resource]) -> None:
-    """Those of these custom resources. The successor uses the same names, and a selector cannot be changed."""
-    owners = {(each.api_version, each.kind) for each in kinds}
+    """Deletes the servers of these custom resources.
+
+    The successor uses the same names, and a selector cannot be changed.
+    """
+    owners = {(kind.api_version, kind.kind) for kind in kinds}
     for resource in (STATEFUL_SETS, SERVICES):
         for found in api.items(resource):
             if not owners.isdisjoint(_owners(found)):
@@ -66,4 +69,4 @@ def delete_servers(api: KubernetesApi, kinds: Collection[Resource]) -> None:
 
 
 def _owners(found: Object) -> Iterator[tuple[str, str]]:
-    return ((each["apiVersion"], each["kind"]) for each in found["metadata"].get("ownerReferences", ()))
+    return ((reference["apiVersion"], reference["kind"]) for reference in found["metadata"].get("ownerReferences", ()))

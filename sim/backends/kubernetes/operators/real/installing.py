@@ -40,10 +40,13 @@ def installed(api: KubernetesApi, prepared: Prepared) -> Iterator[None]:
 
 
 def installed_operators(api: KubernetesApi) -> dict[str, bool]:
-    """Those that sim has installed → whether it is ready. Each has its name as the field manager of its objects."""
+    """Maps the operators that sim has installed → whether it is ready.
+
+    Each has its name as the field manager of its objects.
+    """
     found: dict[str, bool] = {}
     for deployment in api.items(DEPLOYMENTS):
-        managers = {each["manager"] for each in deployment["metadata"].get("managedFields", ())}
+        managers = {field["manager"] for field in deployment["metadata"].get("managedFields", ())}
         if not handover.is_stand_in(deployment):
             for name in managers & REAL_OPERATORS.keys():
                 found[name] = found.get(name, True) and health_of(deployment) == HEALTHY
@@ -83,7 +86,7 @@ class _Installation:
     def undo(self) -> None:
         # Webhooks go before their server, and custom resources while their controller can still release them.
         for kind in ("WebhookConfiguration", DEFINITIONS.kind, DEPLOYMENTS.kind):
-            places = [each for each in self._created if each.resource.kind.endswith(kind)]
+            places = [place for place in self._created if place.resource.kind.endswith(kind)]
             for place in places:
                 with_pods = {"propagationPolicy": "Foreground"} if place.resource == DEPLOYMENTS else None
                 self._api.delete(place.resource, place.namespace, place.name, with_pods)
@@ -97,7 +100,9 @@ class _Installation:
             handover.overwrite(self._api, place.path, earlier, "sim")
 
     def _install(self) -> None:
-        definitions, custom, others = list[Object](), list[Object](), list[Object]()
+        definitions = list[Object]()
+        custom = list[Object]()
+        others = list[Object]()
         for wanted in self._objects:
             is_custom = wanted["apiVersion"].partition("/")[0] in self._operator.groups
             (definitions if wanted["kind"] == DEFINITIONS.kind else custom if is_custom else others).append(wanted)
@@ -107,7 +112,7 @@ class _Installation:
             handover.retire_stand_in(self._api, kinds)
         for wanted in others:
             self._apply(wanted)
-        wait_for_deployments(self._api, [each for each in others if each["kind"] == DEPLOYMENTS.kind], SystemClock())
+        wait_for_deployments(self._api, [other for other in others if other["kind"] == DEPLOYMENTS.kind], SystemClock())
         self._wait(self._rejection, f"The webhooks of {self._operator.product} answer")
         for wanted in custom:
             if self._get(self._place_of(wanted)) is None:  # the user may have changed it
@@ -130,7 +135,7 @@ class _Installation:
         self._applier.apply(wanted)
 
     def _kinds_taken(self) -> list[Resource]:
-        return [each for each in CUSTOM_KINDS if _Place(DEFINITIONS, "", definition_name(each)) in self._replaced]
+        return [kind for kind in CUSTOM_KINDS if _Place(DEFINITIONS, "", definition_name(kind)) in self._replaced]
 
     def _place_of(self, wanted: Object) -> _Place:
         served = self._applier.served(wanted["apiVersion"], wanted["kind"])
@@ -150,8 +155,8 @@ class _Installation:
 
     def _wait_until_deleted(self, places: Sequence[_Place]) -> None:
         def terminating() -> str | None:
-            left = (each for each in map(self._get, places) if each and "deletionTimestamp" in each["metadata"])
-            return next((f"{each['kind']} {name_of(each)} is terminating" for each in left), None)
+            left = (body for body in map(self._get, places) if body and "deletionTimestamp" in body["metadata"])
+            return next((f"{body['kind']} {name_of(body)} is terminating" for body in left), None)
 
         self._wait(terminating, f"The earlier installation of {self._operator.product} is gone")
 

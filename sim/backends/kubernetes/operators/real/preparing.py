@@ -70,12 +70,13 @@ def preparing(
         yield under_way
     finally:
         pool.shutdown(wait=False, cancel_futures=True)
-        if not all(each.done() for each in under_way.values()):
+        if not all(build.done() for build in under_way.values()):
             stop_builds()
 
 
 def _prepared(client: docker.DockerClient, operator: RealOperator, say: Say, *, may_compile: bool) -> Prepared:
-    lock, topology = load_lock(), load_topology()
+    lock = load_lock()
+    topology = load_topology()
     is_from_source = bool(lock.component(operator.components[0]).build[0].go_files)
     may_build = may_compile or not is_from_source or present_image(operator, lock, local_images(client)) is not None
     with tempfile.TemporaryDirectory(prefix="sim-operator-") as folder:
@@ -92,7 +93,7 @@ def _prepared(client: docker.DockerClient, operator: RealOperator, say: Say, *, 
 
 
 def for_cluster(prepared: Prepared, cluster: Cluster) -> Prepared:
-    """With what the tree that is rendered from the cluster's topology expects of the operator."""
+    """Returns its objects, with what the tree that is rendered from the cluster's topology expects of the operator."""
     adapt = prepared.operator.on_platform
     if adapt is None:
         return prepared
@@ -101,7 +102,7 @@ def for_cluster(prepared: Prepared, cluster: Cluster) -> Prepared:
 
 
 def present_image(operator: RealOperator, lock: Lock, local: LocalImages) -> ResolvedImage | None:
-    """That of its first component, if the engine has the images of all, pulled or built."""
+    """Returns the image of its first component, if the engine has the images of all, pulled or built."""
 
     def present(component: str) -> ResolvedImage | None:
         pulled = filter(lock.component(component).is_repository_of, local.by_tag)
@@ -120,7 +121,10 @@ def _possible_images(objects: Sequence[Object]) -> Iterator[str]:
 
 
 def _copy_manifests(client: docker.DockerClient, lock: Lock, operator: RealOperator, folder: Path) -> None:
-    """From sim's build, which an image archive brings to a machine without a network; else from the Go module."""
+    """Copies its manifests from sim's build, which an image archive brings to a machine without a network.
+
+    Else from the Go module.
+    """
     component = operator.components[0]
     build = lock.component(component).build[0]
     if not build.go_files:

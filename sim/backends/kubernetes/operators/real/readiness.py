@@ -22,13 +22,17 @@ _SEARCHED_LINES = 5000
 
 
 def wait_for_deployments(api: KubernetesApi, deployments: Sequence[Object], clock: Clock) -> None:
-    """Raises NotReady: at the deadline, or as soon as a pod has no image or keeps crashing.
+    """Waits until they are healthy.
 
-    A Deployment may crash until those before it are available.
+    Raises NotReady: at the deadline, or as soon as a pod has no image or keeps crashing. A Deployment may crash until
+    those before it are available.
     """
-    began_s, earlier_restarts = clock.now_s(), dict[str, int]()
+    began_s = clock.now_s()
+    earlier_restarts = dict[str, int]()
     while waiting := [
-        each for each in deployments if health_of(api.get(DEPLOYMENTS, namespace_of(each), name_of(each))) != HEALTHY
+        deployment
+        for deployment in deployments
+        if health_of(api.get(DEPLOYMENTS, namespace_of(deployment), name_of(deployment))) != HEALTHY
     ]:
         waited_s = clock.now_s() - began_s
         for deployment in waiting:
@@ -45,9 +49,14 @@ def wait_for_deployments(api: KubernetesApi, deployments: Sequence[Object], cloc
 
 
 def _is_failing(pod: Object, earlier_restarts: int) -> bool:
-    """Not just after a restart: the new container has no log yet, and that of the last one may be gone."""
+    """Whether the pod fails for good, but not just after a restart.
+
+    The new container has no log yet, and that of the last one may be gone.
+    """
     containers = pod["status"].get("containerStatuses", ())
-    return is_hopeless(pod, earlier_restarts) and not all("running" in each.get("state", {}) for each in containers)
+    return is_hopeless(pod, earlier_restarts) and not all(
+        "running" in container.get("state", {}) for container in containers
+    )
 
 
 def _unready_pods(api: KubernetesApi, deployment: Object) -> list[Object]:

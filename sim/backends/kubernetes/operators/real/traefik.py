@@ -21,7 +21,7 @@ _WATCHED = {
 def _objects(name: str = KIND, namespace: str = KIND, load_balancer: str = "") -> list[Object]:
     providers = [
         # A Service without a ready pod then answers 503 instead of 404.
-        *(f"--providers.{each}.allowEmptyServices=true" for each in ("kubernetesCRD", "kubernetesIngress")),
+        *(f"--providers.{provider}.allowEmptyServices=true" for provider in ("kubernetesCRD", "kubernetesIngress")),
         f"--providers.kubernetesIngress.ingressEndpoint.publishedService={namespace}/{name}",
     ]
     rules = [
