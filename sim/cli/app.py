@@ -22,7 +22,7 @@ import click
 from sim import __version__
 from sim.cli.bytecode import keep_bytecode
 from sim.cli.commands import COMMANDS, GROUPS, WITH_OWN_MANIFESTS
-from sim.cli.fitting import fitted
+from sim.cli.fitting import fit_to_terminal
 from sim.cli.spinner import heartbeat, spinner
 from sim.errors import EXIT_BAD_INPUT, EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, NeedsDocumentedPlatform, SimError
 from sim.support.open_files import raise_own_limit
@@ -93,13 +93,13 @@ def main() -> NoReturn:
         ):
             result = cli.main(standalone_mode=False)
     except click.exceptions.Abort:
-        sys.exit(_interrupted())
+        sys.exit(_report_interrupt())
     except KeyboardInterrupt:
-        sys.exit(_interrupted())
+        sys.exit(_report_interrupt())
     except click.ClickException as error:
         message = io.StringIO()
         error.show(message)
-        click.echo(fitted(message.getvalue(), sys.stderr), nl=False, err=True)
+        click.echo(fit_to_terminal(message.getvalue(), sys.stderr), nl=False, err=True)
         sys.exit(EXIT_BAD_INPUT)
     except SimError as error:
         _print_error(str(error))
@@ -131,11 +131,11 @@ def _without_garbage_collection() -> Iterator[None]:
 
 
 def _print_error(message: str) -> None:
-    text = fitted(f"error: {message}", sys.stderr)
+    text = fit_to_terminal(f"error: {message}", sys.stderr)
     click.echo(text.replace("error:", click.style("error:", fg="red", bold=True), 1), err=True)
 
 
-def _interrupted() -> int:
+def _report_interrupt() -> int:
     click.echo("interrupted", err=True)
     return EXIT_INTERRUPTED
 

@@ -96,7 +96,7 @@ def audit_with_server(units: Sequence[Unit], *, server: bool | None) -> Audit:
 
 def audit_rendered(topology_path: Path | None, environment: EnvironmentName) -> tuple[Audit, Audit]:
     """Audits what the topology is rendered as: the environment's overlay, and what Argo CD is given."""
-    with _rendered(topology_path, environment) as (root, overlay, applications):
+    with _temporary_manifests(topology_path, environment) as (root, overlay, applications):
         return audit_manifests(overlay, root), audit_manifests(applications, root)
 
 
@@ -104,7 +104,7 @@ def _audit_topology(topology_path: Path | None, environment: EnvironmentName, *,
     from sim.backends.preparing import read_topology_file  # noqa: PLC0415 - slow to load, and a PATH needs none of it
     from sim.manifests.audit.topology_budgets import budget_findings  # noqa: PLC0415
 
-    with _rendered(topology_path, environment) as (root, overlay, _):
+    with _temporary_manifests(topology_path, environment) as (root, overlay, _):
         found = audit_with_server(find_units([overlay], ChartOptions(), "", root), server=server)
     file = read_topology_file(topology_path)
     chosen = file.topology.environments[chosen_environment(file.topology, environment)]
@@ -112,7 +112,7 @@ def _audit_topology(topology_path: Path | None, environment: EnvironmentName, *,
 
 
 @contextmanager
-def _rendered(topology_path: Path | None, environment: EnvironmentName) -> Iterator[tuple[Path, Path, Path]]:
+def _temporary_manifests(topology_path: Path | None, environment: EnvironmentName) -> Iterator[tuple[Path, Path, Path]]:
     """A temporary tree, its overlay for the environment, and its folder for Argo CD."""
     from sim.backends.preparing import read_topology_file  # noqa: PLC0415 - slow to load, and a PATH needs none of it
     from sim.cli.render import kustomize_files  # noqa: PLC0415

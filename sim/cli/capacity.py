@@ -141,7 +141,7 @@ def _print(
             f"{mark} {line.name:<26} {line.pods:>10} {line.busy:>10} {line.utilisation:>11} {line.carries:>14}/s"
         )
     if idle:
-        click.echo(_wrapped(f"no requests in this mix: {', '.join(row.deployment.name for row in idle)}", "  "))
+        click.echo(_wrap(f"no requests in this mix: {', '.join(row.deployment.name for row in idle)}", "  "))
     cluster = forecast.cluster
     click.echo(
         f"\nCluster: {cluster.pods} pods request {cluster.request_cores:.1f} cores and"
@@ -153,11 +153,11 @@ def _print(
 
 def _print_findings(found: Sequence[Finding], measured: Calibration) -> None:
     for finding in found:
-        click.echo(_wrapped(f"{finding.kind.value}: {', '.join(finding.names)} {finding.text}", "- ", "  "))
-    click.secho(_wrapped(sources(measured), ""), dim=True)
+        click.echo(_wrap(f"{finding.kind.value}: {', '.join(finding.names)} {finding.text}", "- ", "  "))
+    click.secho(_wrap(sources(measured), ""), dim=True)
 
 
-def _wrapped(text: str, first: str, rest: str | None = None) -> str:
+def _wrap(text: str, first: str, rest: str | None = None) -> str:
     indent = first if rest is None else rest
     return textwrap.fill(text, _WIDTH, initial_indent=first, subsequent_indent=indent, break_on_hyphens=False)
 
@@ -193,7 +193,7 @@ def _sweep(platform: Platform, environment: str, bound_s: float, *, as_json: boo
     last = forecasts[_SWEEP_USERS[0]]
     click.echo()
     click.echo(
-        _wrapped(
+        _wrap(
             f"At most {rate(last.sustained_per_s)} requests/s within {milliseconds(bound_s)}; then {last.bottleneck}"
             f" saturates. Details of one load: sim capacity --users N.",
             "",

@@ -113,11 +113,11 @@ def try_builds(before: str, after: str, trial: BuildComparison) -> tuple[Build, 
         _report_partial_results(directory)
         raise
     found = (read_build(directory / name) for name in (BEFORE, AFTER))
-    old, new = (replace(build, name=_named(images)) for build, images in zip(found, given, strict=True))
+    old, new = (replace(build, name=_describe_build(images)) for build, images in zip(found, given, strict=True))
     return old, new, directory
 
 
-def _named(images: Mapping[str, str]) -> str:
+def _describe_build(images: Mapping[str, str]) -> str:
     """A build as text: its images, or that a service runs its default image."""
     return ", ".join(f"{name}={reference}" if reference else f"{name} as it is" for name, reference in images.items())
 

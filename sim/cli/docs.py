@@ -47,10 +47,10 @@ def docs(*, page: str | None) -> None:
     elif page in known:
         click.echo((folder / known[page]).read_text(encoding="utf-8"), nl=False)
     else:
-        click.echo(_explained(page, list(known)))
+        click.echo(_explain_rule(page, list(known)))
 
 
-def _explained(name: str, page_names: list[str]) -> str:
+def _explain_rule(name: str, page_names: list[str]) -> str:
     """Returns a rule's explanation. ``name`` may also be the key of a cause, as reports print it."""
     from sim.report.explanation import explanation_text  # noqa: PLC0415
     from sim.verify.causes.edits import EXPLAINED_BY  # noqa: PLC0415 - a page needs none of the checks

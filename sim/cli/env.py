@@ -14,10 +14,10 @@ from sim.errors import RigError, Unreachable
 
 def _dotenv(variables: Mapping[str, str]) -> str:
     """Single quotes keep a value unchanged in the .env parsers of Docker, Python's dotenv and PHP."""
-    return "\n".join(f"{name}={_quoted(value)}" for name, value in variables.items())
+    return "\n".join(f"{name}={_quote(value)}" for name, value in variables.items())
 
 
-def _quoted(value: str) -> str:
+def _quote(value: str) -> str:
     if "'" in value:
         return json.dumps(value, ensure_ascii=False)
     plain = value.replace("_", "").replace("-", "").replace(".", "").replace(":", "").replace("/", "").isalnum()

@@ -65,7 +65,7 @@ def list_faults(*, stack: str | None, as_json: bool) -> None:
         click.echo(f"{name:<{width}}  {kind.summary}" + (f"  [{flags.strip()}]" if flags.strip() else ""))
     click.echo("")
     for name, active_fault in active:
-        click.echo(f"active on stack {name}: {_described(active_fault)}")
+        click.echo(f"active on stack {name}: {_describe_fault(active_fault)}")
     if not active:
         click.echo("no active faults")
 
@@ -81,7 +81,7 @@ def _row(stack: str, active: ActiveFault) -> dict[str, Any]:
     }
 
 
-def _described(active: ActiveFault) -> str:
+def _describe_fault(active: ActiveFault) -> str:
     age_s = (datetime.now(UTC) - datetime.fromisoformat(active.began_at)).total_seconds()
     return f"{active.fault} of {', '.join(active.targets)} {active.options}".rstrip() + f", for {age_s:.0f} s"
 
@@ -248,4 +248,4 @@ def heal(*, targets: tuple[str, ...], everything: bool, stack: str | None) -> No
     if not healed:
         click.echo("nothing to heal")
     for active in active_faults.load(found.id):
-        say(f"still active: {_described(active)}")
+        say(f"still active: {_describe_fault(active)}")

@@ -11,15 +11,15 @@ _COMMAND = re.compile(r"\bsim [a-z][^,;:()]*")
 _UNBROKEN = "\0"
 
 
-def fitted(text: str, stream: TextIO, indent: str = "  ") -> str:
+def fit_to_terminal(text: str, stream: TextIO, indent: str = "  ") -> str:
     """Returns ``text`` as it is written to ``stream``; ``indent`` stands before the continuation of a line."""
     if not stream.isatty():
         return text
     columns = shutil.get_terminal_size().columns
-    return "\n".join(_filled(line, columns, indent) if len(line) > columns else line for line in text.split("\n"))
+    return "\n".join(_wrap_line(line, columns, indent) if len(line) > columns else line for line in text.split("\n"))
 
 
-def _filled(line: str, columns: int, indent: str) -> str:
+def _wrap_line(line: str, columns: int, indent: str) -> str:
     """A command that is suggested stays on one line, so that it can be pasted."""
     if line.startswith("Try:"):
         line = _COMMAND.sub(lambda found: found[0].replace(" ", _UNBROKEN), line)

@@ -85,7 +85,7 @@ def judge(
     page = runs[0] / PAGE_FILE if (runs[0] / PAGE_FILE).exists() else None
     if shards:
         before = merge(shards, known).verdict
-        again = _merged(
+        again = _merge_shards(
             [replace(shard, record=record) for shard, record in zip(shards, judged, strict=True)], known, reports
         )
         page = reports and reports / again.run_id / PAGE_FILE
@@ -124,7 +124,7 @@ def _has_results(run: Path) -> bool:
     return (run / RECORD_FILE).exists() or (run / _OF_A_VERIFICATION).exists()
 
 
-def _merged(shards: Sequence[ShardFolder], known: Mapping[str, Scenario], reports: Path | None) -> Record:
+def _merge_shards(shards: Sequence[ShardFolder], known: Mapping[str, Scenario], reports: Path | None) -> Record:
     topology = parse_topology(shards[0].topology, str(shards[0].path / TOPOLOGY_FILE))
     record = merge(shards, {**scenarios_for(topology), **known})
     return record if reports is None else write_merged(reports, record, shards, topology)

@@ -50,7 +50,7 @@ def known_scenarios(topology: Topology | None = None) -> Mapping[str, Scenario]:
     Raises BadInput for files that cannot be loaded, and for a name that is taken.
     """
     found = dict(SCENARIOS if topology is None else scenarios_for(topology))
-    for origin, scenario in (*_installed(), *_in_folders()):
+    for origin, scenario in (*_installed_scenarios(), *_in_folders()):
         if "/" not in scenario.name:
             raise BadInput(f"{origin}: {scenario.name!r} has no group.", next_step=f"call it GROUP/{scenario.name}")
         if scenario.name in found:
@@ -69,7 +69,7 @@ def _keep_folders(_context: click.Context, _option: click.Parameter, folders: tu
         os.environ[FOLDERS_VARIABLE] = os.pathsep.join(str(folder.absolute()) for folder in folders)
 
 
-def _installed() -> Iterator[tuple[str, Scenario]]:
+def _installed_scenarios() -> Iterator[tuple[str, Scenario]]:
     for point in entry_points(group=ENTRY_POINTS):
         origin = f"{point.dist.name if point.dist else 'a package'} ({point.value})"
         code = UserCode(origin, package=point.module.partition(".")[0])
@@ -77,7 +77,7 @@ def _installed() -> Iterator[tuple[str, Scenario]]:
             offered = point.load()
         except (Exception, SystemExit) as error:
             raise _not_loaded(code, error) from error
-        yield from _listed(code, getattr(offered, _LIST, offered))
+        yield from _scenarios_in(code, getattr(offered, _LIST, offered))
 
 
 def _in_folders() -> Iterator[tuple[str, Scenario]]:
@@ -105,10 +105,10 @@ def _in_file(file: Path) -> Iterator[tuple[str, Scenario]]:
         spec.loader.exec_module(module)
     except (Exception, SystemExit) as error:
         raise _not_loaded(code, error) from error
-    yield from _listed(code, getattr(module, _LIST, ()))
+    yield from _scenarios_in(code, getattr(module, _LIST, ()))
 
 
-def _listed(code: UserCode, offered: object) -> Iterator[tuple[str, Scenario]]:
+def _scenarios_in(code: UserCode, offered: object) -> Iterator[tuple[str, Scenario]]:
     values = offered.values() if isinstance(offered, Mapping) else offered
     listed = tuple(values) if isinstance(values, Iterable) else (values,)
     if not all(isinstance(scenario, Scenario) for scenario in listed):

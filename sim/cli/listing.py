@@ -10,7 +10,7 @@ import click
 
 from sim.backends.preparing import read_topology_file
 from sim.cli import options
-from sim.cli.fitting import fitted
+from sim.cli.fitting import fit_to_terminal
 from sim.cli.known_scenarios import known_scenarios, scenarios_option
 from sim.run.selection import select
 
@@ -45,6 +45,6 @@ def list_scenarios(*, patterns: tuple[str, ...], topology_path: Path | None, as_
     for s in chosen:
         claim = f"[{s.section}] {s.claim}{' ▣' if s.exclusive else ''}"
         line = f"{s.name:<{width}}  {claim}"
-        if fitted(line, sys.stdout) != line:  # too long for the terminal
-            line = fitted(f"{s.name}\n  {claim}", sys.stdout)
+        if fit_to_terminal(line, sys.stdout) != line:  # too long for the terminal
+            line = fit_to_terminal(f"{s.name}\n  {claim}", sys.stdout)
         click.echo(line)

@@ -23,7 +23,7 @@ from sim.actions.load.shop_engine import LoadSpec, locust_shop, spare_cores
 from sim.actions.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
 from sim.checks.judging import exit_code
 from sim.cli import options
-from sim.cli.load_summary import document, lines, saturated
+from sim.cli.load_summary import document, lines, saturation_note
 from sim.cli.spinner import Spinner, say, spinner
 from sim.clock import SystemClock
 from sim.errors import EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, BadInput
@@ -143,7 +143,7 @@ def load(
     verdict = None
     if limits:
         verdict = judge_load(
-            report, limits, planned, saturated=bool(saturated(report)), needs_whole_mix=mix is not None
+            report, limits, planned, saturated=bool(saturation_note(report)), needs_whole_mix=mix is not None
         )
     if as_json:
         click.echo(json.dumps(document(target, run_seed, report, verdict), indent=2, ensure_ascii=False))
@@ -153,7 +153,7 @@ def load(
         context.exit(EXIT_INTERRUPTED)
     if verdict:
         context.exit(exit_code(verdict.status))
-    context.exit(EXIT_UNKNOWN if saturated(report) else EXIT_PASS)
+    context.exit(EXIT_UNKNOWN if saturation_note(report) else EXIT_PASS)
 
 
 def _segment(rate: float, duration: str) -> Segment:
@@ -181,7 +181,7 @@ def _prepare(
         services = served(
             ShopClient(gateway.url, session, clock), {key for name in chosen for key in services_of(name)}
         )
-    chosen = _supported(chosen, services, given=mix is not None)
+    chosen = _supported_mix(chosen, services, given=mix is not None)
     people = enrol(
         UrlGateway(gateway.url),
         clock,
@@ -245,7 +245,7 @@ def _mix(text: str | None, gateway: _Gateway, *, writing: bool) -> Mapping[str, 
     return chosen
 
 
-def _supported(mix: Mapping[str, float], services: Container[str], *, given: bool) -> Mapping[str, float]:
+def _supported_mix(mix: Mapping[str, float], services: Container[str], *, given: bool) -> Mapping[str, float]:
     """The journeys of a mix that this shop supports; a ``given`` mix must be supported completely.
 
     Raises BadInput with the missing services.

@@ -21,7 +21,7 @@ _CONCLUSIONS = {
 }
 
 
-def saturated(report: LoadReport) -> str:
+def saturation_note(report: LoadReport) -> str:
     """Why these numbers may show the generator's limits, not the platform's; empty when it kept up."""
     if report.cpu_share > CPU_SHARE:
         return f"it used {100 * report.cpu_share:.0f} % of a core"
@@ -52,7 +52,7 @@ def lines(url: str, seed: int, report: LoadReport, verdict: LoadVerdict | None =
         yield _row(kind)
     yield ""
     yield from _error_lines(report)
-    if why := saturated(report):
+    if why := saturation_note(report):
         yield "generator saturated:" if verdict else "UNKNOWN: generator saturated, these numbers show its limit:"
         yield f"  {why}; more workers, or a lower rate"
     if verdict:
@@ -126,7 +126,7 @@ def document(url: str, seed: int, report: LoadReport, verdict: LoadVerdict | Non
             "workers": report.workers,
             "cpu_share": round(report.cpu_share, 4),
             "late_p99_ms": round(1000 * report.late.quantile_s(0.99), 3),
-            "saturated": saturated(report),
+            "saturated": saturation_note(report),
         },
         "hdr": report.latencies.encoded(),
         **(_verdict_document(verdict) if verdict else {}),

@@ -68,7 +68,7 @@ def logs(
     wanted = _filter(grep, trace, level)
     from_s = None if since_s is None else now - since_s
     if collected:
-        earlier, later = _collected(found, servers, named=bool(names), since_s=from_s, tail=tail)
+        earlier, later = _collected_lines(found, servers, named=bool(names), since_s=from_s, tail=tail)
     else:
         # One that is being replaced has no earlier lines, but will have later ones.
         present = [name for name in servers if not follow or found.engine.state(name).state != "missing"]
@@ -103,7 +103,7 @@ def _chosen(names: Sequence[str], plan: Plan, *, shop_only: bool) -> tuple[str, 
     return tuple(server.name for server in plan.servers if not shop_only or server.kind in TRACED_KINDS)
 
 
-def _collected(
+def _collected_lines(
     found: LiveStack, servers: Sequence[str], *, named: bool, since_s: float | None, tail: int | None
 ) -> tuple[Iterable[LogLine], Iterable[LogLine]]:
     """The lines that the log agent collected, and those that it will. Without a name also of pods that are gone."""

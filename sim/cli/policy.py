@@ -49,7 +49,7 @@ def table(*, directory: Path | None, topology_path: Path | None, environment: En
     """
     if directory is not None and options.names_topology():
         raise BadInput("DIR and --topology name two platforms.", next_step="give one of them")
-    manifests = _documented(topology_path, environment) if directory is None else load_manifests(directory)
+    manifests = _documented_manifests(topology_path, environment) if directory is None else load_manifests(directory)
     expected = expected_table(manifests.cluster)
     if as_json:
         document = table_document(expected) | {"ignored": dict(manifests.ignored), "notes": list(manifests.notes)}
@@ -100,7 +100,7 @@ def _name(place: str) -> str:
     return place.rpartition("/")[2]
 
 
-def _documented(topology_path: Path | None, environment: EnvironmentName) -> Manifests:
+def _documented_manifests(topology_path: Path | None, environment: EnvironmentName) -> Manifests:
     document = read_topology_file(topology_path)
     images = documented_images(document.topology)
     plan = planner(document, StackOptions(topology_path, environment), images)(_ANY_SUBNET)

@@ -96,14 +96,16 @@ def _print(stack: str, done: Reset, to: str = _INITIAL_STATE, *, is_documented: 
     for kind, words in _WORDS.items():
         parts = done.of(kind)
         if parts:
-            click.echo(f"{'✗' if any(part.left for part in parts) else '✓'} {words[0]:<10} {_counted(parts, words)}")
+            click.echo(
+                f"{'✗' if any(part.left for part in parts) else '✓'} {words[0]:<10} {_describe_totals(parts, words)}"
+            )
             if kind in {POLICIES, LIMITS, SETTINGS}:
                 _list(f"{part.part} {what}" if kind == SETTINGS else what for part in parts for what in part.found)
     if done.unknown:
         unrecorded = f"? {'Settings':<10} unknown: an earlier sim started this stack and kept no record"
         click.echo(unrecorded if is_documented else "? Not reset")
         _list(done.unknown)
-    click.echo(f"{'✗' if done.unseen else '✓'} {'Canaries':<10} {done.canaries} added, {_described(done)}")
+    click.echo(f"{'✗' if done.unseen else '✓'} {'Canaries':<10} {done.canaries} added, {_describe_canaries(done)}")
     left = [f"{part.part}: {what}" for part in done.parts for what in part.left]
     left += [f"{part}: its canary was not found, so its reset is not verified" for part in done.unseen]
     if left:
@@ -126,14 +128,14 @@ def _list(lines: Iterable[str]) -> None:
         click.echo(f"  and {len(every) - _SHOWN} more, which --json lists")
 
 
-def _described(done: Reset) -> str:
+def _describe_canaries(done: Reset) -> str:
     """Whether the comparison detected every canary, and whether the reset removed them."""
     if done.unseen:
         return f"{len(done.unseen)} not seen"
     return "all seen, none left" if not done.problem else "all seen"
 
 
-def _counted(parts: tuple[Restored, ...], words: tuple[str, ...]) -> str:
+def _describe_totals(parts: tuple[Restored, ...], words: tuple[str, ...]) -> str:
     """Totals of one kind: ``3 rows removed, 0 seeded rows restored (1 of 9 servers)``."""
     numbers = (sum(part.removed for part in parts), sum(part.returned for part in parts))
     if parts[0].kind in _WITHOUT_DATA:

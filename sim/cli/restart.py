@@ -8,7 +8,7 @@ import click
 
 from sim.cli import options
 from sim.cli.consent import require_consent, yes_option
-from sim.cli.fitting import fitted
+from sim.cli.fitting import fit_to_terminal
 from sim.cli.spinner import spinner
 
 
@@ -47,4 +47,4 @@ def restart(*, names: tuple[str, ...], stack: str | None, yes: bool) -> None:
                 f"{server.name:<{width}}  ready after {done.stop_s + done.ready_s:.1f} s"
                 f" ({ended} in {done.stop_s:.1f} s, started in {done.ready_s:.1f} s)"
             )
-            click.echo(fitted(line, sys.stdout))
+            click.echo(fit_to_terminal(line, sys.stdout))

@@ -164,21 +164,21 @@ def _document(url: str, seed: int, outcome: Outcome, left_out: Sequence[str]) ->
 def _print(url: str, seed: int, outcome: Outcome, left_out: Sequence[str]) -> None:
     click.echo(f"seed {seed} at {url}")
     if outcome.changed:
-        click.echo(_listed("made", outcome.made))
+        click.echo(_describe_counts("made", outcome.made))
     if outcome.there:
-        click.echo(_listed("there already" if outcome.changed else "nothing to change", outcome.there))
+        click.echo(_describe_counts("there already" if outcome.changed else "nothing to change", outcome.there))
     if left_out:
-        click.echo(_wrapped(f"skipped, as this shop has no service for them: {', '.join(left_out)}"))
+        click.echo(_wrap(f"skipped, as this shop has no service for them: {', '.join(left_out)}"))
     for customer in outcome.customers:
         click.echo(f"customer {customer['email']}  password {customer['password']}")
     for email in outcome.changed_passwords:
         click.echo(f"customer {email} has another password and was left alone")
 
 
-def _listed(title: str, counts: Mapping[str, int]) -> str:
+def _describe_counts(title: str, counts: Mapping[str, int]) -> str:
     items = ", ".join(f"{count} {what}" for what, count in counts.items())
-    return _wrapped(f"{title}: {items}")
+    return _wrap(f"{title}: {items}")
 
 
-def _wrapped(text: str) -> str:
+def _wrap(text: str) -> str:
     return textwrap.fill(text, _WIDTH, subsequent_indent="  ")

@@ -41,7 +41,7 @@ def trace(*, trace_id: str | None, stack: str | None, as_json: bool) -> None:
     from sim.servers.trace_protocol import orphans  # noqa: PLC0415
     from sim.support.waiting import poll  # noqa: PLC0415
 
-    wanted = None if trace_id is None else _checked(trace_id)
+    wanted = None if trace_id is None else _parse_trace_id(trace_id)
     found = open_stack(connect(), resolve_stack_id(stack))
     stores = trace_stores(found.plan)
     if not stores:
@@ -71,7 +71,7 @@ def trace(*, trace_id: str | None, stack: str | None, as_json: bool) -> None:
         _print_signals(found, one)
 
 
-def _checked(text: str) -> str:
+def _parse_trace_id(text: str) -> str:
     match = _TRACE_ID.fullmatch(text.strip().lower())
     if match is None:
         raise BadInput(f"{text[:80]!r} is not a trace ID.", next_step="32 hexadecimal digits, or a whole traceparent")

@@ -146,7 +146,7 @@ class KubernetesApi:
         return [typed | item for item in found["items"] or ()], str(found["metadata"].get("resourceVersion", ""))
 
     def create(self, resource: Resource, new: Object) -> Object:
-        made = self._json("POST", resource.path(namespace_of(new)), _typed(resource, new))
+        made = self._json("POST", resource.path(namespace_of(new)), _with_kind(resource, new))
         if self._gate is not None and resource != REVIEWS:
             self._gate.created(resource.path(namespace_of(made), name_of(made)))
         return made
@@ -156,7 +156,7 @@ class KubernetesApi:
         return self._json(
             "PATCH",
             resource.path(namespace_of(wanted), name_of(wanted), subresource),
-            _typed(resource, wanted),
+            _with_kind(resource, wanted),
             parameters={"fieldManager": _MANAGER, "force": "true"},
             headers={"Content-Type": "application/apply-patch+yaml"},
         )
@@ -249,7 +249,7 @@ class KubernetesApi:
         return found
 
 
-def _typed(resource: Resource, found: Object) -> Object:
+def _with_kind(resource: Resource, found: Object) -> Object:
     return {"apiVersion": resource.api_version, "kind": resource.kind, **found}
 
 

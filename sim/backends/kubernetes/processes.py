@@ -75,7 +75,7 @@ class ShellProcesses:
     def match_files(self, container: PodContainer, patterns: Sequence[str]) -> Mapping[str, str]:
         lines = (line.partition(" ") for line in self._output_of(container, _PRINT_FILES, *patterns).splitlines())
         try:
-            return {path: _decoded(content) for content, _, path in lines if path.startswith("/")}
+            return {path: _decode_base64(content) for content, _, path in lines if path.startswith("/")}
         except ValueError as error:
             raise RigError(f"{name_of(container.pod)} did not show its files.") from error
 
@@ -109,10 +109,10 @@ def _state_in(section: str) -> ContainerState:
 
 def _parts_in(lines: str) -> dict[str, str]:
     pairs = (line.partition(" ") for line in lines.splitlines())
-    return {word: _decoded(content) for word, _, content in pairs if word != "process"}
+    return {word: _decode_base64(content) for word, _, content in pairs if word != "process"}
 
 
-def _decoded(content: str) -> str:
+def _decode_base64(content: str) -> str:
     return base64.b64decode(content).decode(errors="replace")
 
 

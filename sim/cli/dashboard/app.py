@@ -81,13 +81,13 @@ class Dashboard:
         return response
 
     def _page(self, _request: Request) -> Response:
-        return _rendered("page", page(self.view))
+        return _render_page("page", page(self.view))
 
     def _part(self, request: Request) -> Response:
         name = request.path_params["part"]
         if name not in PARTS:
             raise HTTPException(404)
-        return _rendered(name, PARTS[name](self.view, self.commands, request.query_params))
+        return _render_page(name, PARTS[name](self.view, self.commands, request.query_params))
 
     async def _act(self, request: Request) -> Response:
         name = request.path_params["action"]
@@ -113,7 +113,7 @@ def _templates() -> Environment:
     return page_environment().overlay(loader=FileSystemLoader((_OWN, TEMPLATES)))
 
 
-def _rendered(name: str, context: Mapping[str, Any]) -> Response:
+def _render_page(name: str, context: Mapping[str, Any]) -> Response:
     return HTMLResponse(_templates().get_template(f"{name}.html.j2").render(context))
 
 

@@ -42,8 +42,8 @@ def absent_objects(audited: Audited) -> Sequence[Absent]:
     for object_id in sorted(missing, key=lambda object_id: -len(missing[object_id])):
         beside = neighbours[object_id.namespace, object_id.kind]
         keys = {reference.key for _, reference in missing[object_id]} - {""}
-        meant = _misplaced(object_id, keys, audited, known) or _misspelt(object_id, beside)
-        meant = meant or _renamed(object_id, keys, [other for other in beside if other not in uses], known)
+        meant = _find_misplaced(object_id, keys, audited, known) or _misspelt(object_id, beside)
+        meant = meant or _find_renamed(object_id, keys, [other for other in beside if other not in uses], known)
         absent.append(Absent(object_id, missing[object_id], meant))
         if meant is None:
             beside.append(object_id)
@@ -76,7 +76,7 @@ def _is_there(object_id: ObjectId, audited: Audited, known: Contents) -> bool:
     return (namespace, kind, name) in known or namespace in audited.named(kind, name)
 
 
-def _misplaced(object_id: ObjectId, keys: set[str], audited: Audited, known: Contents) -> ObjectId | None:
+def _find_misplaced(object_id: ObjectId, keys: set[str], audited: Audited, known: Contents) -> ObjectId | None:
     """The object of that name in another namespace, or the ConfigMap with these keys for a Secret, and vice versa."""
     if elsewhere := audited.named(object_id.kind, object_id.name):
         return _in_cluster(next(iter(elsewhere.values())))
@@ -91,7 +91,7 @@ def _misspelt(object_id: ObjectId, beside: Sequence[ObjectId]) -> ObjectId | Non
     return ObjectId(object_id.namespace, object_id.kind, name) if name else None
 
 
-def _renamed(object_id: ObjectId, keys: set[str], unused: Sequence[ObjectId], known: Contents) -> ObjectId | None:
+def _find_renamed(object_id: ObjectId, keys: set[str], unused: Sequence[ObjectId], known: Contents) -> ObjectId | None:
     """An object that no pod uses, and that has the wanted keys, or the name with a prefix or a suffix."""
     for other in unused:
         other_keys = known.get((other.namespace, other.kind, other.name))

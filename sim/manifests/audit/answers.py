@@ -94,15 +94,15 @@ def causes(words: str, data: Plain) -> Iterator[tuple[str, FieldPath, Facts]]:
         if named:
             problem = Problem.FIELD_MISSING if text.startswith(f"{named[1]}: Required value") else None
             facts = Facts(field=named[1] or "", problem=problem, quotes=(text,))
-            yield text, _resolved(named[1] or named[2], data), facts
-        elif searched := list(_searched(text, data)):
+            yield text, _resolve_path(named[1] or named[2], data), facts
+        elif searched := list(_find_refused_fields(text, data)):
             for message, path, values in searched:
                 yield message, path, Facts(field=spell_path(path), values=values)
         else:
             yield text, (), Facts(quotes=(text,))
 
 
-def _searched(cause: str, data: Plain) -> Iterator[tuple[str, FieldPath, tuple[str, ...]]]:
+def _find_refused_fields(cause: str, data: Plain) -> Iterator[tuple[str, FieldPath, tuple[str, ...]]]:
     """The decoder stops at the first value that it cannot take, and does not say which entry of a list that is."""
     wrong_type = _WRONG_TYPE.search(cause)
     for path, value in _values(data, ()):
@@ -132,7 +132,7 @@ def _values(value: Plain, path: FieldPath) -> Iterator[tuple[FieldPath, Plain]]:
         yield from _values(inner, (*path, index))
 
 
-def _resolved(written: str, data: Plain) -> FieldPath:
+def _resolve_path(written: str, data: Plain) -> FieldPath:
     """The path of ``spec.ports[0].name`` in ``data``. A key may have dots of its own, in brackets or not."""
     path: list[str | int] = []
     rest = written.replace("[", ".").replace("]", "") + "."

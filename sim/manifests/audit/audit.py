@@ -88,7 +88,7 @@ def _audit(
         remarks = with_answers(remarks, answers, audited)
     unread = [_unread(source, base) for source in (*found.unread, *found.ignored)]
     findings = [result for result in unread if result.status is Status.FAIL]
-    findings += (_located(rule, remark, found, base) for rule, made in remarks.items() for remark in made)
+    findings += (_result_with_place(rule, remark, found, base) for rule, made in remarks.items() for remark in made)
     failed = {finding.rule for finding in findings}
     not_checked: dict[result.Rule, str] = {
         rule: why for rule, why in _not_checked(found, answers, why_not) if rule not in failed
@@ -137,7 +137,7 @@ def _unread(unread: Unread, base: Path) -> Result:
     return rule.failed("", message, place=place, mend=unread.next_step or rule.mend, severity=severity, facts=facts)
 
 
-def _located(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Result:
+def _result_with_place(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Result:
     location = found.locate(remark.subject, *remark.path)
     return rule.failed(
         remark.subject,

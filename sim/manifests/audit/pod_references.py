@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.mirrored import mirrored
+from sim.manifests.discover.mirrored import mirror_sources
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import labels, mapping
@@ -39,7 +39,7 @@ def contents(audited: Audited) -> Contents:
         place = known.created_in, "Secret", name
         written = found.get(place, frozenset())
         found[place] = None if made is None or written is None else made | written
-    for copy, source in mirrored(audited.objects).items():
+    for copy, source in mirror_sources(audited.objects).items():
         of_source = found[source.created_in, source.kind, source.name] if source else None
         found[copy.created_in, copy.kind, copy.name] = of_source
     return found
@@ -69,7 +69,7 @@ def _made_secrets(audited: Audited) -> Iterator[tuple[ObjectId, str, frozenset[s
         )
 
 
-def _required(kind: str, source: Data, path: FieldPath, field: str) -> Iterator[Reference]:
+def _required_references(kind: str, source: Data, path: FieldPath, field: str) -> Iterator[Reference]:
     """What ``source[field]`` refers to, unless it is optional."""
     reference, path = mapping(source.get(field)), (*path, field)
     name_key = next((key for key in ("name", "secretName", "claimName") if reference.get(key)), None)
@@ -89,17 +89,17 @@ def required_by(workload: Workload) -> Iterator[Reference]:
     mounts = (mount for container in workload.containers for _, mount in members(container.spec, (), "volumeMounts"))
     mounted = {str(mount.get("name")) for mount in mounts}
     for path, volume in members(workload.spec, workload.path, "volumes"):
-        yield from _required("PersistentVolumeClaim", volume, path, "persistentVolumeClaim")
+        yield from _required_references("PersistentVolumeClaim", volume, path, "persistentVolumeClaim")
         if str(volume.get("name")) not in mounted:
             continue  # the scheduler waits for any PVC, but the kubelet sets up only what a container mounts
         for where, source in ((path, volume), *members(volume, path, "projected", "sources")):
-            yield from _required("ConfigMap", source, where, "configMap")
-            yield from _required("Secret", source, where, "secret")
+            yield from _required_references("ConfigMap", source, where, "configMap")
+            yield from _required_references("Secret", source, where, "secret")
     for container in workload.containers:
         for path, source in members(container.spec, container.path, "envFrom"):
-            yield from _required("ConfigMap", source, path, "configMapRef")
-            yield from _required("Secret", source, path, "secretRef")
+            yield from _required_references("ConfigMap", source, path, "configMapRef")
+            yield from _required_references("Secret", source, path, "secretRef")
         for path, variable in members(container.spec, container.path, "env"):
             if source := mapping(variable.get("valueFrom")):
-                yield from _required("ConfigMap", source, (*path, "valueFrom"), "configMapKeyRef")
-                yield from _required("Secret", source, (*path, "valueFrom"), "secretKeyRef")
+                yield from _required_references("ConfigMap", source, (*path, "valueFrom"), "configMapKeyRef")
+                yield from _required_references("Secret", source, (*path, "valueFrom"), "secretKeyRef")

@@ -16,7 +16,7 @@ from sim.manifests.diff.updates import RefusedUpdate, refused_updates
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.paths import read_paths
-from sim.manifests.read.policies import connected
+from sim.manifests.read.policies import policies_and_pods
 from sim.topology.object_id import ObjectId
 
 # Kustomize appends a content hash to a generated name, from an alphabet of sixteen characters.
@@ -58,8 +58,8 @@ def compare_sets(old: ManifestSet, new: ManifestSet) -> ManifestChanges:
 
     Raises BadInput with all errors of the first version that has any: what is unread would look removed.
     """
-    before = connected(old)
-    after = connected(new)
+    before = policies_and_pods(old)
+    after = policies_and_pods(new)
     objects = tuple(_object_changes(old.objects, new.objects))
     granted, revoked = permission_changes(old.objects, new.objects)
     return ManifestChanges(
@@ -75,7 +75,7 @@ def compare_sets(old: ManifestSet, new: ManifestSet) -> ManifestChanges:
 
 
 def _object_changes(old: Objects, new: Objects) -> Iterator[ObjectChange]:
-    renamed = _renamed(old.keys() - new.keys(), new.keys() - old.keys())
+    renamed = _find_renames(old.keys() - new.keys(), new.keys() - old.keys())
     replaced = set(renamed.values())
     for known in sorted({*old, *new} - replaced):
         successor = renamed.get(known, known)
@@ -87,7 +87,7 @@ def _object_changes(old: Objects, new: Objects) -> Iterator[ObjectChange]:
             yield ObjectChange(known, successor, fields)
 
 
-def _renamed(gone: Collection[ObjectId], added: Collection[ObjectId]) -> dict[ObjectId, ObjectId]:
+def _find_renames(gone: Collection[ObjectId], added: Collection[ObjectId]) -> dict[ObjectId, ObjectId]:
     """Generated objects whose contents, and so their names, have changed: old → new."""
     alike: dict[tuple[str, ...], tuple[list[ObjectId], list[ObjectId]]] = defaultdict(lambda: ([], []))
     for side, objects in enumerate((gone, added)):

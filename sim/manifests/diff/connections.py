@@ -53,7 +53,7 @@ def connection_changes(old: Manifests, new: Manifests) -> ConnectionChanges:
     affected = {pod for pod in places[0] | places[1] if workloads.get(pod, pod) in touched}
     ports = cache(lambda place: _ports(place, resolved, places))
     before, after = (
-        _allowed(Oracle(policies), _names(policies.cluster, addresses, workloads), ports, affected)
+        _allowed_connections(Oracle(policies), _names(policies.cluster, addresses, workloads), ports, affected)
         for policies in resolved
     )
     alone = _single(clusters[0], workloads) ^ _single(clusters[1], workloads)
@@ -138,7 +138,7 @@ def _names(cluster: Cluster, addresses: Mapping[str, str], workloads: Mapping[st
     return {pod.full_name: workloads.get(pod.full_name, pod.full_name) for pod in cluster.pods} | dict(addresses)
 
 
-def _allowed(
+def _allowed_connections(
     oracle: Oracle, names: Mapping[str, str], ports: Callable[[str], Mapping[_Port, str]], affected: Collection[str]
 ) -> set[Connection]:
     """The connections that are allowed from or to the ``affected`` pods."""

@@ -85,7 +85,7 @@ def _grants(objects: Objects) -> dict[str, set[Grant]]:
         for subject in map(mapping, entries(binding.get("subjects"))):
             name = _subject(subject, known.namespace)
             if role in roles:
-                grants[name].update(_granted(name, namespace, _rules(roles[role], roles)))
+                grants[name].update(_grants_of(name, namespace, _rules(roles[role], roles)))
             else:
                 grants[name].add(
                     Grant(subject=name, namespace=namespace, resource=f"{role.kind} {role.name}", group="", verb=ROLE)
@@ -99,7 +99,7 @@ def _subject(subject: Mapping[str, Plain], namespace: str) -> str:
     return f"{kind} {subject.get('namespace') or namespace}/{name}" if kind == "ServiceAccount" else f"{kind} {name}"
 
 
-def _granted(subject: str, namespace: str, rules: Iterable[Mapping[str, Plain]]) -> Iterator[Grant]:
+def _grants_of(subject: str, namespace: str, rules: Iterable[Mapping[str, Plain]]) -> Iterator[Grant]:
     for rule in rules:
         resources = [
             (resource, group) for group in texts(rule.get("apiGroups")) for resource in texts(rule.get("resources"))

@@ -26,7 +26,7 @@ _MANY, _FEW = 6, 3
 
 def changes_text(changes: ManifestChanges) -> str:
     sections = (
-        ("Updates that will be rejected", _refused(changes.refused)),
+        ("Updates that will be rejected", _refusal_lines(changes.refused)),
         ("Objects", _objects(changes.objects)),
         ("Connections opened", _connections(changes.connections.opened, changes.connections.places)),
         ("Connections closed", _connections(changes.connections.closed, changes.connections.places)),
@@ -53,7 +53,7 @@ def _summary(changes: ManifestChanges) -> str:
     return f"{changed} changed, {new} new, {gone} removed, {changes.unchanged} unchanged{verdict}"
 
 
-def _refused(refused: Iterable[RefusedUpdate]) -> Iterator[str]:
+def _refusal_lines(refused: Iterable[RefusedUpdate]) -> Iterator[str]:
     for refusal in refused:
         yield wrapped(f"! {refusal.object}: {refusal.message}")
         yield f"      {refusal.file}:{refusal.line}"
@@ -61,22 +61,22 @@ def _refused(refused: Iterable[RefusedUpdate]) -> Iterator[str]:
 
 def _objects(changes: Sequence[ObjectChange]) -> Iterator[str]:
     """New and removed objects by kind, then changed ones: those with the same changes together."""
-    yield from _named("+", [change.new for change in changes if change.new and not change.old])
-    yield from _named("-", [change.old for change in changes if change.old and not change.new])
+    yield from _object_lines("+", [change.new for change in changes if change.new and not change.old])
+    yield from _object_lines("-", [change.old for change in changes if change.old and not change.new])
     alike: dict[str, list[ObjectChange]] = defaultdict(list)
     for change in changes:
         if change.old and change.new:
             renamed = change.new.name if change.old != change.new else ""
             alike[f"{renamed}{change.fields}"].append(change)
     for members in alike.values():
-        yield from _named("~", [change.old for change in members if change.old])
+        yield from _object_lines("~", [change.old for change in members if change.old])
         if members[0].new and members[0].old != members[0].new:
             yield f"      now {members[0].new.name}"
         for field in members[0].fields:
             yield from _field(field)
 
 
-def _named(sign: str, objects: Iterable[ObjectId]) -> Iterator[str]:
+def _object_lines(sign: str, objects: Iterable[ObjectId]) -> Iterator[str]:
     names: dict[str, list[str]] = defaultdict(list)
     for object_id in objects:
         names[object_id.kind].append(
@@ -93,7 +93,7 @@ def _field(change: FieldChange) -> Iterator[str]:
         yield f"      {change.path}"
         compared = difflib.unified_diff(change.old.splitlines(), change.new.splitlines(), lineterm="", n=0)
         lines = [line for line in compared if not line.startswith(("---", "+++", "@@"))]
-        yield from (f"        {_clipped(line)}" for line in lines[:_SHOWN_LINES])
+        yield from (f"        {_clip(line)}" for line in lines[:_SHOWN_LINES])
         if len(lines) > _SHOWN_LINES:
             yield f"        … {len(lines) - _SHOWN_LINES} more lines"
         return
@@ -106,10 +106,10 @@ def _field(change: FieldChange) -> Iterator[str]:
 
 
 def _shown(value: Plain) -> str:
-    return _clipped(value if isinstance(value, str) and value.strip() else json.dumps(value, ensure_ascii=False))
+    return _clip(value if isinstance(value, str) and value.strip() else json.dumps(value, ensure_ascii=False))
 
 
-def _clipped(text: str) -> str:
+def _clip(text: str) -> str:
     return text if len(text) <= _SHOWN_VALUE else f"{text[:_SHOWN_VALUE]}…"
 
 

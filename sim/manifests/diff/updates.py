@@ -51,14 +51,15 @@ def refused_updates(old: Objects, new: ManifestSet, answers: ServerAnswers | Non
     for known, data in new.objects.items():
         if known in old and (answers is None or known in answers.unchecked) and not is_recreated(data):
             found += (
-                (known, f"{'.'.join(path)}: field is immutable", path) for path in _changed(known, old, new.objects)
+                (known, f"{'.'.join(path)}: field is immutable", path)
+                for path in _changed_fields(known, old, new.objects)
             )
     for known, message, path in found:
         location = new.locate(known, *path)
         yield RefusedUpdate(known, message, location.relative_to(Path.cwd()), location.line)
 
 
-def _changed(known: ObjectId, old: Objects, new: Objects) -> Iterator[tuple[str, ...]]:
+def _changed_fields(known: ObjectId, old: Objects, new: Objects) -> Iterator[tuple[str, ...]]:
     """An exported object also has the defaults that the server has filled in, so only what both have is compared."""
     for path in _IMMUTABLE.get(known.kind, ()):
         fields = changed_fields({"field": at(old[known], *path)}, {"field": at(new[known], *path)})
@@ -73,7 +74,7 @@ def _by_server(old: Objects, new: Objects, answers: ServerAnswers) -> Iterator[t
         for message, path, _ in causes(answer.words, new[known]):
             if answer.asked is Asked.POD:
                 yield known, f"its pods: {message}", ("spec", "template")
-            elif path == ("spec",) and known in old and (fields := list(_changed(known, old, new))):
+            elif path == ("spec",) and known in old and (fields := list(_changed_fields(known, old, new))):
                 # The server lists the fields that may change, not the one that has.
                 yield from ((known, f"{'.'.join(field)}: field is immutable", field) for field in fields)
             else:

@@ -165,7 +165,7 @@ def _of_keywords(text: str) -> list[Address]:
     text = text[driver.end() :] if driver else text
     forms = (_pairs(text, _ADO_PAIR), _pairs(text, _LIBPQ_PAIR))
     written = max(forms, key=len)
-    options = {name: _unquoted(value, has_backslashes=written is forms[1]) for name, value in written.items()}
+    options = {name: _unquote(value, has_backslashes=written is forms[1]) for name, value in written.items()}
     hosts = _first(options, _HOST_KEYS)
     account = _account_in(options)
     if not hosts or "://" in hosts or not (driver or account.database or account.password):
@@ -217,7 +217,7 @@ def _pairs(text: str, form: re.Pattern[str]) -> dict[str, str]:
     return _by_name(pairs)
 
 
-def _unquoted(value: str, *, has_backslashes: bool) -> str:
+def _unquote(value: str, *, has_backslashes: bool) -> str:
     if len(value) < 2 or value[0] + value[-1] not in {'""', "''", "{}"} or value.startswith("{{"):
         return value
     inner, quote = value[1:-1], value[-1]

@@ -70,7 +70,7 @@ def clusters_of(inventory: Inventory) -> list[Cluster]:
     """Returns the clusters with two pods or more, as far as their settings or their running pods show it."""
     servers = [server for server in inventory.servers if server.workload.replicas and server.store.ledger]
     texts = {server.workload.id: _text_of(server.workload, inventory) for server in servers}
-    followed = {server.workload.id: _followed(server, texts[server.workload.id], inventory) for server in servers}
+    followed = {server.workload.id: _primaries_of(server, texts[server.workload.id], inventory) for server in servers}
     found = []
     for server in servers:
         known, own, text = server.workload.id, server.store.clustering, texts[server.workload.id]
@@ -117,7 +117,7 @@ def _text_of(workload: Workload, inventory: Inventory) -> str:
     return "\n".join(texts)
 
 
-def _followed(server: Server, text: str, inventory: Inventory) -> list[Workload] | None:
+def _primaries_of(server: Server, text: str, inventory: Inventory) -> list[Workload] | None:
     """The workloads that its settings name as its primary. None if they make no pod a replica."""
     named = [next(filter(None, match.groups()), "") for match in _matches(server.store.clustering.follows, text)]
     behind = [target for host in named for target in _behind(host, server.workload.namespace, inventory)]

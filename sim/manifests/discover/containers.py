@@ -26,7 +26,7 @@ def content_of(kind: str, data: Mapping[str, Plain]) -> dict[str, str]:
     """The keys of a Secret or a ConfigMap with their text."""
     found = {key: _text(value) for key, value in mapping(data.get("data")).items()}
     if kind == "Secret":
-        found = {key: _decoded(text) for key, text in found.items()}
+        found = {key: _decode_base64(text) for key, text in found.items()}
         found |= {key: _text(value) for key, value in mapping(data.get("stringData")).items()}
     return found
 
@@ -129,7 +129,7 @@ def _variables(namespace: str, spec: Mapping[str, Plain], sources: Sources) -> d
             content = sources.content(namespace, kind, at(entry, field, "name"))
             found |= {_text(entry.get("prefix")) + key: value for key, value in content.items()}
     for declared in map(mapping, entries(spec.get("env"))):
-        value = Value(None) if declared.get("valueFrom") else _expanded(_text(declared.get("value")), found)
+        value = Value(None) if declared.get("valueFrom") else _expand_variables(_text(declared.get("value")), found)
         for field, kind in (("configMapKeyRef", "ConfigMap"), ("secretKeyRef", "Secret")):
             if reference := mapping(at(declared, "valueFrom", field)):
                 value = sources.value(namespace, kind, reference.get("name"), reference.get("key"))
@@ -140,13 +140,13 @@ def _variables(namespace: str, spec: Mapping[str, Plain], sources: Sources) -> d
 def _words(written: Iterable[str], variables: Mapping[str, Value]) -> Iterator[Value]:
     """An option whose value is not known is still given, so it becomes two words."""
     for text in written:
-        word = _expanded(text, variables)
+        word = _expand_variables(text, variables)
         if word.text is None and (option := re.search(r"(?:^|\s)(--[\w-]+)[= ]+[\"']?\$\(", text)):
             yield Value(option[1])
         yield word
 
 
-def _expanded(text: str, variables: Mapping[str, Value]) -> Value:
+def _expand_variables(text: str, variables: Mapping[str, Value]) -> Value:
     """A text that contains a Secret's value counts as coming from that Secret."""
     used = [variables[name] for name in _REFERENCE.findall(text) if name in variables]
     if not used:
@@ -180,7 +180,7 @@ def _text(value: Plain) -> str:
     return "" if value is None else str(value).lower() if isinstance(value, bool) else str(value)
 
 
-def _decoded(text: str) -> str:
+def _decode_base64(text: str) -> str:
     try:
         return base64.b64decode("".join(text.split()), validate=True).decode("utf-8", "replace")
     except ValueError:

@@ -60,13 +60,13 @@ def secrets_inside(text: str, *, is_secret: bool, depth: int = 0) -> set[str]:
     ``is_secret``: the text is a Secret's, so a value that looks random counts too, whatever its name.
     """
     found = {*_of_connection_strings(text), *(match for form in _FORMS for match in form.findall(text))}
-    inner = set(decoded(text)) if is_secret else set()
+    inner = set(base64_texts(text)) if is_secret else set()
     for name, value in (*_assignments(text), *leaves(text)):
         words = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", name)
         if names_a_secret(words) or (is_secret and (name == "auth" or _RANDOM.fullmatch(value))):
             found.add(value)
         if name == "auth":  # a registry's: user and password in base64
-            found.update(login.partition(":")[2] for login in decoded(value))
+            found.update(login.partition(":")[2] for login in base64_texts(value))
         inner.add(value)
     for secret in inner - {text} if depth < _DEEPEST else ():
         found |= secrets_inside(secret, is_secret=is_secret, depth=depth + 1)
@@ -107,7 +107,7 @@ def leaves(text: str) -> Iterator[tuple[str, str]]:
                 pending += [(str(node.get("name", key) if key == "value" else key), its) for key, its in node.items()]
 
 
-def decoded(text: str) -> Iterator[str]:
+def base64_texts(text: str) -> Iterator[str]:
     """The text that it encodes in base64, if it does."""
     if _BASE64.fullmatch(whole := "".join(text.split())):
         with suppress(ValueError):

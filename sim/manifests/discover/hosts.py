@@ -103,16 +103,16 @@ def host_aliases(workload: Workload) -> set[str]:
 
 def resolve(host: str, namespace: str, services: Services) -> Service | None:
     """The Service that a pod of ``namespace`` reaches; an ExternalName only if it leads to no other Service."""
-    service = _named(host, namespace, services)
+    service = _service_named(host, namespace, services)
     for _ in range(_MOST_ALIASES):
-        target = _named(service.external_name, "", services) if service and service.external_name else None
+        target = _service_named(service.external_name, "", services) if service and service.external_name else None
         if target is None:
             break
         service = target
     return service
 
 
-def _named(host: str, namespace: str, services: Services) -> Service | None:
+def _service_named(host: str, namespace: str, services: Services) -> Service | None:
     if supplied := services.get(("", host)):
         return supplied
     parts = host.removesuffix(".").removesuffix(".cluster.local").removesuffix(".svc").split(".")

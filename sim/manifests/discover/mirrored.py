@@ -23,7 +23,7 @@ _TEMPLATES = {
 }
 
 
-def mirrored(objects: Objects) -> dict[ObjectId, ObjectId | None]:
+def mirror_sources(objects: Objects) -> dict[ObjectId, ObjectId | None]:
     """Returns each such object with its source; None where the manifests do not have the content."""
     holders = {in_cluster(object_id): object_id for object_id in objects if object_id.kind in {"Secret", "ConfigMap"}}
     namespaces = {object_id.created_in for object_id in objects}

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
 
-from sim.manifests.discover.embedded import decoded, leaves
+from sim.manifests.discover.embedded import base64_texts, leaves
 from sim.servers.container import Container, Value, text_of
 
 _CAMEL_CASE = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
@@ -72,8 +72,8 @@ def _with_parts(whole: Setting, container: Container) -> Iterator[Setting]:
     if whole.in_source_code:
         yield from (replace(whole, name=_capitals(name), text=value) for name, value in _LITERAL.findall(text))
         return
-    whole = _expanded(replace(whole, text=text), container)
-    for text in (whole.text, *decoded(whole.text)):
+    whole = _expand_variables(replace(whole, text=text), container)
+    for text in (whole.text, *base64_texts(whole.text)):
         for line in text.splitlines():
             yield replace(whole, text=line.strip())
         parts = [(name, quoted or bare) for name, quoted, bare in _ASSIGNMENT.findall(text)]
@@ -82,7 +82,7 @@ def _with_parts(whole: Setting, container: Container) -> Iterator[Setting]:
             yield replace(whole, name=_capitals(name), text=value)
 
 
-def _expanded(setting: Setting, container: Container) -> Setting:
+def _expand_variables(setting: Setting, container: Container) -> Setting:
     """Returns the setting with the values of ``$NAME`` and ``${NAME:-default}``.
 
     A variable that is not known stays as it is.

@@ -73,7 +73,7 @@ def read_compose(files: Sequence[Path], above: tuple[Path, ...] = ()) -> list[Pa
     included: list[Part] = []
     for file in files:
         document = _document(file)
-        included += _included(file, document, above)
+        included += _included_parts(file, document, above)
         own = mapping(mapping(_with_merge_keys(document.data)).get("services"))
         services = merged(services, {name: _with_mappings(mapping(service)) for name, service in own.items()})
         sources = {name: f"{file.name}:{document.position(('services', name)).key.line}" for name in own} | sources
@@ -101,7 +101,7 @@ def read_compose(files: Sequence[Path], above: tuple[Path, ...] = ()) -> list[Pa
     return [replace(part, runs_once=part.runs_once or part.name in awaited) for part in parts]
 
 
-def _included(file: Path, document: MarkedDocument, above: tuple[Path, ...]) -> Iterator[Part]:
+def _included_parts(file: Path, document: MarkedDocument, above: tuple[Path, ...]) -> Iterator[Part]:
     """Yields the parts of the included files. Each is a project of its own, with its own folder and ``.env``."""
     for entry in entries(mapping(document.data).get("include")):
         given = mapping(entry).get("path", entry)
@@ -162,8 +162,8 @@ class _Reader:
         command = self._words(service.get("entrypoint"))
         args = self._words(service.get("command"))
         readiness, probed = self._readiness(mapping(service.get("healthcheck")))
-        mounted = next((path for path in _mounted(service) if path in str(readiness.get("command"))), "")
-        ports = tuple(dict.fromkeys((*probed, *self._ports(service), *_exposed(build))))
+        mounted = next((path for path in _mounted_paths(service) if path in str(readiness.get("command"))), "")
+        ports = tuple(dict.fromkeys((*probed, *self._ports(service), *_exposed_ports(build))))
         container = Container(name, image, dict.fromkeys(ports, ""))
         # A folder that is built is the team's own program, whichever port it has.
         server = recognize(container, name=name) if image and not build else None
@@ -283,7 +283,7 @@ class _Reader:
         return {"command": ["sh", "-c", line] if words[0] == "CMD-SHELL" else words[1:]}, ()
 
 
-def _mounted(service: Mapping[str, Plain]) -> Iterator[str]:
+def _mounted_paths(service: Mapping[str, Plain]) -> Iterator[str]:
     """The places in the container that come from the team's own files."""
     for volume in entries(service.get("volumes")):
         source, target, *_ = (
@@ -303,7 +303,7 @@ def _env_file(path: Path) -> Mapping[str, str | None]:
         raise BadInput(f"{path}: cannot be read: {getattr(error, 'strerror', None) or 'not UTF-8'}.") from error
 
 
-def _exposed(build: Build | None) -> Iterator[int]:
+def _exposed_ports(build: Build | None) -> Iterator[int]:
     if build is None:
         return
     try:

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from sim.manifests.first_topology.commented_yaml import Entry, comment_lines, yaml_lines
-from sim.manifests.first_topology.links import Platform, Program, linked, url_name
+from sim.manifests.first_topology.links import Platform, Program, link_parts, url_name
 from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.server_settings import skipped_settings, split_redis_arguments, without_secrets
 from sim.manifests.first_topology.variables import Rewriter, holds_secret, is_secret
@@ -46,7 +46,7 @@ class Drafted:
 
 def draft_topology(parts: Sequence[Part], origin: str, folder: Path) -> Drafted:
     """Drafts a topology from these parts. ``folder`` is where the file will be: paths in it are relative to that."""
-    return _Drafter(linked(parts), folder).drafted(origin)
+    return _Drafter(link_parts(parts), folder).drafted(origin)
 
 
 @dataclass(slots=True)

@@ -52,7 +52,7 @@ def url_name(part: Part) -> str:
     return f"{part.label.replace('-', '_').upper()}_URL"
 
 
-def linked(parts: Sequence[Part]) -> Platform:
+def link_parts(parts: Sequence[Part]) -> Platform:
     left_out = {part.name: why for part in parts if (why := _why_left_out(part))}
     kept = [part for part in parts if part.name not in left_out]
     by_host = {host: part for part in kept for host in part.hosts} | {part.name: part for part in kept}

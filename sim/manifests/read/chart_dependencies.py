@@ -51,7 +51,7 @@ def with_dependencies(
 
 
 def local_dependencies(folder: Path) -> Iterator[Path]:
-    for _, _, dependency in _listed(folder):
+    for _, _, dependency in _listed_dependencies(folder):
         if (source := str(dependency.get("repository"))).startswith("file://"):
             yield Path(os.path.realpath(folder / source.removeprefix("file://")))
 
@@ -59,7 +59,7 @@ def local_dependencies(folder: Path) -> Iterator[Path]:
 def key_of_dependency(folder: Path, dependency_folder: Path) -> str:
     """The key under which a chart's values have those of its dependency: the alias, or else the name."""
     name = str(at(document_of(dependency_folder / CHART_FILE).data, "name"))
-    aliases = (listed.get("alias") for _, _, listed in _listed(folder) if listed.get("name") == name)
+    aliases = (listed.get("alias") for _, _, listed in _listed_dependencies(folder) if listed.get("name") == name)
     return str(next(aliases, None) or name)
 
 
@@ -68,11 +68,15 @@ def is_downloaded_dependency(chart: Path) -> bool:
     if chart.parent.name != "charts":
         return False
     name = at(document_of(chart / CHART_FILE).data, "name")
-    sources = (listed.get("repository") for _, _, listed in _listed(chart.parent.parent) if listed.get("name") == name)
+    sources = (
+        listed.get("repository")
+        for _, _, listed in _listed_dependencies(chart.parent.parent)
+        if listed.get("name") == name
+    )
     return any(source and not str(source).startswith("file://") for source in sources)
 
 
-def _listed(folder: Path) -> Iterator[tuple[Path, int, Mapping[str, Plain]]]:
+def _listed_dependencies(folder: Path) -> Iterator[tuple[Path, int, Mapping[str, Plain]]]:
     for file in (folder / name for name in _LISTS):
         document = document_of(file)
         for index, dependency in enumerate(entries(at(document.data, "dependencies"))):
@@ -83,7 +87,7 @@ def _missing(folder: Path) -> Iterator[tuple[Path, int, Mapping[str, Plain]]]:
     kept = list(folder.glob("charts/*"))
     names = {re.sub(r"-v?\d+\.\d.*\.tgz$", "", path.name) for path in kept}
     names |= {str(at(document_of(path / CHART_FILE).data, "name")) for path in kept if path.is_dir()}
-    return (dependency for dependency in _listed(folder) if str(dependency[2].get("name")) not in names)
+    return (dependency for dependency in _listed_dependencies(folder) if str(dependency[2].get("name")) not in names)
 
 
 @dataclass(frozen=True, slots=True)

@@ -95,8 +95,8 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
             return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
     helmfile = None if options.values or options.has_settings else helmfile_of(folder)
     try:
-        with _supplied(folder, options) as chart:
-            rendered, demanded = _rendered(folder, chart.folder, options, namespace)
+        with _complete_chart(folder, options) as chart:
+            rendered, demanded = _render_chart(folder, chart.folder, options, namespace)
     except BadInput as error:
         message = f"a Helm chart, which must be rendered first: {error.what}"
         failure = Unread(Cause.NOT_BUILT, own, message, error.next_step)
@@ -104,7 +104,7 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     entries = frozenset(path / CHART_FILE for path in (folder, *chart.local.values()))
     if rendered.returncode:
         failure = _failure(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
-        failure = _explained(failure, folder, chart, options, is_in_helmfile=helmfile is not None)
+        failure = _explain_failure(failure, folder, chart, options, is_in_helmfile=helmfile is not None)
         if failure.cause is Cause.NOT_BUILT and _may_lack_values(failure, folder, options, has_guessed=bool(demanded)):
             failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="give its values with --set or --values")
         return ManifestSet([folder], (), [failure], entries=entries)
@@ -155,7 +155,9 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     return ManifestSet([folder], manifests, failures, [note], ignored=ignored, entries=entries, around=around)
 
 
-def _explained(failure: Unread, folder: Path, chart: Chart, options: ChartOptions, *, is_in_helmfile: bool) -> Unread:
+def _explain_failure(
+    failure: Unread, folder: Path, chart: Chart, options: ChartOptions, *, is_in_helmfile: bool
+) -> Unread:
     """The failure as "not checked", if the chart only lacks something that it has when it is deployed."""
     if chart.absent and _OF_A_DEPENDENCY.search(failure.message):
         return replace(chart.absent[0], message=f"{chart.absent[0].message}, and the chart needs it", names=None)
@@ -179,7 +181,7 @@ def _may_lack_values(failure: Unread, folder: Path, options: ChartOptions, *, ha
 
 
 @contextmanager
-def _supplied(folder: Path, options: ChartOptions) -> Iterator[Chart]:
+def _complete_chart(folder: Path, options: ChartOptions) -> Iterator[Chart]:
     helm = options.helm if options.pull else None
     is_unversioned = bool(_VERSION_TO_COME.search(text_of(folder / CHART_FILE)))
     needs_a_copy = is_unversioned or not options.has_defaults
@@ -196,19 +198,19 @@ def _supplied(folder: Path, options: ChartOptions) -> Iterator[Chart]:
 
 def _renderings(source: Path, options: ChartOptions, namespace: str, first: str) -> Renderings:
     def render(folder: Path, *, is_upgrade: bool) -> str:
-        rendered, _ = _rendered(source, folder, replace(options, is_upgrade=is_upgrade), namespace)
+        rendered, _ = _render_chart(source, folder, replace(options, is_upgrade=is_upgrade), namespace)
         return "" if rendered.returncode else rendered.stdout
 
     return Renderings(
         first=first,
-        supplied=partial(_supplied, source, options),
+        supplied=partial(_complete_chart, source, options),
         render=render,
         values=[*map(text_of, options.values), *(text for _, text in options.inline), *options.settings],
         can_look_up=options.application is None,
     )
 
 
-def _rendered(
+def _render_chart(
     folder: Path, copy: Path, options: ChartOptions, namespace: str
 ) -> tuple[subprocess.CompletedProcess[str], list[Unread]]:
     """With the APIs that the chart insists on, and a made-up text for each value that it requires."""
@@ -229,7 +231,7 @@ def _rendered(
             continue
         if options.is_complete or len(demanded) >= _MOST_MADE_UP:
             return refusal or rendered, []
-        names, place = _demanded(folder, options, rendered.stderr)
+        names, place = _missing_values(folder, options, rendered.stderr)
         if is_refused and not names:
             refusal = refusal or rendered
             names = _named_by_refusal(folder, options, rendered.stderr)
@@ -240,13 +242,13 @@ def _rendered(
             demanded[name] = Unread(Cause.UNAVAILABLE, place, message, f"--set {name}=VALUE")
 
 
-def _demanded(folder: Path, options: ChartOptions, stderr: str) -> tuple[list[str], Location]:
+def _missing_values(folder: Path, options: ChartOptions, stderr: str) -> tuple[list[str], Location]:
     """The values for lack of which helm has failed, and the line that reads the first."""
     place = _failure(folder, options, stderr).location
     is_required = "nil pointer" in stderr and _REQUIRED_VALUE.search(line_at(place))
     if not _DEMANDED.search(stderr) and (not is_required or is_misspelt_value(folder, stderr)):
         return given_by_pipeline(folder, options.values, stderr) or left_empty(folder, options.values, place), place
-    name, place = _required(folder, stderr, place)
+    name, place = _find_required_value(folder, stderr, place)
     return [name] if name else [], place
 
 
@@ -256,7 +258,7 @@ def _named_by_refusal(folder: Path, options: ChartOptions, stderr: str) -> list[
     return [name] if name and not is_set and not options.inline else []
 
 
-def _required(folder: Path, stderr: str, named: Location) -> tuple[str, Location]:
+def _find_required_value(folder: Path, stderr: str, named: Location) -> tuple[str, Location]:
     """Returns the name and the place of a required value.
 
     For a value that a helper requires, helm names the line that includes the helper. Its message finds the other.

@@ -34,7 +34,7 @@ def with_generated_values(found: ManifestSet) -> ManifestSet:
     read = [manifest for manifest in found.read if not manifest.id.kind.startswith(_CIPHERTEXT)]
     written = {in_cluster(manifest.id) for manifest in read}
     for sealed in [manifest for manifest in read if manifest.id.kind == "SealedSecret"]:
-        read += (manifest for manifest in _unsealed(sealed) if in_cluster(manifest.id) not in written)
+        read += (manifest for manifest in _secrets_of(sealed) if in_cluster(manifest.id) not in written)
     for plain in read:
         if isinstance(plain.data.get("sops"), dict):
             del plain.data["sops"]
@@ -44,7 +44,7 @@ def with_generated_values(found: ManifestSet) -> ManifestSet:
     return replace(found, read=read, around=found.around | Beyond(guessed=guessed))
 
 
-def _unsealed(sealed: Manifest) -> list[Manifest]:
+def _secrets_of(sealed: Manifest) -> list[Manifest]:
     template = mapping(at(sealed.data, "spec", "template"))
     keys = [*mapping(at(sealed.data, "spec", "encryptedData")), *mapping(template.get("data"))]
     metadata: Plain = {"name": sealed.id.name, **({"namespace": sealed.id.namespace} if sealed.id.namespace else {})}

@@ -201,7 +201,7 @@ class ManifestSet:
         return self.manifests[known].locate(*path)
 
 
-def joined(paths: Sequence[Path], sets: Sequence[ManifestSet]) -> ManifestSet:
+def join_sets(paths: Sequence[Path], sets: Sequence[ManifestSet]) -> ManifestSet:
     """Joins the sets as one deployment."""
     around = [part.around for part in sets]
     return ManifestSet(

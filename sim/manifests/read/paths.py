@@ -16,7 +16,7 @@ from sim.manifests.read.chart_values import text_of
 from sim.manifests.read.charts import CHART_FILE, ChartOptions, read_chart
 from sim.manifests.read.documents import Parsed, ParseError, Prepare, parse_objects
 from sim.manifests.read.kinds import is_cluster_wide
-from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread, joined
+from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread, join_sets
 from sim.manifests.read.recognising import is_patch, may_be_manifest
 from sim.support.wording import some
 from sim.topology.policy.files import ManifestErrors, found_files, read_text
@@ -45,7 +45,7 @@ def read_paths(
     """
     charts = charts or ChartOptions()
     roots = existing(paths, charts)
-    parts = [part for root in roots for part in read_found(search(root, charts), charts, namespace, prepare)]
+    parts = [part for root in roots for part in read_found(find_sources(root, charts), charts, namespace, prepare)]
     return deployed_together(roots, parts, charts)
 
 
@@ -64,10 +64,10 @@ def deployed_together(roots: Sequence[Path], parts: Sequence[ManifestSet], chart
     if charts.values and not rendered:
         raise BadInput("Values are given, but no Helm chart.", next_step=f"name the folder that has {CHART_FILE}")
     others = (ignored for part in parts if not any(part is chart for chart in rendered) for ignored in part.ignored)
-    return replace(joined(roots, parts), ignored=[*_ignored(rendered, charts), *others])
+    return replace(join_sets(roots, parts), ignored=[*_ignored_values(rendered, charts), *others])
 
 
-def _ignored(charts: Sequence[ManifestSet], options: ChartOptions) -> list[Unread]:
+def _ignored_values(charts: Sequence[ManifestSet], options: ChartOptions) -> list[Unread]:
     """A given value goes to every chart, and one that reads it is enough."""
     given = {value.resolve() for value in options.values}
     ignoring = Counter(ignored.location for chart in charts for ignored in set(chart.ignored))
@@ -89,7 +89,7 @@ class Found:
     used: Sequence[Path] = ()
 
 
-def search(root: Path, options: ChartOptions, skip: Callable[[Path], bool] = lambda _: False) -> Found:
+def find_sources(root: Path, options: ChartOptions, skip: Callable[[Path], bool] = lambda _: False) -> Found:
     """Lists the charts, kustomizations and files below root. Raises BadInput."""
     folder = root.parent if root.name == CHART_FILE else root
     if (folder / CHART_FILE).is_file() and (folder != root or kustomization_in(folder) is None):

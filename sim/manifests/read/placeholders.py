@@ -78,7 +78,7 @@ def with_made_up_values(found: ManifestSet) -> ManifestSet:
     for manifest in found.read:
         is_filled = manifest.id.kind != "CustomResourceDefinition"
         fields = list(_fill(manifest.data, (), names, any_style=not is_custom(manifest.id))) if is_filled else []
-        read.append(_renamed(manifest) if fields else manifest)
+        read.append(_with_current_id(manifest) if fields else manifest)
         if fields:
             guessed[read[-1].id] = tuple(fields)
             first = first or (manifest.locate(*fields[0]) if names else None)
@@ -120,7 +120,7 @@ def _stand_in(key: str, text: str, first: re.Match[str]) -> Plain:
     return f"/{filled}" if key in {"path", "mountPath"} and text.startswith("$") else filled
 
 
-def _renamed(manifest: Manifest) -> Manifest:
+def _with_current_id(manifest: Manifest) -> Manifest:
     name, namespace = (at(manifest.data, "metadata", key) for key in ("name", "namespace"))
     known = replace(manifest.id, name=str(name or manifest.id.name), namespace=str(namespace or ""))
     return replace(manifest, id=known)

@@ -38,7 +38,7 @@ def load_manifests(root: Path) -> Manifests:
     return manifests
 
 
-def connected(found: ManifestSet) -> Manifests:
+def policies_and_pods(found: ManifestSet) -> Manifests:
     """Returns the policies and pods of a deployment that has to be valid as a whole. Raises BadInput."""
     errors = errors_of(found, found.unread)
     return manifests_of(_written(list(found.manifests.values()), errors), errors)

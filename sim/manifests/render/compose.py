@@ -112,7 +112,7 @@ def _arrange(server: ServerSpec, service: dict[str, Any], plan: Plan, setups: Se
     domain = plan.cluster_domain
     if not server.sidecar_of:
         service["dns_search"] = [f"{server.namespace}.svc.{domain}", f"svc.{domain}", domain]
-    service["labels"] = {ENVIRONMENT_LABEL: plan.environment, IMAGE_LABEL: _escaped(image_label(server.image))}
+    service["labels"] = {ENVIRONMENT_LABEL: plan.environment, IMAGE_LABEL: _escape_dollars(image_label(server.image))}
     address = str(ipaddress.ip_network(plan.subnet)[1])
     environment = service.get("environment", {})
     for name in BUCKET_URLS:
@@ -157,7 +157,7 @@ def _migration(server: ServerSpec, service: dict[str, Any], plan: Plan) -> dict[
 def _setup(setup: SetupService, configs: dict[str, Any]) -> dict[str, Any]:
     service: dict[str, Any] = {
         "image": setup.image,
-        "entrypoint": [_escaped(word) for word in setup.entrypoint],
+        "entrypoint": [_escape_dollars(word) for word in setup.entrypoint],
         "networks": ["pods"],
         "security_opt": ["no-new-privileges:true"],
         "ulimits": {"nofile": _OPEN_FILES},
@@ -166,7 +166,7 @@ def _setup(setup: SetupService, configs: dict[str, Any]) -> dict[str, Any]:
         "depends_on": {name: {"condition": "service_started"} for name in setup.after},
     }
     if setup.environment:
-        service["environment"] = {key: _escaped(value) for key, value in setup.environment.items()}
+        service["environment"] = {key: _escape_dollars(value) for key, value in setup.environment.items()}
     if setup.files:
         files = [FileSpec(path, content) for path, content in setup.files.items()]
         service["configs"] = [_config(setup.name, number, file, configs) for number, file in enumerate(files)]
@@ -192,7 +192,7 @@ def _service(server: ServerSpec, configs: dict[str, Any], *, initialised: bool) 
     if server.confined:
         service |= {"cap_drop": ["ALL"], "read_only": True, "tmpfs": ["/tmp:size=16m"]}  # noqa: S108 - inside
     if server.environment:
-        service["environment"] = {key: _escaped(value) for key, value in server.environment.items()}
+        service["environment"] = {key: _escape_dollars(value) for key, value in server.environment.items()}
     if server.files:
         service["configs"] = [_config(server.name, number, file, configs) for number, file in enumerate(server.files)]
     published = [f"127.0.0.1::{port.number}" for port in server.ports if port.published]
@@ -209,7 +209,7 @@ def _service(server: ServerSpec, configs: dict[str, Any], *, initialised: bool) 
         service["cpus"] = server.limits.cpu_cores
     if server.healthcheck is not None:
         service["healthcheck"] = {
-            "test": ["CMD", *map(_literal if server.program else _escaped, server.healthcheck.command)],
+            "test": ["CMD", *map(_literal if server.program else _escape_dollars, server.healthcheck.command)],
             "start_period": f"{server.healthcheck.start_period_s:g}s",
             "interval": f"{server.healthcheck.interval_s:g}s",
             "retries": 10,
@@ -225,12 +225,12 @@ def _network(server: ServerSpec) -> dict[str, Any]:
 
 
 def _command(server: ServerSpec, *, initialised: bool) -> dict[str, Any]:
-    words = [(_literal if server.kind in {"gateway", "service"} else _escaped)(word) for word in server.command]
+    words = [(_literal if server.kind in {"gateway", "service"} else _escape_dollars)(word) for word in server.command]
     if server.kind == "mysql" and not initialised and server.data_path:
         flags = [word for word in server.command[1:] if not word.startswith("--init-file")]
         initialise = shlex.join([server.command[0], "--initialize-insecure", *flags])
         script = f"test -d {server.data_path}/mysql || {initialise} && exec {shlex.join(server.command)}"
-        return {"user": "mysql", "entrypoint": ["sh", "-c", _escaped(script)]}
+        return {"user": "mysql", "entrypoint": ["sh", "-c", _escape_dollars(script)]}
     if not words:
         return {}  # no key: the image's own command; an empty list would remove it
     if server.replaces_entrypoint:
@@ -240,7 +240,7 @@ def _command(server: ServerSpec, *, initialised: bool) -> dict[str, Any]:
 
 def _config(owner: str, number: int, file: FileSpec, configs: dict[str, Any]) -> dict[str, Any]:
     name = f"{owner}-{number}"
-    configs[name] = {"content": _escaped(file.content)}
+    configs[name] = {"content": _escape_dollars(file.content)}
     return {"source": name, "target": file.path, "mode": file.mode}
 
 
@@ -248,6 +248,6 @@ def _literal(text: str) -> str:
     return text.replace("$", "$$")
 
 
-def _escaped(text: str) -> str:
+def _escape_dollars(text: str) -> str:
     """Turn sim's placeholders into required Compose variables; escape every other dollar sign, as it is literal."""
     return _DOLLAR.sub(lambda match: f"${{{match[1]}:?{_MISSING}}}" if match[1] else "$$", text)

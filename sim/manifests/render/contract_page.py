@@ -61,7 +61,7 @@ def _services(topology: Topology) -> str:
         _row(
             f"`{service.name}`",
             f"`/api/{key}`",
-            _counted(key),
+            _describe_routes(key),
             f"`{topology.databases[service.database].schema_name}`" if service.database else "",
             service.cache_use or "",
             f"`{service.bucket}`" if service.bucket else "",
@@ -73,7 +73,7 @@ def _services(topology: Topology) -> str:
     return "## Services\n\n" + _table(head, rows)
 
 
-def _counted(key: str) -> str:
+def _describe_routes(key: str) -> str:
     if key not in SERVICE_MODULES:
         return "its own: the gateway forwards every request with the identity of the signed-in user"
     routes = own_routes(key)
@@ -91,9 +91,9 @@ def _environment(topology: Topology) -> str:
         ("With a database of its own", WITH_DATABASE),
         ("With the cache", WITH_CACHE),
         ("With a bucket", {**WITH_BUCKET, **BUCKET_URLS}),
-        (f"{_called(topology, AUTH)} and the gateway", WITH_TOKENS),
-        (f"{_called(topology, AUTH)} only", AUTH_ONLY),
-        (f"{_called(topology, COORDINATOR)} only", BROKER_SERVICE_ONLY),
+        (f"{_display_name(topology, AUTH)} and the gateway", WITH_TOKENS),
+        (f"{_display_name(topology, AUTH)} only", AUTH_ONLY),
+        (f"{_display_name(topology, COORDINATOR)} only", BROKER_SERVICE_ONLY),
         ("The gateway only", GATEWAY_ONLY),
         ("Every image, if traces are collected", WITH_TRACES),
     )
@@ -104,7 +104,7 @@ def _environment(topology: Topology) -> str:
     return "## Environment\n\nThese variables hold the whole configuration, including secrets.\n\n" + "\n".join(parts)
 
 
-def _called(topology: Topology, key: str) -> str:
+def _display_name(topology: Topology, key: str) -> str:
     """A service's name on the page, whether or not it is in this topology."""
     return f"`{topology.services[key].name}`" if key in topology.services else f"A service `{key}`"
 

@@ -28,7 +28,7 @@ def _image(component: str, software: str, reference: str) -> ResolvedImage:
     return ResolvedImage(
         component=component,
         documented=reference,
-        reference=_moved(reference),
+        reference=_current_reference(reference),
         digest="",
         software=software,
         version=_version(reference),
@@ -36,7 +36,7 @@ def _image(component: str, software: str, reference: str) -> ResolvedImage:
     )
 
 
-def _moved(reference: str) -> str:
+def _current_reference(reference: str) -> str:
     """The image's new registry if it left Docker Hub, which deleted MinIO's repository (C7)."""
     name = reference.removeprefix("docker.io/")
     return f"quay.io/{name}" if name.startswith("minio/minio") else reference

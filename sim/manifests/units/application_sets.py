@@ -69,12 +69,12 @@ class _Generation:
         own = self.application_set
         template = self._spec.get("template")
         for settings in mapping(generator).values():
-            template = _merged(template, at(settings, "template"))
+            template = _merge(template, at(settings, "template"))
         for filled in self._filled([template, self._spec.get("templatePatch") or ""], self._parameters(generator)):
             body, patch = entries(filled)
-            body = _merged(body, document_in(str(patch)).data)
+            body = _merge(body, document_in(str(patch)).data)
             header: Plain = {"apiVersion": "argoproj.io/v1alpha1", "kind": "Application"}
-            body = _merged(_merged(body, header), {"metadata": {"namespace": own.id.created_in}})
+            body = _merge(_merge(body, header), {"metadata": {"namespace": own.id.created_in}})
             parsed = parse_objects(plain_yaml(body)).objects
             if not parsed or "{{" in str([at(body, "metadata", "name"), *_places_in(body)]):
                 raise _NotFollowedError("its template needs a parameter that sim does not have")
@@ -97,7 +97,7 @@ class _Generation:
                 parameters | {"values": own} for parameters, own in zip(found, self._filled(values, found), strict=True)
             ]
         wanted = selector(at(generator, "selector") or {})
-        return [parameters for parameters in found if wanted.matches(dict(_flattened(parameters)))]
+        return [parameters for parameters in found if wanted.matches(dict(_flatten(parameters)))]
 
     def _generated(self, kind: str, settings: Mapping[str, Plain]) -> Iterator[Parameters]:
         inner = entries(settings.get("generators"))
@@ -157,7 +157,7 @@ class _Generation:
         """Returns a copy of the template for each set of parameters."""
         written = sorted({text for text in texts_in(template) if "{{" in text})
         is_go = bool(self._spec.get("goTemplate"))
-        rows = [_substituted(written, parameters, _GO_FIELD if is_go else _PARAMETER) for parameters in all_parameters]
+        rows = [_substitute(written, parameters, _GO_FIELD if is_go else _PARAMETER) for parameters in all_parameters]
         if is_go and "{{" in str(rows):
             try:
                 rows = render_templates(written, all_parameters, self.scope.charts)
@@ -173,15 +173,15 @@ def _places_in(application: Plain) -> Iterator[Plain]:
         yield from (at(source, "path"), at(source, "repoURL"), at(source, "helm", "valueFiles"))
 
 
-def _substituted(written: Sequence[str], parameters: Parameters, form: re.Pattern[str]) -> list[str]:
-    known = dict(_flattened(parameters))
+def _substitute(written: Sequence[str], parameters: Parameters, form: re.Pattern[str]) -> list[str]:
+    known = dict(_flatten(parameters))
     return [form.sub(lambda name: known.get(name[1], name[0]), text) for text in written]
 
 
-def _flattened(value: Plain, name: str = "") -> Iterator[tuple[str, str]]:
+def _flatten(value: Plain, name: str = "") -> Iterator[tuple[str, str]]:
     if isinstance(value, dict | list):
         for key, inner in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from _flattened(inner, f"{name}.{key}" if name else str(key))
+            yield from _flatten(inner, f"{name}.{key}" if name else str(key))
     else:
         yield name, value if isinstance(value, str) else json.dumps(value)
 
@@ -194,9 +194,9 @@ def _with_texts(value: Plain, replacements: Mapping[str, str]) -> Plain:
     return replacements.get(value, value) if isinstance(value, str) else value
 
 
-def _merged(base: Plain, override: Plain) -> Plain:
+def _merge(base: Plain, override: Plain) -> Plain:
     if isinstance(base, dict) and isinstance(override, dict):
-        return base | {key: _merged(base.get(key), value) for key, value in override.items()}
+        return base | {key: _merge(base.get(key), value) for key, value in override.items()}
     return base if override in (None, "") else override
 
 

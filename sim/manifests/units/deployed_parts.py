@@ -10,7 +10,7 @@ from pathlib import Path
 
 from sim.manifests.discover.containers import at
 from sim.manifests.read.chart_values import text_of
-from sim.manifests.read.manifest_set import Manifest, ManifestSet, joined
+from sim.manifests.read.manifest_set import Manifest, ManifestSet, join_sets
 from sim.manifests.read.pipelines import has_empty_values
 from sim.manifests.read.recognising import OF_ENVIRONMENTS, environment_named
 from sim.manifests.units.chart_parts import chart_parts
@@ -119,7 +119,7 @@ def _each_once(parts: Sequence[Part]) -> list[Part]:
                 and all(e.id.kind == "Application" for e in rest)
             ):
                 own = replace(part.manifests, read=part.manifests.read[:1])
-                manifests = joined([part.path], [other.manifests, own])
+                manifests = join_sets([part.path], [other.manifests, own])
                 same[index] = replace(other, manifests=manifests, other_clusters=other.other_clusters | {part.cluster})
                 break
         else:

@@ -16,8 +16,16 @@ from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.read.encrypted import with_generated_values
 from sim.manifests.read.kinds import is_custom
-from sim.manifests.read.manifest_set import Beyond, FieldPath, Manifest, ManifestSet, joined
-from sim.manifests.read.paths import Found, deployed_together, existing, read_file, read_found, search, template_files
+from sim.manifests.read.manifest_set import Beyond, FieldPath, Manifest, ManifestSet, join_sets
+from sim.manifests.read.paths import (
+    Found,
+    deployed_together,
+    existing,
+    find_sources,
+    read_file,
+    read_found,
+    template_files,
+)
 from sim.manifests.read.placeholders import substituted, with_made_up_values
 from sim.manifests.read.recognising import (
     environment_named,
@@ -111,7 +119,7 @@ def find_units(
         return [
             Unit(
                 name=name,
-                manifests=_completed(_listed(roots, scope, namespace)),
+                manifests=_fill_in_values(_read_roots(roots, scope, namespace)),
                 base=base,
                 paths=tuple(roots),
                 values=tuple(charts.values),
@@ -147,7 +155,9 @@ def find_units(
 def has_manifests(folder: Path) -> bool:
     """Outside of its tests and examples. Nothing is built."""
     try:
-        found = search(folder.resolve(), ChartOptions(), lambda one: is_never_deployed(one) or is_seldom_deployed(one))
+        found = find_sources(
+            folder.resolve(), ChartOptions(), lambda one: is_never_deployed(one) or is_seldom_deployed(one)
+        )
     except BadInput:
         return False
     return bool(found.builds or found.charts) or any(read_file(file).read for file in found.files)
@@ -195,13 +205,13 @@ def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
     return [first, *(unit for unit in units if unit is not first)]
 
 
-def _listed(roots: Sequence[Path], scope: Scope, namespace: str) -> ManifestSet:
+def _read_roots(roots: Sequence[Path], scope: Scope, namespace: str) -> ManifestSet:
     """With what their Applications deploy, unless that is an alternative to them or to each other."""
     prepare = partial(substituted, scope.variables)
     parts = [
         manifests
         for root in roots
-        for manifests in read_found(search(root, scope.charts), scope.charts, namespace, prepare)
+        for manifests in read_found(find_sources(root, scope.charts), scope.charts, namespace, prepare)
     ]
     given = deployed_together(roots, parts, scope.charts)
     own, *applications = follow(given, scope)
@@ -217,7 +227,7 @@ def _listed(roots: Sequence[Path], scope: Scope, namespace: str) -> ManifestSet:
             sets.append(deployed)
             groups.append(group)
     note = f"not followed, because these paths contain what they deploy, or an alternative to it: {_some(left_out)}"
-    return joined(roots, [*sets, ManifestSet((), (), notes=[note] if left_out else [])])
+    return join_sets(roots, [*sets, ManifestSet((), (), notes=[note] if left_out else [])])
 
 
 def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], ManifestSet]:
@@ -232,9 +242,9 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
                 skipped.append(folder)
             return is_skipped
 
-        found = search(root, scope.charts, skip)
+        found = find_sources(root, scope.charts, skip)
         parts, notes = _with_templates(found, template_files(found, partial(_is_skipped, rules)), scope, namespace)
-        groups = grouped_as_deployed([replace(part, manifests=_completed(part.manifests)) for part in parts], root)
+        groups = grouped_as_deployed([replace(part, manifests=_fill_in_values(part.manifests)) for part in parts], root)
         read = {folder for part in parts for file in part.manifests.entries for folder in file.parents}
         skipped = [folder for folder in skipped if folder not in read and any(folder.rglob("*.y*ml"))]
         if not skipped or any(part.manifests.failures or any(map(is_workload, part.manifests.read)) for part in parts):
@@ -264,14 +274,14 @@ def _with_templates(
     return parts, notes
 
 
-def _completed(found: ManifestSet) -> ManifestSet:
+def _fill_in_values(found: ManifestSet) -> ManifestSet:
     return with_made_up_values(with_generated_values(found))
 
 
 def _unit(group: Group, name: str, common: ManifestSet, base: Path) -> Unit:
     parts = sorted((*group.parts, *group.added), key=lambda each: each.path)
     leading = _leading(group)
-    manifests = joined(common.paths, [*(part.manifests for part in parts), common])
+    manifests = join_sets(common.paths, [*(part.manifests for part in parts), common])
     return Unit(
         name=name,
         manifests=manifests,

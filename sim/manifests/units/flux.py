@@ -52,7 +52,7 @@ def _content(by: Manifest, scope: Scope, reference: Plain) -> dict[str, str]:
     return {key: text for key, text in content.items() if "ENC[" not in text}
 
 
-def _named(*references: Plain) -> list[tuple[str, str]]:
+def _kinds_and_names(*references: Plain) -> list[tuple[str, str]]:
     return [(str(at(reference, "kind")), str(at(reference, "name"))) for reference in references if reference]
 
 
@@ -83,7 +83,7 @@ def _kustomization(by: Manifest, scope: Scope) -> list[Target | Unread]:
             return substituted(variables, text, as_flux=bool(spec.get("postBuild")))
 
         found = without_flux_itself(read_recipe(recipe, prepare))
-        return replace(found, ignored=[*found.ignored, _undefined(by, undefined)]) if undefined else found
+        return replace(found, ignored=[*found.ignored, _undefined_variables(by, undefined)]) if undefined else found
 
     return [Target(folder, read)]
 
@@ -93,7 +93,7 @@ def _is_readable(by: Manifest, scope: Scope, reference: Plain) -> bool:
     return found is not None and "sops" not in found.data and not any(generated_keys(found.data))
 
 
-def _undefined(by: Manifest, names: set[str]) -> Unread:
+def _undefined_variables(by: Manifest, names: set[str]) -> Unread:
     """Reports variables without a value. It is doubtful, because a variable may be meant to be empty."""
     message = f"Kustomization {by.id.name} has no value for {listed(names)}: Flux empties such a variable, or fails"
     next_step = "define it in postBuild, or write $${NAME} for one that a shell is to expand"
@@ -242,7 +242,7 @@ KUSTOMIZATION = Deployer(
     kind="Kustomization",
     targets=_kustomization,
     contradictions=_without_namespace,
-    needs=lambda by: _named(
+    needs=lambda by: _kinds_and_names(
         at(by.data, "spec", "sourceRef"), *entries(at(by.data, "spec", "postBuild", "substituteFrom"))
     ),
 )
@@ -250,5 +250,5 @@ HELM_RELEASE = Deployer(
     group="helm.toolkit.fluxcd.io",
     kind="HelmRelease",
     targets=_release,
-    needs=lambda by: _named(at(by.data, *_CHART, "sourceRef"), *entries(at(by.data, "spec", "valuesFrom"))),
+    needs=lambda by: _kinds_and_names(at(by.data, *_CHART, "sourceRef"), *entries(at(by.data, "spec", "valuesFrom"))),
 )

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from sim.manifests.read.builds import AT_ONCE
-from sim.manifests.read.manifest_set import Beyond, Cause, Manifest, ManifestSet, Unread, in_cluster, joined
+from sim.manifests.read.manifest_set import Beyond, Cause, Manifest, ManifestSet, Unread, in_cluster, join_sets
 from sim.manifests.units import argo_cd, flux
 from sim.manifests.units.application_sets import APPLICATION_SET
 from sim.manifests.units.target import Deployer, Scope, Target
@@ -37,7 +37,7 @@ class Branch:
 
     def manifests(self, without: Sequence[Manifest]) -> ManifestSet:
         """An object that is read twice, as by a Kustomization that deploys its own folder, counts once."""
-        whole = joined([self.folder], self.sets)
+        whole = join_sets([self.folder], self.sets)
         gone = {manifest.id for manifest in without}
         once = {
             (manifest.id, manifest.file or id(manifest)): manifest for manifest in whole.read if manifest.id not in gone
@@ -144,11 +144,11 @@ class _Following:
         targets = [outcome for outcome in found if isinstance(outcome, Target)]
         unread = [outcome for outcome in found if isinstance(outcome, Unread)]
         sets = [target.read() for target in targets]
-        deployed = joined((), _without_overridden(sets) if pending.deployer.last_target_wins else sets)
+        deployed = join_sets((), _without_overridden(sets) if pending.deployer.last_target_wins else sets)
         remarks = pending.deployer.contradictions(pending.by, deployed)
         around = Beyond(followed=frozenset(() if unread else {pending.by.id}))
         own = ManifestSet((), (), unread, ignored=remarks, around=around)
-        return [target.folder for target in targets], joined((), [deployed, own])
+        return [target.folder for target in targets], join_sets((), [deployed, own])
 
     def _add(self, pending: _Pending, folders: Sequence[Path], deployed: ManifestSet) -> None:
         branch = pending.branch

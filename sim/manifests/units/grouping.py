@@ -73,7 +73,7 @@ class Group:
         return any(more.get(key, value) != value for key, value in fewer.items())
 
 
-def grouped(parts: Sequence[Part], root: Path) -> list[Group]:
+def group_parts(parts: Sequence[Part], root: Path) -> list[Group]:
     """Groups the parts, from the deepest folders up to the one that has them all."""
     groups: dict[Path, list[Group]] = defaultdict(list)
     for part in parts:
@@ -81,8 +81,8 @@ def grouped(parts: Sequence[Part], root: Path) -> list[Group]:
     while len(groups) > 1:
         deepest = max(len(group.parts) for group in groups)
         for folder in [group for group in groups if len(group.parts) == deepest]:
-            groups[folder.parent] += _combined(groups.pop(folder))
-    return [group for last in groups.values() for group in _combined(last)]
+            groups[folder.parent] += _combine_groups(groups.pop(folder))
+    return [group for last in groups.values() for group in _combine_groups(last)]
 
 
 def is_workload(manifest: Manifest) -> bool:
@@ -169,7 +169,7 @@ def _words(value: Plain, key: str = "", above: str = "") -> Iterator[str]:
         yield from _WORD.findall(value) if _REFERRING.search(f"{above}.{key}") else ()
 
 
-def _combined(groups: Sequence[Group]) -> list[Group]:
+def _combine_groups(groups: Sequence[Group]) -> list[Group]:
     values: dict[Hashable, set[Hashable]] = defaultdict(set)
     for group in groups:
         for key, value in group.claims.items():
@@ -186,7 +186,7 @@ def _combined(groups: Sequence[Group]) -> list[Group]:
         added = [group for group in index.going_with(alternative) if not _is_run_by_hand(group, alternative)]
         taken.update(added)
         units.append(merged_groups([alternative], added) if added else alternative)
-    return [*units, *_linked([group for group in free if group not in taken])]
+    return [*units, *_link_groups([group for group in free if group not in taken])]
 
 
 def _is_run_by_hand(group: Group, beside: Group) -> bool:
@@ -208,7 +208,7 @@ def _by_environment(alternatives: Sequence[Group]) -> list[Group]:
     return [merged_groups(members) for members in merged]
 
 
-def _linked(free: Sequence[Group]) -> Iterator[Group]:
+def _link_groups(free: Sequence[Group]) -> Iterator[Group]:
     index = _Index(free)
     done = set[Group]()
     for group in sorted(free, key=lambda each: not each.has_workloads):

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from sim.manifests.read.builds import AT_ONCE
 from sim.manifests.read.charts import CHART_FILE
-from sim.manifests.read.manifest_set import ManifestSet, joined
+from sim.manifests.read.manifest_set import ManifestSet, join_sets
 from sim.manifests.read.paths import Found, read_found
 from sim.manifests.read.placeholders import substituted
 from sim.manifests.read.recognising import environment_in
@@ -49,7 +49,7 @@ def _by_folder(files: Sequence[ManifestSet]) -> list[ManifestSet]:
     folders: dict[Path, list[ManifestSet]] = defaultdict(list)
     for file in files:
         folders[file.paths[0].parent].append(file)
-    return [joined([folder], own) for folder, own in folders.items()]
+    return [join_sets([folder], own) for folder, own in folders.items()]
 
 
 def _plain_parts(files: Sequence[ManifestSet], root: Path, *, is_named: bool) -> Iterator[Part]:

@@ -26,7 +26,7 @@ def across(results: Sequence[tuple[Unit, Iterable[Result]]]) -> list[Result]:
         return [weighing.weighed(result, [(results[0][0], result)]) for result in _without_guesses(*results[0])]
     whole_units = [unit for unit, _ in results if unit.manifests.is_whole]
     units_adding = Counter(str(object_id) for unit in whole_units for object_id in unit.added)
-    merged = [_merged(group, units_adding, weighing) for group in _grouped(results)]
+    merged = [_merge_results(group, units_adding, weighing) for group in _group_alike(results)]
     not_passed = {result.rule for result in merged if result.status is not Status.PASS}
     return [result for result in merged if not (_is_pass_for_all(result) and result.rule in not_passed)]
 
@@ -35,7 +35,7 @@ def _is_pass_for_all(result: Result) -> bool:
     return result.status is Status.PASS and not result.subject
 
 
-def _grouped(results: Sequence[tuple[Unit, Iterable[Result]]]) -> Iterable[list[tuple[Unit, Result]]]:
+def _group_alike(results: Sequence[tuple[Unit, Iterable[Result]]]) -> Iterable[list[tuple[Unit, Result]]]:
     """Groups the results that are alike. Two of one unit are never in one group."""
     groups: dict[Hashable, list[tuple[Unit, Result]]] = {}
     for unit, unit_results in results:
@@ -71,7 +71,7 @@ def _details(result: Result, normalized: Callable[[str], str]) -> Hashable:
     return facts.identity(normalized)
 
 
-def _merged(group: Sequence[tuple[Unit, Result]], units_adding: Counter[str], weighing: Weighing) -> Result:
+def _merge_results(group: Sequence[tuple[Unit, Result]], units_adding: Counter[str], weighing: Weighing) -> Result:
     """The group's first result, with the names of all its units. ``units_adding`` counts them for each added object."""
     first_unit, first = group[0]
     names = tuple(dict.fromkeys(unit.name for unit, _ in group))

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from sim.manifests.discover.operated import operator_of
 from sim.manifests.read.manifest_set import in_cluster
-from sim.manifests.units.grouping import ENVIRONMENT, Group, group_of, grouped, is_workload, merged_groups
+from sim.manifests.units.grouping import ENVIRONMENT, Group, group_of, group_parts, is_workload, merged_groups
 from sim.manifests.units.part import Part
 from sim.topology.object_id import ObjectId
 
@@ -20,7 +20,7 @@ def grouped_as_deployed(parts: Sequence[Part], folder: Path) -> list[Group]:
     """Parts without a root are grouped by their folders."""
     roots = sorted({root for part in parts for root in part.roots})
     if not roots:
-        return grouped(parts, folder)
+        return group_parts(parts, folder)
     singles = {part: group_of(part, folder) for part in parts}
     groups = []
     for root in roots:
@@ -31,7 +31,7 @@ def grouped_as_deployed(parts: Sequence[Part], folder: Path) -> list[Group]:
                 group = merged_groups([*filter(_only_deploys, own), needed])
                 groups.append(replace(group, root=root, cluster=cluster))
     taken = {part for group in groups for part in (*group.parts, *group.added)}
-    return [*groups, *grouped([part for part in parts if part not in taken], folder)]
+    return [*groups, *group_parts([part for part in parts if part not in taken], folder)]
 
 
 def _by_cluster(groups: Sequence[Group]) -> Iterator[tuple[str, list[Group]]]:

@@ -9,7 +9,7 @@ from pathlib import Path
 from sim.manifests.read.builds import read_build
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.read.documents import Prepare
-from sim.manifests.read.manifest_set import Cause, Manifest, ManifestSet, Unread, joined
+from sim.manifests.read.manifest_set import Cause, Manifest, ManifestSet, Unread, join_sets
 from sim.manifests.read.paths import read_file
 from sim.manifests.read.repository import Repository
 from sim.topology.policy.kustomizations import inputs_of
@@ -89,9 +89,9 @@ def read_recipe(recipe: Recipe, prepare: Prepare) -> ManifestSet:
     if not recipe.fields and not recipe.components:
         own = [Recipe(folder, (folder,), unrestricted=recipe.unrestricted) for folder in folders]
         built = [read_build(kustomization, inputs_of([kustomization.folder]), prepare) for kustomization in own]
-        return joined([recipe.folder], [*built, *plain])
+        return join_sets([recipe.folder], [*built, *plain])
     if any(manifests.failures for manifests in plain) or not (folders or plain):
-        return joined([recipe.folder], [replace(manifests, read=()) for manifests in plain])
+        return join_sets([recipe.folder], [replace(manifests, read=()) for manifests in plain])
     files = [manifests.paths[0] for manifests in plain]
     inputs = inputs_of([*folders, *recipe.components], files)
     whole = replace(recipe, resources=(*folders, *files), unrestricted=recipe.unrestricted or bool(files))

@@ -173,14 +173,16 @@ def _predicted_risk_of_volumes(server: Server, *, replaced: bool) -> Reason | No
     is_certain = server.has_no_persistent_volume and not server.data_path_is_guess
     fix = f"Keep {server.data_path} on a PersistentVolumeClaim." if is_certain else ""
     if data is None:
-        return _predicted(server, f"{directory} is on no volume", fix=fix, field=_VOLUME_MOUNTS)
+        return _prediction_for(server, f"{directory} is on no volume", fix=fix, field=_VOLUME_MOUNTS)
     if not replaced:
         return None
     if not data.persistent or data.kind in _OF_ONE_NODE_OR_POD:
         why = f"{directory} is on the {data.kind} volume {data.volume}"
-        return _predicted(server, why, fix=fix, field=_VOLUME_MOUNTS)
+        return _prediction_for(server, why, fix=fix, field=_VOLUME_MOUNTS)
     if mount := _temporary_mount(server):
-        return _predicted(server, f"{title} may keep data in {mount.path}, on the {mount.kind} volume {mount.volume}")
+        return _prediction_for(
+            server, f"{title} may keep data in {mount.path}, on the {mount.kind} volume {mount.volume}"
+        )
     return None
 
 
@@ -188,10 +190,10 @@ def _predicted_risk_of_settings(server: Server, *, replaced: bool) -> Reason | N
     setting = server.durability.lost_with_pod if replaced else server.durability.lost_in_crash
     if setting is None:
         return None
-    return _predicted(server, setting.why, fix=setting.fix if setting.is_certain else "")
+    return _prediction_for(server, setting.why, fix=setting.fix if setting.is_certain else "")
 
 
-def _predicted(server: Server, why: str, *, fix: str = "", field: tuple[str, ...] = ()) -> Reason:
+def _prediction_for(server: Server, why: str, *, fix: str = "", field: tuple[str, ...] = ()) -> Reason:
     settings = server.durability
     is_cache = settings.is_cache or (server.store.often_a_cache and settings.lost_in_crash is not None)
     return _reason_for(server, Risk(why, fix), is_cache=is_cache, field=field)

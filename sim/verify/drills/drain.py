@@ -130,7 +130,7 @@ def _drain(attempt: Attempt, *, cordons: bool = True) -> Hits:
         placed = [eviction.is_placed() for eviction in evictions.values()]  # all are asked: each notes its wait
         return all(placed)
 
-    with platform.nodes.cordoned(node, partial(_cordoned, platform.cluster, node)) if cordons else nullcontext():
+    with platform.nodes.cordoned(node, partial(_cordoning, platform.cluster, node)) if cordons else nullcontext():
         doing = f"draining {node}" if cordons else "evicting"
         platform.wait_for(attempt.workloads, is_decided, doing, attempt.check, goal="to be evicted")
         if cordons:
@@ -147,7 +147,7 @@ def _first_stranded(evictions: Iterable[_Eviction], *, apart_from: _Eviction) ->
 
 
 @contextmanager
-def _cordoned(cluster: DrilledCluster, node: str) -> Iterator[None]:
+def _cordoning(cluster: DrilledCluster, node: str) -> Iterator[None]:
     """Cordons the node for the block. One that somebody else has cordoned stays so."""
     (live,) = cluster.api.items(NODES, fieldSelector=f"metadata.name={node}")
     if live["spec"].get("unschedulable"):

@@ -57,11 +57,11 @@ def _fail_over(attempt: Attempt) -> Hits:
             began_s = clock.now_s()
             hits[server.id] = Hit(began_s, _silence(attempt, server, lasting, number), is_over=lambda: True)
         except SimError as error:
-            hits[server.id] = _refused(clock.now_s(), error)
+            hits[server.id] = _refusal_as_hit(clock.now_s(), error)
     return hits | _replace_pods(attempt, hits)
 
 
-def _refused(began_s: float, error: SimError) -> Hit:
+def _refusal_as_hit(began_s: float, error: SimError) -> Hit:
     refusal = f"{error.what} {error.evidence}".strip()
     return Hit.refused(began_s, refusal, left_out=isinstance(error, _CannotSilenceError))
 

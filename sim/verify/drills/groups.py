@@ -33,7 +33,7 @@ class Grouping:
 
     @classmethod
     def predict(cls, platform: Deployed) -> Grouping:
-        predicted = _joined(platform, _links_in_manifests(platform)) if _may_split(platform) else ()
+        predicted = _connected_groups(platform, _links_in_manifests(platform)) if _may_split(platform) else ()
         if len(predicted) > 1:
             with suppress(RigError):  # without evidence, all may depend on each other
                 return cls(platform, predicted, list_sockets(platform))
@@ -44,7 +44,7 @@ class Grouping:
         if len(self.predicted) > 1:
             with suppress(RigError):
                 peers = peers_since(self.platform, self.sockets)
-                return _joined(self.platform, [*self.predicted, *journey_paths, *peers])
+                return _connected_groups(self.platform, [*self.predicted, *journey_paths, *peers])
         return [_all_of(self.platform)]
 
 
@@ -77,7 +77,7 @@ def _links_in_manifests(platform: Deployed) -> Iterator[Collection[ObjectId]]:
         yield {client, *needed}
 
 
-def _joined(platform: Deployed, links: Iterable[Collection[ObjectId]]) -> list[Members]:
+def _connected_groups(platform: Deployed, links: Iterable[Collection[ObjectId]]) -> list[Members]:
     """The smallest groups that no link leaves."""
     group_of = {workload_id: frozenset({workload_id}) for workload_id in platform.provided}
     for link in links:

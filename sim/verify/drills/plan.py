@@ -81,7 +81,7 @@ def with_evidence(planned: Sequence[Planned], survey: Survey) -> list[Planned]:
         drill = drill_plan.drill
         targets = []
         spared = [
-            (workload, reason_to_spare(drill, survey, workload) or _refuted(predicted))
+            (workload, reason_to_spare(drill, survey, workload) or _reason_to_spare(predicted))
             for workload, predicted in drill_plan.spared
         ]
         for target in drill_plan.targets:
@@ -93,7 +93,7 @@ def with_evidence(planned: Sequence[Planned], survey: Survey) -> list[Planned]:
     return narrowed
 
 
-def _refuted(predicted: Reason) -> Reason:
+def _reason_to_spare(predicted: Reason) -> Reason:
     """The reason for a workload that the plan spares, although nothing speaks against the drill any more."""
     if not predicted.unless_disposable:
         return predicted

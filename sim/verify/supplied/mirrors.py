@@ -6,7 +6,7 @@ from sim.manifests.audit.absent import Absent
 from sim.manifests.audit.pod_references import required_by
 from sim.manifests.discover.containers import content_of
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.mirrored import mirrored
+from sim.manifests.discover.mirrored import mirror_sources
 from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import mapping
@@ -22,7 +22,7 @@ def mirrors_in(inventory: Inventory) -> tuple[Objects, list[Absent]]:
     }
     copies: Objects = {}
     unknown = []
-    for copy, source in mirrored(inventory.objects).items():
+    for copy, source in mirror_sources(inventory.objects).items():
         if in_cluster(copy) not in read:
             continue
         if source and content_of(source.kind, original := inventory.objects[source]):

@@ -7,7 +7,7 @@ import pytest
 from sim.actions.load.journeys import MIX, lacking
 from sim.actions.seeding.generate import generate
 from sim.actions.seeding.shop import SERVICES, part_for
-from sim.cli.load import _supported
+from sim.cli.load import _supported_mix
 from sim.errors import BadInput
 
 
@@ -26,10 +26,10 @@ def test_journeys_of_missing_services_are_left_out_of_the_default_mix_only(capsy
     services = SERVICES | {"baskets", "orders", "sav"}
     assert lacking(MIX, services) == {}
     without_newsletters = services - {"newsletters"}
-    assert set(MIX) - set(_supported(MIX, without_newsletters, given=False)) == {"newsletter"}
+    assert set(MIX) - set(_supported_mix(MIX, without_newsletters, given=False)) == {"newsletter"}
     assert "newsletter needs newsletters" in capsys.readouterr().err
     with pytest.raises(BadInput) as refused:
-        _supported({"newsletter": 1.0}, without_newsletters, given=True)
+        _supported_mix({"newsletter": 1.0}, without_newsletters, given=True)
     assert "newsletter needs newsletters" in refused.value.evidence
     with pytest.raises(BadInput):
-        _supported(MIX, {"auth"}, given=False)
+        _supported_mix(MIX, {"auth"}, given=False)

@@ -16,7 +16,7 @@ from click.testing import CliRunner
 
 from sim.cli.app import cli, main
 from sim.cli.docs import pages
-from sim.cli.fitting import fitted
+from sim.cli.fitting import fit_to_terminal
 from sim.cli.spinner import say, spinner
 from sim.clock import SystemClock
 from sim.support.waiting import poll
@@ -78,8 +78,8 @@ def test_docs_has_every_page_of_the_repository() -> None:
 def test_long_lines_break_between_words_on_a_terminal_and_stay_whole_in_a_pipe(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "24")
     text = "No such drill.\n\nTry: broker-leader, broker-follower\n"
-    assert fitted(text, _Terminal()) == "No such drill.\n\nTry: broker-leader,\n  broker-follower\n"
-    assert fitted(text, io.StringIO()) == text
+    assert fit_to_terminal(text, _Terminal()) == "No such drill.\n\nTry: broker-leader,\n  broker-follower\n"
+    assert fit_to_terminal(text, io.StringIO()) == text
 
 
 @pytest.mark.parametrize(

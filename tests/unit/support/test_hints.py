@@ -14,7 +14,7 @@ import pytest
 from sim.cli import spinner
 from sim.cli.app import cli
 from sim.cli.commands import COMMANDS
-from sim.cli.fitting import _filled
+from sim.cli.fitting import _wrap_line
 from sim.support.hints import STACK_COMMANDS, for_stack
 from tests.unit.samples.program import Program
 
@@ -88,7 +88,7 @@ def test_an_errors_hint_names_the_stack_of_the_command(sim: Program) -> None:
 
 def test_a_narrow_terminal_does_not_break_a_command() -> None:
     command = "sim logs --stack shop products-service-mysql"
-    assert f"  {command}" in _filled(f"Try: again, or {command}", 30, "  ").splitlines()
+    assert f"  {command}" in _wrap_line(f"Try: again, or {command}", 30, "  ").splitlines()
 
 
 def test_a_pipe_gets_a_line_after_each_silence(monkeypatch: pytest.MonkeyPatch) -> None:

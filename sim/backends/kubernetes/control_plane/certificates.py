@@ -171,8 +171,11 @@ def _key_pem(key: ec.EllipticCurvePrivateKey) -> bytes:
 
 def _kubeconfig(cluster: Cluster, authority: _Identity, user: _Identity, url: str) -> bytes:
     name = f"sim-{cluster.id}"
-    server = {"server": url, "certificate-authority-data": _encoded(authority.certificate_pem)}
-    login = {"client-certificate-data": _encoded(user.certificate_pem), "client-key-data": _encoded(_key_pem(user.key))}
+    server = {"server": url, "certificate-authority-data": _encode_base64(authority.certificate_pem)}
+    login = {
+        "client-certificate-data": _encode_base64(user.certificate_pem),
+        "client-key-data": _encode_base64(_key_pem(user.key)),
+    }
     config = {
         "apiVersion": "v1",
         "kind": "Config",
@@ -184,7 +187,7 @@ def _kubeconfig(cluster: Cluster, authority: _Identity, user: _Identity, url: st
     return yaml.safe_dump(config, sort_keys=False).encode()
 
 
-def _encoded(content: bytes) -> str:
+def _encode_base64(content: bytes) -> str:
     return base64.b64encode(content).decode()
 
 

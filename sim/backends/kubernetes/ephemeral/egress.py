@@ -11,7 +11,7 @@ import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from sim.backends.kubernetes.probing import own_pods
-from sim.backends.kubernetes.probing.containers import PYTHON, restricted, source_of
+from sim.backends.kubernetes.probing.containers import PYTHON, restricted_context, source_of
 from sim.backends.kubernetes.resources import NETWORK_POLICIES, Object
 from sim.manifests.read.values import entries, mapping, selector
 from sim.topology.marked_yaml import Plain
@@ -49,7 +49,7 @@ def narrowed(policy: Object, run: str) -> Object:
     new = copy.deepcopy(policy)
     spec = new["spec"]
     spec["policyTypes"] = spec.get("policyTypes") or ["Ingress", "Egress"]
-    rules = _listed(spec.get("egress"))
+    rules = _copy_entries(spec.get("egress"))
     inside = [rule | {"to": peers} for rule in rules if (peers := list(_peers_inside(rule, run)))]
     spec["egress"] = inside + [narrowed for rule in rules for narrowed in _for_dns(rule)]
     return new
@@ -62,13 +62,13 @@ def within_run(namespace_selector: Plain, run: str) -> Object:
     return {**written, "matchExpressions": [*entries(written.get("matchExpressions")), in_run]}
 
 
-def _listed(value: Plain) -> list[Object]:
+def _copy_entries(value: Plain) -> list[Object]:
     return [dict(mapping(entry)) for entry in entries(value)]
 
 
 def _peers_inside(rule: Object, run: str) -> Iterator[Object]:
     """A rule without any would allow everything."""
-    for peer in _listed(rule.get("to")) or [{"namespaceSelector": {}}]:
+    for peer in _copy_entries(rule.get("to")) or [{"namespaceSelector": {}}]:
         if block := mapping(peer.pop("ipBlock", None)):
             if str(block.get("cidr")).endswith("/0") and not block.get("except"):
                 yield {"namespaceSelector": within_run({}, run)}
@@ -92,8 +92,8 @@ def _for_dns(rule: Object) -> list[Object]:
         is_range = isinstance(first, int) and isinstance(last, int) and first <= _DNS_PORT <= last
         return is_range or first in (None, _DNS_PORT, "dns", "dns-tcp")
 
-    peers = _listed(rule.get("to"))
-    ports = _listed(rule.get("ports"))
+    peers = _copy_entries(rule.get("to"))
+    ports = _copy_entries(rule.get("ports"))
     if peers and not any(map(is_dns, peers)):
         return []
     wanted = [{"protocol": port.get("protocol", "TCP"), "port": _DNS_PORT} for port in ports if covers(port)]
@@ -151,7 +151,7 @@ def _apart_from(policies: Sequence[Object], labels: _Labels) -> Object:
         chosen = mapping(policy["spec"].get("podSelector"))
         exact = mapping(chosen.get("matchLabels")).items()
         required: list[Object] = [{"key": key, "operator": "In", "values": [str(value)]} for key, value in exact]
-        required += _listed(chosen.get("matchExpressions"))
+        required += _copy_entries(chosen.get("matchExpressions"))
         failed = [
             expression for expression in required if not selector({"matchExpressions": [expression]}).matches(labels)
         ]
@@ -173,6 +173,6 @@ def check_container(image: str, user: int, listener: str, deadline_s: float) -> 
         "name": CHECK,
         "image": image,
         "command": [*PYTHON, source_of(_PROGRAM), *arguments],
-        "securityContext": restricted(user),
+        "securityContext": restricted_context(user),
         "terminationMessagePolicy": "FallbackToLogsOnError",
     }

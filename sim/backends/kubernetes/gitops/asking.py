@@ -18,13 +18,15 @@ _SHORT_COMMIT = 8
 def sync(api: KubernetesApi, clock: Clock, name: str, *, prune: bool = False) -> Object:
     """Sync once, whatever the policy; returns the status afterwards. Raises BadInput for an unknown name."""
     change = {"operation": {"sync": {"prune": prune}}}
-    return _asked(api, clock, name, change, lambda application: "operation" not in application)
+    return _ask_and_wait(api, clock, name, change, lambda application: "operation" not in application)
 
 
 def refresh(api: KubernetesApi, clock: Clock, name: str) -> Object:
     """Compare with Git now; returns the status afterwards. An automated sync that is due has then been made."""
     change = {"metadata": {"annotations": {REFRESH: "normal"}}}
-    return _asked(api, clock, name, change, lambda found: REFRESH not in found["metadata"].get("annotations", {}))
+    return _ask_and_wait(
+        api, clock, name, change, lambda found: REFRESH not in found["metadata"].get("annotations", {})
+    )
 
 
 def succeeded(status: Object) -> bool:
@@ -44,7 +46,9 @@ def result_lines(name: str, status: Object) -> list[str]:
     ]
 
 
-def _asked(api: KubernetesApi, clock: Clock, name: str, change: Object, done: Callable[[Object], bool]) -> Object:
+def _ask_and_wait(
+    api: KubernetesApi, clock: Clock, name: str, change: Object, done: Callable[[Object], bool]
+) -> Object:
     def read() -> Object:
         found = api.get(APPLICATIONS, NAMESPACE, name)
         if found is None:

@@ -77,7 +77,7 @@ class Syncer:
             prune = bool((operation.get("sync") or {}).get("prune"))
             refusals = self._sync(settings, compared, prune=prune)
             problem = "; ".join(manifests.refusal(*refusal) for refusal in refusals[:_SHOWN_REFUSALS])
-            status |= _ended(application, commit, settings.source.path, problem)
+            status |= _sync_status(application, commit, settings.source.path, problem)
             self._comparer.forget()
             compared = self._comparer.compare(
                 manifests.objects, settings, [comparison.row() for comparison in compared]
@@ -196,7 +196,7 @@ def automatic_sync(settings: Settings, commit: str, compared: Sequence[Compared]
     return {"sync": {"prune": automated.prune}}
 
 
-def _ended(application: Object, commit: str, path: str, problem: str) -> Object:
+def _sync_status(application: Object, commit: str, path: str, problem: str) -> Object:
     """The part of the status that tells of a sync."""
     now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     state = {
@@ -222,7 +222,7 @@ def _unknown(application: Object, error: SimError) -> Object:
         "conditions": [{"type": "ComparisonError", "message": message}],
     }
     asked = application.get("operation") is not None
-    return status | (_ended(application, "", "", message) if asked else {})
+    return status | (_sync_status(application, "", "", message) if asked else {})
 
 
 def _one_line(error: SimError) -> str:

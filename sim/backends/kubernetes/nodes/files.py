@@ -93,7 +93,7 @@ def _batches(words: Sequence[str], max_bytes: int) -> Iterator[list[str]]:
         yield batch
 
 
-def _decoded(path: str) -> str:
+def _decode_path(path: str) -> str:
     return os.fsdecode(unquote_to_bytes(path))
 
 
@@ -106,11 +106,11 @@ def _listings_in(output: bytes) -> dict[str, Listing]:
             case ["begin", container_id]:
                 listing = listings[container_id] = Listing()
             case ["mount", point, source]:
-                mount_point = _decoded(point)
-                listing.sources[mount_point] = _decoded(source)
+                mount_point = _decode_path(point)
+                listing.sources[mount_point] = _decode_path(source)
             case ["file", path, inode, size, changed, head]:
                 file = WrittenFile(
-                    path=_decoded(path),
+                    path=_decode_path(path),
                     mount_point=mount_point,
                     inode=inode,
                     size_bytes=int(size),
@@ -133,6 +133,6 @@ def _contents_in(output: bytes) -> Iterator[tuple[str, dict[str, bytes]]]:
             case ["begin", container_id]:
                 contents = {}
             case ["data", path, size]:
-                contents[_decoded(path)] = stream.read(int(size))
+                contents[_decode_path(path)] = stream.read(int(size))
             case ["end"]:
                 yield container_id, contents

@@ -104,10 +104,10 @@ def _snapshots_of(manifest: str) -> list[str]:
     parts = _read(manifest)
     if sum(layer["size"] for layer in parts["layers"]) < _SMALLEST_BYTES:
         return []
-    return list(itertools.accumulate(_read(parts["config"]["digest"])["rootfs"]["diff_ids"], _chained))
+    return list(itertools.accumulate(_read(parts["config"]["digest"])["rootfs"]["diff_ids"], _chain_id))
 
 
-def _chained(below: str, layer: str) -> str:
+def _chain_id(below: str, layer: str) -> str:
     return f"sha256:{hashlib.sha256(f'{below} {layer}'.encode()).hexdigest()}"
 
 

@@ -81,7 +81,7 @@ def target_secret(external: Object, entries: Mapping[str, Mapping[str, str]]) ->
     target = external["spec"].get("target", {})
     template = target.get("template", {})
     values = {name: entries[key][property_] for name, (key, property_) in _references(external).items()}
-    rendered = {name: _rendered(name, text, values) for name, text in template.get("data", {}).items()}
+    rendered = {name: _render_template(name, text, values) for name, text in template.get("data", {}).items()}
     kept = values if not rendered or template.get("mergePolicy") == "Merge" else {}
     kind = template.get("type", "Opaque")
     return secret(target.get("name", name_of(external)), _valid_for(kind, kept | rendered), kind=kind)
@@ -124,7 +124,7 @@ def _references(external: Object) -> dict[str, tuple[str, str]]:
     }
 
 
-def _rendered(name: str, template: str, values: Mapping[str, str]) -> str:
+def _render_template(name: str, template: str, values: Mapping[str, str]) -> str:
     def value_of(action: re.Match[str]) -> str:
         if action["raw"] is not None:
             return action["raw"]

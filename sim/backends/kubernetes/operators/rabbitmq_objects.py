@@ -100,9 +100,9 @@ def rabbitmq_objects(cluster: Object, cookie: str, login: tuple[str, str]) -> li
         secret(cookie_name(cluster), {COOKIE: cookie}),
         *([] if _own_user_secret(cluster) else [_default_user(cluster, settings, login, ports[_amqp_port(ports)])]),
         kubernetes_object("ConfigMap", "v1", f"{name}-server-conf", labels=labels, data=files),
-        _merged(service(name, ports), {"spec": {"ports": own_ports}}),
+        _merge(service(name, ports), {"spec": {"ports": own_ports}}),
         service(f"{name}-nodes", _NODE_PORTS, clusterIP="None", publishNotReadyAddresses=True),
-        _merged(
+        _merge(
             _stateful_set(cluster, labels, files, ports), cluster["spec"].get("override", {}).get("statefulSet", {})
         ),
     ]
@@ -268,15 +268,15 @@ def _startup_probe(cluster: Object) -> Object:
     return {"startupProbe": {"httpGet": {"path": STARTUP_PATH, "port": "management"}, **timing}}
 
 
-def _merged(base: Any, override: Any) -> Any:
+def _merge(base: Any, override: Any) -> Any:
     """Merges an override as a strategic merge patch.
 
     Mappings by key, mounts by their path, other lists of objects by name.
     """
     if isinstance(base, dict) and isinstance(override, dict):
-        return base | {key: _merged(base.get(key), value) for key, value in override.items()}
+        return base | {key: _merge(base.get(key), value) for key, value in override.items()}
     if isinstance(base, list) and isinstance(override, list) and all(map(_merge_key, [*base, *override])):
-        merged = _merged(*({_merge_key(item): item for item in listed} for listed in (base, override)))
+        merged = _merge(*({_merge_key(item): item for item in listed} for listed in (base, override)))
         return list(merged.values())
     return override
 

@@ -104,7 +104,7 @@ class Reconciler:
             try:
                 outcome = outcome_of(owner)
                 for wanted in outcome.objects:
-                    self.apply(owned(wanted, resource, owner))
+                    self.apply(with_owner(wanted, resource, owner))
             except BadInput as error:
                 outcome = Outcome((), ready=False, message=error.what)
             except Refused as error:
@@ -125,7 +125,7 @@ class Reconciler:
                     raise
 
 
-def owned(wanted: Object, resource: Resource, owner: Object) -> Object:
+def with_owner(wanted: Object, resource: Resource, owner: Object) -> Object:
     """Returns ``wanted`` in its owner's namespace, garbage-collected with it, and marked as a stand-in's work."""
     reference = {
         "apiVersion": resource.api_version,

@@ -42,17 +42,17 @@ def prometheus_files(prometheus: Object, monitored: Monitored) -> dict[str, str]
     """File name → text."""
     targets = {_ALERTMANAGERS: list(_alertmanagers(prometheus, monitored))}
     jobs = []
-    for monitor in _selected(prometheus, "serviceMonitorSelector", monitored.monitors):
+    for monitor in _select(prometheus, "serviceMonitorSelector", monitored.monitors):
         for number, endpoint in enumerate(monitor["spec"]["endpoints"]):
             file = f"{name_of(monitor)}-{number}.targets.json"
             targets[file] = list(_targets(monitor, endpoint.get("port"), monitored))
             name = f"serviceMonitor/{namespace_of(monitor)}/{name_of(monitor)}/{number}"
             jobs.append({"job_name": name, **_scrape_settings(endpoint), **_relabeling(endpoint), **_from_file(file)})
-    jobs += map(_probe_job, _selected(prometheus, "probeSelector", monitored.probes))
+    jobs += map(_probe_job, _select(prometheus, "probeSelector", monitored.probes))
     groups = [
         # A group's name must be unique in its file; the operator writes a file for each PrometheusRule.
         {**group, "name": f"{name_of(rule)}/{group['name']}"}
-        for rule in _selected(prometheus, "ruleSelector", monitored.rules)
+        for rule in _select(prometheus, "ruleSelector", monitored.rules)
         for group in rule["spec"].get("groups", ())
     ]
     own = {"prometheus": f"{namespace_of(prometheus)}/{name_of(prometheus)}"}
@@ -69,7 +69,7 @@ def prometheus_files(prometheus: Object, monitored: Monitored) -> dict[str, str]
     }
 
 
-def _selected(prometheus: Object, field: str, candidates: Sequence[Object]) -> list[Object]:
+def _select(prometheus: Object, field: str, candidates: Sequence[Object]) -> list[Object]:
     """Returns the candidates of its own namespace that the selector matches; none without a selector."""
     if field not in prometheus["spec"]:
         return []

@@ -31,32 +31,35 @@ def dynamic_configuration(routes: Sequence[Object], routing: Routing) -> Object:
     routers: Object = {}
     services: Object = {}
     certificates: dict[str, Object] = {}
-    for route in sorted(routes, key=_qualified):
+    for route in sorted(routes, key=_qualified_name):
         if problem_of(route, routing):
             continue
         for number, rule in enumerate(route["spec"]["routes"]):
-            name = f"{_qualified(route)}-{number}"
+            name = f"{_qualified_name(route)}-{number}"
             routers[name] = {**_router(route, rule), "service": name}
             services[name] = {"loadBalancer": {"servers": _servers(route, rule, routing)}}
         if pair := _certificate(route, routing):
             certificates[pair["certFile"]] = pair
     # Traefik refuses a file in which one of these is empty.
-    http = _filled(
+    http = _without_empty(
         routers=routers,
         services=services,
         middlewares={
-            _qualified(middleware): middleware["spec"] for middleware in sorted(routing.middlewares, key=_qualified)
+            _qualified_name(middleware): middleware["spec"]
+            for middleware in sorted(routing.middlewares, key=_qualified_name)
         },
     )
     options = {_options_name(namespace_of(option), name_of(option)): option["spec"] for option in routing.tls_options}
     if sum(name_of(option) == _DEFAULT_OPTIONS for option in routing.tls_options) > 1:
         del options[_DEFAULT_OPTIONS]  # as Traefik does: a cluster has only one default
-    return _filled(http=http, tls=_filled(certificates=list(certificates.values()), options=_filled(**options)))
+    return _without_empty(
+        http=http, tls=_without_empty(certificates=list(certificates.values()), options=_without_empty(**options))
+    )
 
 
 def problem_of(route: Object, routing: Routing) -> str | None:
     """What the IngressRoute names and the cluster does not have, or Traefik does not allow."""
-    known = {_qualified(middleware) for middleware in routing.middlewares}
+    known = {_qualified_name(middleware) for middleware in routing.middlewares}
     try:
         _certificate(route, routing)
         for rule in route["spec"]["routes"]:
@@ -84,7 +87,7 @@ def _router(route: Object, rule: Object) -> Object:
     through = [
         f"{middleware.get('namespace', namespace)}-{middleware['name']}" for middleware in rule.get("middlewares", ())
     ]
-    found = _filled(
+    found = _without_empty(
         rule=rule["match"], entryPoints=spec.get("entryPoints"), middlewares=through, priority=rule.get("priority")
     )
     if "tls" in spec:
@@ -117,7 +120,7 @@ def _certificate(route: Object, routing: Routing) -> Object | None:
     return {"certFile": values[CERTIFICATE], "keyFile": values[KEY]}  # Traefik takes the content in place of a path
 
 
-def _qualified(found: Object) -> str:
+def _qualified_name(found: Object) -> str:
     return f"{namespace_of(found)}-{name_of(found)}"
 
 
@@ -125,5 +128,5 @@ def _options_name(namespace: str, name: str) -> str:
     return name if name == _DEFAULT_OPTIONS else f"{namespace}-{name}"
 
 
-def _filled(**fields: object) -> Object:
+def _without_empty(**fields: object) -> Object:
     return {key: value for key, value in fields.items() if value}

@@ -50,10 +50,12 @@ def _without_backup_account(found: Object) -> Object:
 
 
 def beside_the_overlay(plan: Plan, topology: Topology) -> list[Object]:
-    return [found for kind in OUTSIDE_THE_OVERLAY for s in plan.of_kind(kind) for found in _deployed(s, topology)]
+    return [
+        found for kind in OUTSIDE_THE_OVERLAY for s in plan.of_kind(kind) for found in _workload_objects(s, topology)
+    ]
 
 
-def _deployed(server: ServerSpec, topology: Topology) -> list[Object]:
+def _workload_objects(server: ServerSpec, topology: Topology) -> list[Object]:
     """The image and the command that the server has in a stack. The folders of the machine are empty here."""
     config = f"{server.app}-config"
     labels = dict(server.labels)

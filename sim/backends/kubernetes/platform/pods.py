@@ -33,7 +33,7 @@ class ServerPods:
         """Server → its pod right now; servers without one are left out."""
         with self._lock:
             pods = [pod for namespace in self.namespaces for pod in self._api.items(PODS, namespace)]
-            self._pods = assigned(self._plan.pods, pods, self._pods)
+            self._pods = assign_pods(self._plan.pods, pods, self._pods)
             return self._pods
 
     def of(self, server: str, *, fresh: bool = False) -> Object:
@@ -52,7 +52,9 @@ class ServerPods:
         return pod
 
 
-def assigned(servers: Sequence[ServerSpec], pods: Sequence[Object], before: Mapping[str, Object]) -> dict[str, Object]:
+def assign_pods(
+    servers: Sequence[ServerSpec], pods: Sequence[Object], before: Mapping[str, Object]
+) -> dict[str, Object]:
     """Ready pods are given out first. A StatefulSet's pod goes to the server with its ordinal."""
     free = {uid_of(pod): pod for pod in sorted(filter(_lasting, pods), key=_preference)}
     found = {name: free.pop(uid_of(pod)) for name, pod in before.items() if uid_of(pod) in free}

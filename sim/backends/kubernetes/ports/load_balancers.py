@@ -53,13 +53,13 @@ class LoadBalancers:
     def reconcile(self) -> None:
         store = self._context.cache.store
         services = store(SERVICES).objects()
-        wanted = {key: service for service in services for key in _exposed(service)}
+        wanted = {key: service for service in services for key in _exposed_ports(service)}
         for key in self._forwarders.keys() - wanted.keys():
             self._forwarders.pop(key).close()
         ports = {
             (port.service, port.port): port
             for port in service_ports(
-                filter(_exposed, services), store(ENDPOINT_SLICES).objects(), self._context.cluster.subnet
+                filter(_exposed_ports, services), store(ENDPOINT_SLICES).objects(), self._context.cluster.subnet
             )
             if port.protocol == "TCP"
         }
@@ -72,7 +72,7 @@ class LoadBalancers:
                 self._forwarders[key] = forwarder
         self._adopting = False
         for service in services:
-            self._publish(service, {key[1]: self._forwarders[key] for key in _exposed(service)})
+            self._publish(service, {key[1]: self._forwarders[key] for key in _exposed_ports(service)})
 
     def _reachable(self, endpoints: Sequence[Endpoint]) -> list[Endpoint]:
         targets = [HostPort(endpoint.address, endpoint.port) for endpoint in endpoints]
@@ -113,7 +113,7 @@ class LoadBalancers:
                 raise
 
 
-def _exposed(service: Object) -> list[_Key]:
+def _exposed_ports(service: Object) -> list[_Key]:
     spec = service["spec"]
     if spec.get("type") not in {_LOAD_BALANCER, "NodePort"}:
         return []

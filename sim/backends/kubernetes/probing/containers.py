@@ -39,7 +39,7 @@ def source_of(module: str) -> str:
     return Path(str(found.origin)).read_text(encoding="utf-8")
 
 
-def restricted(user: int = NOBODY, group: int = NOBODY) -> Object:
+def restricted_context(user: int = NOBODY, group: int = NOBODY) -> Object:
     """A container's security context that the Pod Security Standard of that name admits, unless the user is root."""
     return {
         "runAsUser": user,
@@ -100,12 +100,12 @@ def run_in_pod(
         )
 
     try:
-        add(restricted())
+        add(restricted_context())
     except Refused as error:
         # Admission may insist on certain users, as OpenShift does. It has accepted the pod's own.
         if error.code not in {FORBIDDEN, "422"} or settings or not (user := _user_of(pod)):
             raise
-        add(restricted(user))
+        add(restricted_context(user))
     state = poll(lambda: _state(api, pod, name), SystemClock(), deadline_s=_START_S, satisfied=_is_decided, poll_s=0.5)
     if "running" not in state:
         raise RigError(

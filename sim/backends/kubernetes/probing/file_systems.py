@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.probing.containers import NOBODY, restricted, run_in_pod
+from sim.backends.kubernetes.probing.containers import NOBODY, restricted_context, run_in_pod
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.errors import RigError
 
@@ -42,7 +42,7 @@ def read_file_system(api: KubernetesApi, pod: Object, container: str, paths: Seq
     def describe_as(user: int, group: int) -> Object:
         settings = {
             "targetContainerName": container,
-            "securityContext": restricted(user, group),
+            "securityContext": restricted_context(user, group),
             "volumeMounts": [{"name": name, "mountPath": path, "readOnly": True} for name, path in volumes.items()],
         }
         return _describe(api, pod, image, settings, {"paths": paths, "volumes": volumes})

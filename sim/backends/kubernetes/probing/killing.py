@@ -7,7 +7,7 @@ import time
 from contextlib import closing
 
 from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.probing.containers import NOBODY, restricted, run_in_pod
+from sim.backends.kubernetes.probing.containers import NOBODY, restricted_context, run_in_pod
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.errors import RigError
 
@@ -27,7 +27,7 @@ def kill(api: KubernetesApi, pod: Object, container: str, image: str) -> float:
     owner = [stated.get("runAsUser", NOBODY), stated.get("runAsGroup", NOBODY)]
     # Only the process's own user may end it, and an image or its entrypoint may have chosen that.
     for _ in range(2):
-        settings = {"targetContainerName": container, "securityContext": restricted(*owner)}
+        settings = {"targetContainerName": container, "securityContext": restricted_context(*owner)}
         with closing(run_in_pod(api, pod, image, _MODULES, settings)) as session:
             try:
                 found = json.loads(session.receive())

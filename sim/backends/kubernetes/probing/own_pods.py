@@ -6,7 +6,7 @@ import copy
 import json
 from collections.abc import Iterable, Sequence
 
-from sim.backends.kubernetes.probing.containers import PYTHON, restricted
+from sim.backends.kubernetes.probing.containers import PYTHON, restricted_context
 from sim.backends.kubernetes.resources import DEPLOYMENTS, PODS, Object, Resource
 
 ROLE = "sim.local/role"
@@ -57,7 +57,7 @@ def pod_spec(image: str, command: Sequence[str], **of_container: object) -> Obje
         "automountServiceAccountToken": False,
         "enableServiceLinks": False,
         "terminationGracePeriodSeconds": 1,
-        "containers": [container | {"securityContext": restricted()} | of_container],
+        "containers": [container | {"securityContext": restricted_context()} | of_container],
     }
 
 

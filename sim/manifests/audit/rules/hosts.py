@@ -184,7 +184,7 @@ def _wrong_port(audited: Audited) -> Iterator[Remark]:
             yield Remark(use.subject, message, use.path, facts=facts)
 
 
-def _blocked(audited: Audited) -> Iterator[Remark]:
+def _blocked_connections(audited: Audited) -> Iterator[Remark]:
     isolation = audited.isolation
     for use in _uses(audited) if isolation.policies else ():
         client, address = use.client, use.host if use.port is None else f"{use.host}:{use.port}"
@@ -261,7 +261,7 @@ RULES = (
         reason="The packets are dropped, so the application sees connection timeouts, and no event points to the "
         "policy.",
         mend="Allow the client's egress and the server's ingress, with the container's port, not the Service's.",
-        check=_blocked,
+        check=_blocked_connections,
     ),
     Rule(
         "dns-blocked",

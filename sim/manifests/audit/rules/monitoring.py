@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
-from sim.manifests.audit.rules.services import monitored
+from sim.manifests.audit.rules.services import monitor_targets
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import labels, mapping, selector
 from sim.topology.object_id import ObjectId
@@ -56,9 +56,9 @@ def _not_selected(audited: Audited) -> Iterator[Remark]:
                 )
 
 
-def _scraped(audited: Audited) -> Iterator[tuple[ObjectId, tuple[str | int, ...], Workload, int]]:
+def _scrape_targets(audited: Audited) -> Iterator[tuple[ObjectId, tuple[str | int, ...], Workload, int]]:
     """Yields each monitor's endpoint, with each workload and port that it leads to."""
-    for known, data, selected in monitored(audited):
+    for known, data, selected in monitor_targets(audited):
         key = "podMetricsEndpoints" if known.kind == "PodMonitor" else "endpoints"
         for path, endpoint in members(data, (), "spec", key):
             for service in selected or ():
@@ -83,14 +83,14 @@ def _ports(audited: Audited, selected: ObjectId, name: object) -> Iterator[tuple
         )
 
 
-def _blocked(audited: Audited) -> Iterator[Remark]:
+def _blocked_scrapes(audited: Audited) -> Iterator[Remark]:
     isolation = audited.isolation
     servers = _servers(audited) if isolation.policies else []
     for server in servers:
         if not any(isolation.may_send(server.namespace, _POD_LABELS, port) for port in _API_PORTS):
             yield Remark(server.known, "no egress rule lets Prometheus reach the API server, so it finds no target")
     namespaces = [server.namespace for server in servers]
-    for known, path, workload, port in _scraped(audited) if isolation.policies else ():
+    for known, path, workload, port in _scrape_targets(audited) if isolation.policies else ():
         if not isolation.may_admit(workload, port, namespaces):
             facts = Facts.about("ingress", workload.id, port)
             yield Remark(known, f"no policy lets Prometheus in to port {port} of {workload.id}", path, facts=facts)
@@ -122,6 +122,6 @@ RULES = (
         reason="The target is down for Prometheus, or is never discovered. Alerts on its metrics cannot fire.",
         mend="Allow ingress from Prometheus' namespace on the container's port, and its egress there and to the API "
         "server.",
-        check=_blocked,
+        check=_blocked_scrapes,
     ),
 )

@@ -62,7 +62,7 @@ def _violations(audited: Audited) -> Iterator[Remark]:
             continue
         found = [*_baseline(workload), *_added_capabilities(workload, _CAPABILITIES[level])]
         if level == "restricted":
-            found += _restricted(workload)
+            found += _restricted_violations(workload)
         for message, path, violation in found:
             facts = replace(violation, values=(level, *violation.values))
             # Distributions such as Talos and RKE2 exempt it in the API server's own settings.
@@ -99,7 +99,7 @@ def _baseline(workload: Workload) -> _Found:
             yield f"container {container.name} has seccompProfile Unconfined", (*context, "seccompProfile"), facts
 
 
-def _restricted(workload: Workload) -> _Found:
+def _restricted_violations(workload: Workload) -> _Found:
     for path, volume in members(workload.spec, workload.path, "volumes"):
         types = volume.keys() - _RESTRICTED_VOLUMES - {"name", "hostPath"}  # _baseline reports hostPath
         if types:
@@ -138,7 +138,7 @@ def _setting(workload: Workload, container: Container, *keys: str) -> Plain:
     return at(workload.spec, "securityContext", *keys) if own is None else own
 
 
-def _privileged(audited: Audited) -> Iterator[Remark]:
+def _privileged_containers(audited: Audited) -> Iterator[Remark]:
     for workload, container in audited.containers():
         if workload.id.kind == "DaemonSet" or container.init:  # these prepare nodes and volumes
             continue
@@ -193,6 +193,6 @@ RULES = (
         reason="An attacker who takes over a privileged container controls its node, and the Secrets of every pod "
         "there. Running as root makes a container escape easier.",
         mend="Remove the setting, and list only what the application needs in securityContext.capabilities.add.",
-        check=_privileged,
+        check=_privileged_containers,
     ),
 )

@@ -57,7 +57,7 @@ def _renamed_namespace(audited: Audited) -> Iterator[Remark]:
     renamed = audited.found.written_namespaces - {*(known.namespace for known in audited.objects), *audited.namespaces}
     for known, _, direction, path, rule in _rules(audited):
         for index, peer in enumerate(rule.peers):
-            for name in sorted(renamed.intersection(_named(peer.namespace_selector))):
+            for name in sorted(renamed.intersection(_names_in(peer.namespace_selector))):
                 message = f"names namespace {name}, which has another name once it is built"
                 facts = Facts.about(name)
                 yield Remark(
@@ -68,7 +68,7 @@ def _renamed_namespace(audited: Audited) -> Iterator[Remark]:
                 )
 
 
-def _named(selector: LabelSelector | None) -> Iterator[str]:
+def _names_in(selector: LabelSelector | None) -> Iterator[str]:
     if selector is not None:
         yield from (value for key, value in selector.match_labels if key == NAMESPACE_NAME_LABEL)
         yield from (
@@ -169,7 +169,7 @@ def _one_sided(audited: Audited) -> Iterator[Remark]:
                 yield Remark(known, message, (*path, _PEERS[direction], index), facts=facts)
 
 
-def _closed(audited: Audited) -> Iterator[Remark]:
+def _closed_ports(audited: Audited) -> Iterator[Remark]:
     isolation = audited.isolation
     served: dict[ObjectId, set[int]] = {}
     for known, (_, selected) in audited.selecting.items():
@@ -191,7 +191,7 @@ def _closed(audited: Audited) -> Iterator[Remark]:
             yield Remark(workload.id, f"{message}, and no rule allows that port", facts=facts)
 
 
-def _voided(audited: Audited) -> Iterator[Remark]:
+def _voided_denials(audited: Audited) -> Iterator[Remark]:
     denying = {
         (known.created_in, direction): known
         for known, policy in audited.isolation.policies.items()
@@ -214,7 +214,7 @@ def _voided(audited: Audited) -> Iterator[Remark]:
             whom, scope, certain = "everything", "cluster", True
         elif any(
             peer.ip_block is None
-            and (peer.namespace_selector is None or known.created_in in _named(peer.namespace_selector))
+            and (peer.namespace_selector is None or known.created_in in _names_in(peer.namespace_selector))
             for peer in whole
         ):
             whom, scope = "every pod of the namespace", "namespace"
@@ -237,7 +237,7 @@ RULES = (
         reason="NetworkPolicies are additive: a connection that any of them allows is allowed. The default deny and "
         "all narrower rules then isolate nothing.",
         mend="Remove the rule, or limit it to the pods and ports that need it.",
-        check=_voided,
+        check=_voided_denials,
     ),
     Rule(
         "namespace-renamed",
@@ -290,7 +290,7 @@ RULES = (
         reason="Every connection to them times out. They still become Ready, because NetworkPolicies do not block "
         "the kubelet's probes.",
         mend="Add an ingress rule for its clients, with the container's port, not the Service's.",
-        check=_closed,
+        check=_closed_ports,
     ),
     Rule(
         "policy-rules-ignored",

@@ -9,7 +9,7 @@ from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.rules.probes import PROBES
-from sim.manifests.audit.rules.services import backends, monitored
+from sim.manifests.audit.rules.services import backends, monitor_targets
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
@@ -21,7 +21,7 @@ _OF_INJECTED_SIDECARS = frozenset({"http-envoy-prom", "linkerd-admin", "dapr-met
 _MIN_PORTS_OF_A_RANGE = 10
 
 
-def _declared(workload: Workload) -> dict[int, str]:
+def _declared_ports(workload: Workload) -> dict[int, str]:
     return {
         number: name
         for container in workload.containers
@@ -37,7 +37,7 @@ def _names(workload: Workload) -> set[str]:
     }
 
 
-def _probed(workload: Workload) -> Iterator[tuple[FieldPath, str, Plain, set[str]]]:
+def _probe_ports(workload: Workload) -> Iterator[tuple[FieldPath, str, Plain, set[str]]]:
     """Path, probe and port, with the names that the container gives its own ports."""
     for container in workload.containers:
         for probe in PROBES:
@@ -65,7 +65,7 @@ def _targets(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, Plain, str
             yield known, (*path, key), port.get(key), str(port.get("protocol") or "TCP")
 
 
-def _listed(ports: Sequence[object]) -> str:
+def _describe_ports(ports: Sequence[object]) -> str:
     return ", ".join(map(str, ports)) or "unnamed ones"
 
 
@@ -85,7 +85,7 @@ def _service_port(audited: Audited) -> Iterator[Remark]:
             )
 
 
-def _undeclared(audited: Audited) -> Iterator[Remark]:
+def _undeclared_ports(audited: Audited) -> Iterator[Remark]:
     written = {template.id for template in audited.templates if not template.runs_to_completion}
     for known, path, target, protocol in _targets(audited):
         for workload in (workload for workload in audited.selecting[known][1] if workload.id in written):
@@ -100,16 +100,16 @@ def _undeclared(audited: Audited) -> Iterator[Remark]:
                     facts=facts,
                 )
             elif isinstance(target, int) and ports and not protocols and not _is_configured(workload, target):
-                declared = _listed(sorted(_declared(workload)))
-                facts = Facts.about(workload.id, target, *sorted(_declared(workload)))
+                declared = _describe_ports(sorted(_declared_ports(workload)))
+                facts = Facts.about(workload.id, target, *sorted(_declared_ports(workload)))
                 message = f"no container of {workload.id} declares port {target}, only {declared}"
                 yield Remark(known, message, path, facts=facts, expected=_has_port_range(audited, known))
                 break
     for workload in audited.templates:
-        numbers = sorted(_declared(workload))
-        for path, probe, port, _ in _probed(workload):
+        numbers = sorted(_declared_ports(workload))
+        for path, probe, port, _ in _probe_ports(workload):
             if isinstance(port, int) and numbers and port not in numbers and not _is_configured(workload, port):
-                message = f"{probe}: no container declares port {port}, only {_listed(numbers)}"
+                message = f"{probe}: no container declares port {port}, only {_describe_ports(numbers)}"
                 facts = Facts(probe=probe, ports=(port,), values=tuple(map(str, numbers)))
                 yield Remark(workload.id, message, path, facts=facts)
 
@@ -121,7 +121,7 @@ def _has_port_range(audited: Audited, service: ObjectId) -> bool:
 
 def _probe_port(audited: Audited) -> Iterator[Remark]:
     for workload in audited.templates:
-        for path, probe, port, names in _probed(workload):
+        for path, probe, port, names in _probe_ports(workload):
             if isinstance(port, str) and not port.isdecimal() and port not in names:
                 message = f"{probe}: its container has no port named {port}"
                 yield Remark(workload.id, message, path, facts=Facts(probe=probe, values=(port,)))
@@ -133,7 +133,9 @@ def _backend_port(audited: Audited) -> Iterator[Remark]:
         if service is None or service.external_name or backend.port is None or service.id not in audited.objects:
             continue
         if not any(str(backend.port) in (str(port.number), port.name) for port in service.ports):
-            ports = _listed([f"{port.number} ({port.name})" if port.name else port.number for port in service.ports])
+            ports = _describe_ports(
+                [f"{port.number} ({port.name})" if port.name else port.number for port in service.ports]
+            )
             facts = Facts.about(backend.name, backend.port, ports)
             yield Remark(
                 backend.route,
@@ -144,7 +146,7 @@ def _backend_port(audited: Audited) -> Iterator[Remark]:
 
 
 def _monitor_port(audited: Audited) -> Iterator[Remark]:
-    for known, data, selected in monitored(audited):
+    for known, data, selected in monitor_targets(audited):
         if not selected:
             continue
         if known.kind == "PodMonitor":
@@ -168,7 +170,7 @@ def _monitor_port(audited: Audited) -> Iterator[Remark]:
             if endpoint.get("port") and str(endpoint["port"]) not in names | _OF_INJECTED_SIDECARS
         ]
         for path, port in wrong:
-            message = f"{selected[0]} has no port named {port}, only {_listed(sorted(names - {'None'}))}"
+            message = f"{selected[0]} has no port named {port}, only {_describe_ports(sorted(names - {'None'}))}"
             facts = Facts.about(selected[0], port, *sorted(names - {"None"}))
             yield Remark(known, message, (*path, "port"), doubtful=len(wrong) < len(endpoints), facts=facts)
 
@@ -225,6 +227,6 @@ RULES = (
         reason="If nothing listens on that port, connections through the Service are refused, or the probe fails.",
         mend="If the application listens there, declare it as a containerPort with that protocol: an undeclared port "
         "works too. Only if it does not, correct the number or the protocol.",
-        check=_undeclared,
+        check=_undeclared_ports,
     ),
 )

@@ -43,7 +43,7 @@ def _killed_early(audited: Audited) -> Iterator[Remark]:
             yield Remark(workload.id, message, (*container.path, key), facts=facts)
 
 
-def _unexpanded(audited: Audited) -> Iterator[Remark]:
+def _unexpanded_variables(audited: Audited) -> Iterator[Remark]:
     for workload, container in audited.containers():
         listed = list(members(container.spec, container.path, "env"))
         first = {str(variable.get("name")): index for index, (_, variable) in reversed(list(enumerate(listed)))}
@@ -83,6 +83,6 @@ RULES = (
         reason="Kubernetes does not substitute the value there and reports nothing. The application or probe gets "
         "the wrong text, often as its password.",
         mend="Define the variable earlier; in a probe, let a shell expand it: sh -c '… \"$NAME\"'.",
-        check=_unexpanded,
+        check=_unexpanded_variables,
     ),
 )

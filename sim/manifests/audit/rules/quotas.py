@@ -28,7 +28,7 @@ def _quota(audited: Audited) -> Iterator[Remark]:
     for workload in audited.templates:
         by_namespace[workload.namespace].append(workload)
     ranges = LimitRanges(audited)
-    counted = _counted(audited)
+    counted = _count_objects(audited)
     for known, data in audited.of("ResourceQuota"):
         spec = mapping(data.get("spec"))
         if spec.get("scopes") or spec.get("scopeSelector"):  # for some pods only, which depends on more than they say
@@ -40,7 +40,7 @@ def _quota(audited: Audited) -> Iterator[Remark]:
             name = key.removeprefix("count/")
             if most is None:
                 continue
-            yield from _unstated(known, key, workloads, ranges)
+            yield from _unstated_resources(known, key, workloads, ranges)
             lasting = [
                 workload
                 for workload in workloads
@@ -60,7 +60,9 @@ def _quota(audited: Audited) -> Iterator[Remark]:
                     yield Remark(known, message, path, doubtful=True, facts=facts)
 
 
-def _unstated(known: ObjectId, key: str, workloads: Sequence[Workload], ranges: LimitRanges) -> Iterator[Remark]:
+def _unstated_resources(
+    known: ObjectId, key: str, workloads: Sequence[Workload], ranges: LimitRanges
+) -> Iterator[Remark]:
     computed = _COMPUTED.fullmatch(key)
     for workload in workloads:
         if computed is None or at(workload.spec, "resources"):  # resources of the whole pod replace those of its parts
@@ -88,7 +90,7 @@ def _of_pod(workload: Workload, key: str, ranges: LimitRanges) -> float:
     return own or max([math.fsum(size for init, size in used if not init), *(size for _, size in used)])
 
 
-def _counted(audited: Audited) -> Mapping[str, Counter[str]]:
+def _count_objects(audited: Audited) -> Mapping[str, Counter[str]]:
     """Counts, by namespace, what the objects other than pods take of each key of a quota."""
     found: dict[str, Counter[str]] = defaultdict(Counter)
     for known, data in audited.of(*_COUNTED):

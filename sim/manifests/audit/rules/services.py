@@ -73,7 +73,7 @@ def _ingress_paths(data: Data) -> Iterator[tuple[FieldPath, Plain, Data]]:
         yield from ((path, rule.get("host"), route) for path, route in members(rule, where, "http", "paths"))
 
 
-def monitored(audited: Audited) -> Iterator[tuple[ObjectId, Data, Sequence[ObjectId] | None]]:
+def monitor_targets(audited: Audited) -> Iterator[tuple[ObjectId, Data, Sequence[ObjectId] | None]]:
     """Yields each monitor with the Services or workloads that it selects; None if they may be anywhere else."""
     services = [(known, labels(at(data, "metadata", "labels"))) for known, data in audited.of("Service")]
     pods = [(workload.id, workload.labels) for workload in audited.pods.workloads]
@@ -196,7 +196,7 @@ def _backend_missing(audited: Audited) -> Iterator[Remark]:
 
 
 def _monitor_idle(audited: Audited) -> Iterator[Remark]:
-    for known, data, selected in monitored(audited):
+    for known, data, selected in monitor_targets(audited):
         if selected is not None and not selected:
             what = "pod" if known.kind == "PodMonitor" else "Service"
             facts = Facts.about(selector(at(data, *_SELECTOR)))

@@ -60,16 +60,16 @@ def bucket_setup_objects(plan: Plan, topology: Topology) -> list[Object]:
 def bucket_commands(bucket: str, expiry_rule: Object, *, public: bool = False) -> Iterator[str]:
     """Repeatable; they also undo changes that were made by hand."""
     yield f"mc mb --ignore-existing store/{bucket}"
-    yield f"echo {_quoted({'Rules': [{**expiry_rule, 'Status': 'Enabled'}]})} | mc ilm rule import store/{bucket}"
+    yield f"echo {_shell_json({'Rules': [{**expiry_rule, 'Status': 'Enabled'}]})} | mc ilm rule import store/{bucket}"
     if public:
-        yield f"echo {_quoted(public_read(bucket))} > /tmp/policy.json"
+        yield f"echo {_shell_json(public_read(bucket))} > /tmp/policy.json"
         yield f"mc anonymous set-json /tmp/policy.json store/{bucket}"
     else:
         yield f"mc anonymous set private store/{bucket}"
 
 
 def user_commands(user: str, key_variable: str, policy: Mapping[str, object]) -> Iterator[str]:
-    yield f"echo {_quoted(policy)} > /tmp/policy.json"
+    yield f"echo {_shell_json(policy)} > /tmp/policy.json"
     yield f"mc admin policy create store {user} /tmp/policy.json"
     yield f"""printf '%s\\n' {user} "${key_variable}" | mc admin user add store"""
     yield f"mc admin policy attach store {user} --user {user}"
@@ -116,7 +116,7 @@ def client_container(name: str, script: str, url: str) -> Object:
     }
 
 
-def _quoted(document: Mapping[str, object]) -> str:
+def _shell_json(document: Mapping[str, object]) -> str:
     return shlex.quote(json.dumps(document, separators=(",", ":")))
 
 

@@ -68,7 +68,7 @@ def overlay_files(
     kustomization: Object = {
         "apiVersion": "kustomize.config.k8s.io/v1beta1",
         "kind": "Kustomization",
-        "resources": [*_shared(layout, name), *files],
+        "resources": [*_shared_resources(layout, name), *files],
         "labels": [{"pairs": {INSTANCE: f"{topology.name}-{name}"}}],
         "patches": [{"path": path, **how} for path, (_, how) in patches.items()],
         # Not `namespace:`, which would also move what has a namespace of its own, such as the broker.
@@ -88,7 +88,7 @@ def overlay_files(
     }
 
 
-def _shared(layout: Layout, name: EnvironmentName) -> list[str]:
+def _shared_resources(layout: Layout, name: EnvironmentName) -> list[str]:
     parts = (layout.base, *(layout.manifests[part] for part in ("messaging", "monitoring", "security")))
     return [layout.from_overlay(name, part) for part in parts]
 

@@ -10,7 +10,7 @@ from sim.actions.load.journeys import JOURNEYS, MIX
 from sim.actions.load.limits import LoadLimits, judge_load, requests_of
 from sim.actions.load.samples import Kind, LoadReport
 from sim.checks.statistics.histogram import Latencies, merged
-from sim.cli.load_summary import lines, saturated
+from sim.cli.load_summary import lines, saturation_note
 from sim.verdict import Status
 
 _BROWSING = Kind("browse", "products", 5000, 0, Latencies([0.01] * 5000))
@@ -62,7 +62,7 @@ def test_verdict_follows_the_evidence_and_fits_80_columns(report: LoadReport, st
         report,
         LoadLimits(1.0, {95: 100, 99: 200}),
         requests_of(MIX),
-        saturated=bool(saturated(report)),
+        saturated=bool(saturation_note(report)),
         needs_whole_mix=False,
     )
     assert verdict.status is status

@@ -17,7 +17,7 @@ from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, RABBITMQ_CLUST
 from sim.backends.kubernetes.operators.monitoring import alertmanager_objects, prometheus_objects, server_outcome
 from sim.backends.kubernetes.operators.objects import secret, secret_values
 from sim.backends.kubernetes.operators.rabbitmq_objects import GROWN, STARTUP_PATH, rabbitmq_objects
-from sim.backends.kubernetes.operators.reconciling import Outcome, owned, status_of
+from sim.backends.kubernetes.operators.reconciling import Outcome, status_of, with_owner
 from sim.backends.kubernetes.operators.scrape_configuration import Monitored
 from sim.backends.kubernetes.operators.secret_store import entry_name, generated_values, platform_secrets
 from sim.backends.kubernetes.operators.traefik_routes import Routing, dynamic_configuration, problem_of
@@ -107,7 +107,7 @@ def test_status_and_objects_name_the_stand_in_and_what_it_ignores() -> None:
         status["conditions"][0]["message"] == "Fine (sim's stand-in for the RabbitMQ Cluster Operator; it ignores tls)"
     )
     assert status_of(RABBITMQ_CLUSTERS, {**cluster, "status": status}, outcome, datetime.now(UTC)) == status
-    metadata = owned(secret("a", {}), RABBITMQ_CLUSTERS, cluster)["metadata"]
+    metadata = with_owner(secret("a", {}), RABBITMQ_CLUSTERS, cluster)["metadata"]
     assert (metadata["namespace"], metadata["ownerReferences"][0]["uid"]) == ("e-commerce-messaging", "1")
     assert STAND_IN in metadata["annotations"]
 

@@ -17,7 +17,7 @@ from sim.backends.interface import FoundStack
 from sim.backends.kubernetes.backend import Kubernetes
 from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned_objects
 from sim.backends.kubernetes.platform.planning import checked_plan
-from sim.backends.kubernetes.platform.pods import assigned
+from sim.backends.kubernetes.platform.pods import assign_pods
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.backends.preparing import StackOptions, complete_plan, read_topology_file
 from sim.cli.run import run
@@ -108,7 +108,9 @@ def test_a_server_keeps_its_pod_until_that_is_deleted() -> None:
     any_server = complete_plan(_DOCUMENT, "development").servers[0]
     servers = [replace(any_server, name=name, app=name[:-2], namespace="shop") for name in ("web-0", "db-0", "db-1")]
     web, second = {"app": "web"}, _pod("db-server-1", {NAME: "db", "apps.kubernetes.io/pod-index": "1"})
-    first = assigned(servers, [_pod("a", web, ready=False), _pod("b", web), second], {})
+    first = assign_pods(servers, [_pod("a", web, ready=False), _pod("b", web), second], {})
     assert {server: name_of(pod) for server, pod in first.items()} == {"web-0": "b", "db-1": "db-server-1"}
-    assert name_of(assigned(servers, [_pod("a", web), _pod("b", web, ready=False)], first)["web-0"]) == "b"
-    assert name_of(assigned(servers, [_pod("a", web), _pod("b", web, deletionTimestamp="now")], first)["web-0"]) == "a"
+    assert name_of(assign_pods(servers, [_pod("a", web), _pod("b", web, ready=False)], first)["web-0"]) == "b"
+    assert (
+        name_of(assign_pods(servers, [_pod("a", web), _pod("b", web, deletionTimestamp="now")], first)["web-0"]) == "a"
+    )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from sim.backends.kubernetes.operators.real.operator import RealOperator, read_objects, service_account
-from sim.backends.kubernetes.probing.containers import restricted
+from sim.backends.kubernetes.probing.containers import restricted_context
 from sim.backends.kubernetes.resources import Object
 
 
@@ -17,7 +17,7 @@ def _objects(folder: Path) -> list[Object]:
         "name": name,
         "image": f"sim/{name}",
         "args": ["--concurrent=4"],
-        "securityContext": restricted(),
+        "securityContext": restricted_context(),
         "resources": {"requests": {"cpu": "250m"}},  # without any, the pods that start would starve it
     }
     pod = {"metadata": {"labels": labels}, "spec": {"serviceAccountName": name, "containers": [container]}}

@@ -47,7 +47,7 @@ class Prepared:
 def prepare(client: docker.DockerClient, operator: RealOperator, say: Say, *, may_compile: bool = True) -> Prepared:
     """Pulls the images that its makers' manifests name, or builds them. Raises RigError."""
     try:
-        return _prepared(client, operator, say, may_compile=may_compile)
+        return _prepare_operator(client, operator, say, may_compile=may_compile)
     except OSError as error:  # the engine's API errors are OSErrors, too
         what = f"The manifests or images of {operator.product} could not be read."
         raise RigError(what, evidence=str(error), next_step="sim doctor") from error
@@ -74,7 +74,7 @@ def preparing(
             stop_builds()
 
 
-def _prepared(client: docker.DockerClient, operator: RealOperator, say: Say, *, may_compile: bool) -> Prepared:
+def _prepare_operator(client: docker.DockerClient, operator: RealOperator, say: Say, *, may_compile: bool) -> Prepared:
     lock = load_lock()
     topology = load_topology()
     is_from_source = bool(lock.component(operator.components[0]).build[0].go_files)

@@ -19,7 +19,7 @@ def _list(items: Object) -> Object:
     return {"type": "array", "items": items}
 
 
-def _closed(*required: str, **fields: Object) -> Object:
+def _object_schema(*required: str, **fields: Object) -> Object:
     return {"type": "object", "properties": fields, **({"required": list(required)} if required else {})}
 
 
@@ -28,11 +28,11 @@ def _each(names: str, schema: Object) -> dict[str, Object]:
 
 
 def _routes(route: Object, **more: Object) -> Object:
-    return _closed("routes", routes=_list(route), entryPoints=_list(_TEXT), ingressClassName=_TEXT, **more)
+    return _object_schema("routes", routes=_list(route), entryPoints=_list(_TEXT), ingressClassName=_TEXT, **more)
 
 
-_REFERENCE = _closed("name", name=_TEXT, namespace=_TEXT)
-_SERVICE = _closed(
+_REFERENCE = _object_schema("name", name=_TEXT, namespace=_TEXT)
+_SERVICE = _object_schema(
     "name",
     port=_NUMBER_OR_TEXT,
     weight=_NUMBER,
@@ -45,19 +45,23 @@ _RULE = {"match": _TEXT, "syntax": _TEXT, "priority": _NUMBER, "middlewares": _l
 _TLS = {"secretName": _TEXT, "certResolver": _TEXT, "options": _REFERENCE, "store": _REFERENCE, "domains": _list(_OPEN)}
 _SPECS = {
     "IngressRoute": _routes(
-        _closed("match", **_RULE, kind={**_TEXT, "enum": ["Rule"]}, services=_list(_SERVICE), observability=_OPEN),
-        tls=_closed(**_TLS),
+        _object_schema(
+            "match", **_RULE, kind={**_TEXT, "enum": ["Rule"]}, services=_list(_SERVICE), observability=_OPEN
+        ),
+        tls=_object_schema(**_TLS),
         parentRefs=_list(_REFERENCE),
     ),
     "IngressRouteTCP": _routes(
-        _closed("match", **_RULE, services=_list(_OPEN)), tls=_closed(**_TLS, passthrough=_FLAG)
+        _object_schema("match", **_RULE, services=_list(_OPEN)), tls=_object_schema(**_TLS, passthrough=_FLAG)
     ),
-    "IngressRouteUDP": _routes(_closed(services=_list(_OPEN))),
-    "Middleware": _closed(
-        chain=_closed(middlewares=_list(_REFERENCE)),
-        redirectScheme=_closed(scheme=_TEXT, port=_TEXT, permanent=_FLAG),
-        rateLimit=_closed(average=_NUMBER, burst=_NUMBER, period=_NUMBER_OR_TEXT, sourceCriterion=_OPEN, redis=_OPEN),
-        circuitBreaker=_closed(
+    "IngressRouteUDP": _routes(_object_schema(services=_list(_OPEN))),
+    "Middleware": _object_schema(
+        chain=_object_schema(middlewares=_list(_REFERENCE)),
+        redirectScheme=_object_schema(scheme=_TEXT, port=_TEXT, permanent=_FLAG),
+        rateLimit=_object_schema(
+            average=_NUMBER, burst=_NUMBER, period=_NUMBER_OR_TEXT, sourceCriterion=_OPEN, redis=_OPEN
+        ),
+        circuitBreaker=_object_schema(
             expression=_TEXT,
             responseCode=_NUMBER,
             **_each("checkPeriod fallbackDuration recoveryDuration", _NUMBER_OR_TEXT),
@@ -69,8 +73,8 @@ _SPECS = {
             _OPEN,
         ),
     ),
-    "MiddlewareTCP": _closed(**_each("inFlightConn ipAllowList ipWhiteList", _OPEN)),
-    "ServersTransport": _closed(
+    "MiddlewareTCP": _object_schema(**_each("inFlightConn ipAllowList ipWhiteList", _OPEN)),
+    "ServersTransport": _object_schema(
         rootCAs=_list(_OPEN),
         maxIdleConnsPerHost=_NUMBER,
         **_each("serverName minVersion maxVersion peerCertURI", _TEXT),
@@ -78,17 +82,17 @@ _SPECS = {
         **_each("insecureSkipVerify disableHTTP2", _FLAG),
         **_each("forwardingTimeouts spiffe", _OPEN),
     ),
-    "ServersTransportTCP": _closed(
+    "ServersTransportTCP": _object_schema(
         proxyProtocol=_OPEN, tls=_OPEN, **_each("dialTimeout dialKeepAlive terminationDelay", _NUMBER_OR_TEXT)
     ),
-    "TLSOption": _closed(
-        clientAuth=_closed(secretNames=_list(_TEXT), clientAuthType=_TEXT),
+    "TLSOption": _object_schema(
+        clientAuth=_object_schema(secretNames=_list(_TEXT), clientAuthType=_TEXT),
         **_each("minVersion maxVersion", _TEXT),
         **_each("cipherSuites curvePreferences alpnProtocols", _list(_TEXT)),
         **_each("sniStrict disableSessionTickets preferServerCipherSuites", _FLAG),
     ),
-    "TLSStore": _closed(defaultCertificate=_OPEN, defaultGeneratedCert=_OPEN, certificates=_list(_OPEN)),
-    "TraefikService": _closed(**_each("weighted mirroring highestRandomWeight failover", _OPEN)),
+    "TLSStore": _object_schema(defaultCertificate=_OPEN, defaultGeneratedCert=_OPEN, certificates=_list(_OPEN)),
+    "TraefikService": _object_schema(**_each("weighted mirroring highestRandomWeight failover", _OPEN)),
 }
 
 
@@ -97,7 +101,7 @@ def definitions() -> list[Object]:
         {"apiVersion": DEFINITIONS.api_version, "kind": DEFINITIONS.kind}
         | bare_definition(
             Resource(INGRESS_ROUTES.api_version, f"{kind.lower()}s", kind),
-            _closed("spec", spec=spec) | {"description": "Written for sim; Traefik's own schema checks more."},
+            _object_schema("spec", spec=spec) | {"description": "Written for sim; Traefik's own schema checks more."},
         )
         for kind, spec in _SPECS.items()
     ]
