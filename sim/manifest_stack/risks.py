@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 
+from sim.actions.faults.table import DRILL_FAULTS
 from sim.backends.kubernetes.resources import Object
 from sim.manifest_stack.workloads import Workloads
 from sim.manifests.discover.data_signs import sign_of_unkept_data
@@ -13,13 +14,16 @@ from sim.manifests.discover.inventory import discover
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.drills.data_risks import TEMPORARY, predicted_risks
+from sim.verify.drills.table import DRILLS
 
-_ON_THE_NETWORK = frozenset(
-    {"partition", "loss", "latency", "bandwidth", "outage", "read-only", "pause", "hang", "cpu"}
-)
+_ON_THE_NETWORK = {"loss", "latency", "bandwidth", "pause", "cpu"} | {
+    drill.option for drill in DRILLS if not drill.restarts_targets
+}
 """Faults that end no process, unless a liveness probe fails."""
 _SCRATCH_PATH = re.compile(r"\b(?:te?mp|cache|run|logs?|shm)\b")
-_REPLACING_PODS = frozenset({"delete", "rollout", "full-stop", "cold-start", "failover"})
+_REPLACING_PODS = {"failover"} | {
+    drill.option for drill in DRILLS if drill.facts.replaces_pod and drill.option in DRILL_FAULTS
+}
 
 
 def risks_of_fault(workloads: Workloads, fault: str, hit: Iterable[Workload]) -> Iterator[str]:
