@@ -12,7 +12,7 @@ import docker
 import yaml
 from docker.models.containers import Container
 
-from sim.backends.containers.secrets import generate
+from sim.backends.containers.saved.secrets import generate
 from sim.backends.images.ensure import ensure_images
 from sim.manifests.render.compose import render_compose, render_secrets
 from sim.topology.model import Topology

@@ -7,7 +7,7 @@ import json
 import re
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.health import DEGRADED, HEALTHY, health_of
+from sim.backends.kubernetes.inspection.health import DEGRADED, HEALTHY, health_of
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
 from sim.checks import operations as ops
 from sim.errors import RigError

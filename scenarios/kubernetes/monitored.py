@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from sim.backends.kubernetes.applying import in_order
-from sim.backends.kubernetes.health import HEALTHY, health_of
+from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
 from sim.backends.kubernetes.operators.kinds import PROMETHEUSES
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
 from sim.support.waiting import wait_until

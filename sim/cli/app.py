@@ -22,8 +22,8 @@ import click
 from sim import __version__
 from sim.cli.bytecode import keep_bytecode
 from sim.cli.commands import COMMANDS, GROUPS, WITH_OWN_MANIFESTS
-from sim.cli.fitting import fit_to_terminal
-from sim.cli.spinner import heartbeat, spinner
+from sim.cli.terminal.fitting import fit_to_terminal
+from sim.cli.terminal.spinner import heartbeat, spinner
 from sim.errors import EXIT_BAD_INPUT, EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, NeedsDocumentedPlatform, SimError
 from sim.support.open_files import raise_own_limit
 

@@ -12,8 +12,8 @@ import click
 
 from sim.cli import options
 from sim.cli.api_server import api_server, manifest_options, settings_option
-from sim.cli.echoing import echo_text, text_columns
 from sim.cli.output_file import write_output
+from sim.cli.terminal.echoing import echo_text, text_columns
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.manifests.audit.audit import Audit, audit_manifests, audit_units, with_findings
 from sim.manifests.audit.model import Severity

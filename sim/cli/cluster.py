@@ -15,12 +15,12 @@ import click
 from sim.backends.kubernetes.backend import Kubernetes
 from sim.cli import options
 from sim.cli.cluster_power import power
-from sim.cli.spinner import say, spinner
-from sim.cli.stacks import remove_stack
+from sim.cli.stack.stacks import remove_stack
+from sim.cli.terminal.spinner import say, spinner
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 
 if TYPE_CHECKING:
-    from sim.backends.kubernetes.status import ClusterStatus
+    from sim.backends.kubernetes.inspection.status import ClusterStatus
 
 _MOST_NODES = 20
 _ZONE = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?")  # a label's value
@@ -60,12 +60,12 @@ def up(
 ) -> int:
     """Start a cluster and leave it running. If it is already up, restart any stopped component."""
     with spinner("loading"):
-        from sim.backends.containers import cluster_state  # noqa: PLC0415
         from sim.backends.containers.engine import connect  # noqa: PLC0415
+        from sim.backends.containers.saved import cluster_state  # noqa: PLC0415
         from sim.backends.kubernetes.cluster import DEFAULT_ID  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.backends.kubernetes.inspection.status import cluster_status  # noqa: PLC0415
         from sim.backends.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster  # noqa: PLC0415
         from sim.backends.kubernetes.operators.real.preparing import preparing  # noqa: PLC0415
-        from sim.backends.kubernetes.status import cluster_status  # noqa: PLC0415
         from sim.backends.preparing import read_topology_file  # noqa: PLC0415
         from sim.cli.cluster_operators import install_all, operators_named  # noqa: PLC0415
         from sim.topology.load import same_platform  # noqa: PLC0415
@@ -133,8 +133,8 @@ def status(*, stack: str | None, as_json: bool) -> int:
     with spinner("loading"):
         from sim.backends.containers.engine import connect  # noqa: PLC0415
         from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
+        from sim.backends.kubernetes.inspection.status import cluster_status  # noqa: PLC0415
         from sim.backends.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
-        from sim.backends.kubernetes.status import cluster_status  # noqa: PLC0415
 
     running = open_cluster(resolve_cluster_id(stack))
     return _print_status(cluster_status(connect(), running), as_json=as_json)

@@ -12,7 +12,7 @@ from sim.backends.kubernetes.operators.real.operator import RealOperator
 from sim.backends.kubernetes.operators.real.preparing import Prepared, for_cluster
 from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.backends.kubernetes.running import RunningCluster
-from sim.cli.spinner import say, spinner
+from sim.cli.terminal.spinner import say, spinner
 from sim.errors import BadInput, SimError
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from sim.cli.spinner import say, spinner
+from sim.cli.terminal.spinner import say, spinner
 
 
 @click.command()

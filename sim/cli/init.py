@@ -14,7 +14,7 @@ from click.core import ParameterSource
 
 from sim.cli.docs import manual_folder
 from sim.cli.output_file import write_output
-from sim.cli.spinner import say, spinner
+from sim.cli.terminal.spinner import say, spinner
 from sim.errors import BadInput
 from sim.manifests.first_topology.compose import compose_files, read_compose
 from sim.manifests.first_topology.drafting import Drafted, draft_topology

@@ -17,7 +17,7 @@ from sim.backends.preparing import (
     read_topology_file,
 )
 from sim.cli import options
-from sim.cli.spinner import say
+from sim.cli.terminal.spinner import say
 from sim.errors import BadInput
 from sim.manifests.render.compose import project_subnet, render_compose, render_secrets
 from sim.manifests.render.documented import documented_images
@@ -224,8 +224,8 @@ def fields(*, directory: Path) -> None:
 
 def _keep_secrets(path: Path, plan: Plan) -> None:
     """Keeps existing secrets and adds missing ones, which Compose would treat as empty."""
-    from sim.backends.containers.env_file import env_values, read_env_text  # noqa: PLC0415 - only when there is something to write
-    from sim.backends.containers.secrets import stack_secrets  # noqa: PLC0415
+    from sim.backends.containers.saved.env_file import env_values, read_env_text  # noqa: PLC0415 - only when there is something to write
+    from sim.backends.containers.saved.secrets import stack_secrets  # noqa: PLC0415
 
     kept = read_env_text(path)
     present = env_values(kept)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.cli.known_scenarios import known_scenarios
+from sim.cli.runs.known_scenarios import known_scenarios
 from sim.run.workers.process import main
 
 if __name__ == "__main__":

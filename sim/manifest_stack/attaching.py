@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 
-from sim.backends.containers import cluster_state, state
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import cluster_state, state
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.drilled import CORDONED, apply_undo, cordon_of
 from sim.backends.kubernetes.own_cluster import OwnCluster, mark_unused
@@ -31,8 +31,8 @@ from sim.verify.cluster.view import CONTROLLERS, View
 from sim.verify.deployment.applying import Manifests
 from sim.verify.deployment.install_order import stages_of
 from sim.verify.deployment.placement import keep_new_pods_from
-from sim.verify.drills.dependency import scale
 from sim.verify.drills.drill import are_gone
+from sim.verify.drills.faults.dependency import scale
 
 _DELETION_TIMEOUT_S = 120.0
 _REMOVE_RULES = "nft list tables | grep ' sim_' | while read -r table; do nft delete $table; done"

@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 
 import docker
 
-from sim.backends.containers.pod_termination import LONGEST_WAIT_S
+from sim.backends.containers.pod.pod_termination import LONGEST_WAIT_S
 from sim.backends.control import ServerState
 from sim.backends.kubernetes.platform.control import ClusterControl
 from sim.backends.kubernetes.platform.pods import ServerPods
@@ -28,7 +28,7 @@ from sim.servers.readiness import why_not_listening
 from sim.support.waiting import poll
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.verify.cluster.view import controller_of, has_ended, is_ending, is_ready, owner_of
-from sim.verify.drills.restarts import prompt_kubelet
+from sim.verify.drills.faults.restarts import prompt_kubelet
 
 _BACK_OFF_S = 15.0
 _ASSIGNMENT_FILE = "pods.json"

@@ -14,7 +14,7 @@ from sim.clock import SystemClock
 from sim.errors import RigError, SimError, Unreachable
 from sim.manifest_stack.control import WorkloadControl
 from sim.manifest_stack.workloads import Workloads
-from sim.manifests.discover.dependencies import main_container
+from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.model import Server
 from sim.servers.data_parts import Part, RecordedContents
 from sim.servers.developing import OwnServer, developing_of

@@ -25,8 +25,8 @@ from sim.topology.plan.model import Plan
 from sim.topology.plan.zones import zones
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import is_ready
-from sim.verify.drills.dependency import REFUSING_TABLE, begin_refusing
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods
+from sim.verify.drills.faults.dependency import REFUSING_TABLE, begin_refusing
 from sim.verify.drills.plan import plan as plan_drills
 from sim.verify.drills.survey import read_pdbs
 from sim.verify.drills.table import chosen_drills

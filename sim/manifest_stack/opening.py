@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, TypeGuard
 
 from sim.actions.faults.table import ALL_FAULTS, FaultKind
-from sim.backends.containers import active_faults, cluster_state, state
 from sim.backends.containers.engine import connect
 from sim.backends.containers.inventory import meant_manifests, resolve_stack_id
+from sim.backends.containers.saved import active_faults, cluster_state, state
 from sim.backends.containers.stack import LiveStack, open_stack
 from sim.errors import RigError
 
@@ -50,7 +50,7 @@ def open_manifests(stack_id: str, *, only_started: bool = False) -> ManifestStac
 
 def has_stopped(stack_id: str) -> bool:
     from sim.backends.kubernetes.cluster import load_cluster
-    from sim.backends.kubernetes.status import program_states
+    from sim.backends.kubernetes.inspection.status import program_states
 
     return set(program_states(connect(), load_cluster(stack_id)).values()) != {"running"}
 

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from sim.actions.faults.table import DRILL_FAULTS
 from sim.backends.kubernetes.resources import Object
 from sim.manifest_stack.workloads import Workloads
+from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.data_signs import sign_of_unkept_data
-from sim.manifests.discover.dependencies import main_container
 from sim.manifests.discover.inventory import discover
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId

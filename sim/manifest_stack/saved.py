@@ -9,7 +9,7 @@ from typing import Any
 
 from pydantic import TypeAdapter
 
-from sim.backends.containers import cluster_state, state
+from sim.backends.containers.saved import cluster_state, state
 from sim.backends.images.recipe import short_key
 from sim.backends.kubernetes.drilled import Provided, is_stand_in
 from sim.backends.kubernetes.resources import name_of, namespace_of

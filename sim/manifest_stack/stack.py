@@ -9,13 +9,14 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
 
-from sim.backends.containers import cluster_state, freshness
+from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import cluster_state
+from sim.backends.containers.saved.state import StackState
 from sim.backends.containers.stack import LiveStack
-from sim.backends.containers.state import StackState
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.lifecycle import open_cluster
 from sim.backends.kubernetes.platform.view import PodView
-from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.backends.reset_report import Reset
 from sim.errors import Unreachable

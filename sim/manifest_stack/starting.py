@@ -9,8 +9,9 @@ from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
-from sim.backends.containers import active_faults, cluster_state, freshness, state
+from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import active_faults, cluster_state, state
 from sim.backends.kubernetes.lifecycle import open_cluster, resume_cluster
 from sim.backends.kubernetes.own_cluster import was_left_in_use
 from sim.backends.kubernetes.platform.view import PodView

@@ -9,9 +9,9 @@ from functools import partial
 
 from sim.manifest_stack.addresses import Addresses, LocalAddress
 from sim.manifest_stack.workloads import Workloads
-from sim.manifests.discover.addresses import plain_addresses, port_of, with_new_address
-from sim.manifests.discover.dependencies import main_container
-from sim.manifests.discover.hosts import by_name, hosts_in, resolve
+from sim.manifests.discover.connections.addresses import plain_addresses, port_of, with_new_address
+from sim.manifests.discover.connections.dependencies import main_container
+from sim.manifests.discover.connections.hosts import by_name, hosts_in, resolve
 from sim.manifests.discover.model import Server, Service, Workload
 from sim.servers.developing import developing_of
 from sim.servers.endpoint import Endpoint

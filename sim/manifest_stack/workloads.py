@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from sim.backends.kubernetes.cluster import CLUSTER_DOMAIN
 from sim.backends.kubernetes.drilled import Provided
 from sim.manifest_stack.saved import SavedDeployment
-from sim.manifests.discover.dependencies import likely_dependencies, main_container
+from sim.manifests.discover.connections.dependencies import likely_dependencies, main_container
 from sim.manifests.discover.model import Server, Workload
 from sim.topology.plan.model import POD_GRACE_S, Limits, Plan, PortSpec, ServerSpec
 from sim.topology.resolved_image import ResolvedImage

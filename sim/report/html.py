@@ -19,16 +19,16 @@ from sim.checks.judging import collector_paused
 from sim.checks.statistics.load_steps import Promise
 from sim.history import ATTEMPT_MARK, Observation
 from sim.record import Record
-from sim.report import run_details
-from sim.report.answers import answers, changes, rendered_changes
 from sim.report.charts import isolation, operations, platform_diagram, thumbnails
 from sim.report.charts.chart import Chart
 from sim.report.charts.scenario_charts import charts, with_expected_errors
-from sim.report.failed_requests import failure_views
-from sim.report.overview import tiles
 from sim.report.page import TEMPLATES, anchor, write_page
 from sim.report.printable import tail
-from sim.report.resets import resets
+from sim.report.run import run_details
+from sim.report.run.answers import answers, changes, rendered_changes
+from sim.report.run.failed_requests import failure_views
+from sim.report.run.overview import tiles
+from sim.report.run.resets import resets
 from sim.report.summary import (
     FIDELITY_MARKS,
     SUBJECT_WORDS,

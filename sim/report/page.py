@@ -9,8 +9,8 @@ from pathlib import Path
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from markupsafe import Markup
 
-from sim.report.key_number import key_number
 from sim.report.printable import one_line, printable
+from sim.report.run.key_number import key_number
 from sim.report.summary import (
     duration_text,
     effect_of_cause,

@@ -16,10 +16,10 @@ from rich.console import Console
 from rich.text import Text
 
 from sim.record import Record, ScenarioResult
-from sim.report.answers import answers, answers_everything, changes
-from sim.report.key_number import key_number
-from sim.report.last_screen import STATUS_STYLES, answer_lines, change_lines, packed
 from sim.report.printable import one_line, shortened
+from sim.report.run.answers import answers, answers_everything, changes
+from sim.report.run.key_number import key_number
+from sim.report.run.last_screen import STATUS_STYLES, answer_lines, change_lines, packed
 from sim.report.summary import (
     FIDELITY_MARKS,
     SUBJECT_WORDS,

@@ -17,9 +17,9 @@ from urllib.parse import quote
 from sim.errors import BadInput, RigError
 from sim.history import Observation, read_history
 from sim.record import HISTORY_FILE, RECORD_FILE, Record
-from sim.report.histograms import write_histograms
 from sim.report.html import render_html
-from sim.report.run_junit import render_junit
+from sim.report.run.histograms import write_histograms
+from sim.report.run.run_junit import render_junit
 from sim.support.redaction import redact, redact_file, redact_value
 from sim.topology.model import Topology
 

@@ -8,8 +8,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from sim.backends.containers import freshness, state
+from sim.backends.containers.data import freshness
 from sim.backends.containers.inventory import meant_manifests
+from sim.backends.containers.saved import state
 from sim.backends.preparing import Say
 from sim.errors import BadInput, RigError
 from sim.manifest_stack.opening import open_manifests

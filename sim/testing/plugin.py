@@ -87,7 +87,8 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
     for caveat in dict.fromkeys(caveats):
         terminalreporter.write_line(f"sim: {caveat}", yellow=True)
     if stack := terminalreporter.config.getoption("--sim-stack"):
-        from sim.backends.containers import cluster_state, freshness  # noqa: PLC0415 - see above
+        from sim.backends.containers.data import freshness  # noqa: PLC0415 - see above
+        from sim.backends.containers.saved import cluster_state  # noqa: PLC0415 - see above
 
         if stack in cluster_state.remembered() and (warning := freshness.unreturned_data_warning(stack)):
             terminalreporter.write_line(f"sim: {warning}", red=True)

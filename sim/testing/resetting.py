@@ -11,11 +11,12 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from functools import partial
 
-from sim.backends.containers import active_faults, freshness
-from sim.backends.containers.configured import ConfiguredServer
+from sim.backends.containers.data import freshness
+from sim.backends.containers.data.configured import ConfiguredServer
 from sim.backends.containers.inventory import has_stopped_balancer, is_stopped
 from sim.backends.containers.lifecycle import record_baseline
 from sim.backends.containers.resuming import resume
+from sim.backends.containers.saved import active_faults
 from sim.backends.containers.stack import LiveStack
 from sim.backends.containers.startup import NoProgress
 from sim.errors import Refused, RigError, SimError, Unreachable

@@ -18,7 +18,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, TextIO
 
-from sim.backends.containers.state import state_root
+from sim.backends.containers.saved.state import state_root
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.support.waiting import poll
@@ -79,7 +79,7 @@ class SharedStack:
                 self.platform.faults.heal_all()
 
     def needs_migration(self, baseline: str) -> bool:
-        from sim.backends.containers.freshness import is_recorded  # noqa: PLC0415 - see above
+        from sim.backends.containers.data.freshness import is_recorded  # noqa: PLC0415 - see above
 
         return bool(baseline) and not is_recorded(self.platform.name, baseline)
 

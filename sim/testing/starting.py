@@ -7,8 +7,8 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from sim.backends.containers import cluster_state
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import cluster_state
 from sim.backends.preparing import Say, StackOptions, check_names, prepare, read_topology_file
 from sim.testing.platform import Platform
 

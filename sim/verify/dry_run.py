@@ -13,7 +13,7 @@ from sim.backends.kubernetes.drilled import Activity, is_stand_in
 from sim.backends.kubernetes.probing.prober import full_name
 from sim.backends.kubernetes.shared.cluster import Remit
 from sim.backends.kubernetes.shared.preview import own_objects
-from sim.manifests.discover.dependencies import is_program
+from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.result import Step
@@ -28,13 +28,13 @@ from sim.verify.drills.survey import Survey, read_pdbs
 from sim.verify.drills.table import chosen_drills
 from sim.verify.events.drill_facts import Reason
 from sim.verify.observers import safeguards
-from sim.verify.observers.buckets import object_stores, own_name
-from sim.verify.observers.http_requests import MAX_REQUESTS_PER_S
+from sim.verify.observers.http.http_requests import MAX_REQUESTS_PER_S
+from sim.verify.observers.http.request_paths import routes_of
 from sim.verify.observers.journeys.path import JourneyPath, paths_of
 from sim.verify.observers.journeys.reach import Reach, refusal_of
 from sim.verify.observers.journeys.surroundings import read_surroundings
-from sim.verify.observers.own_names import own_suffix
-from sim.verify.observers.request_paths import routes_of
+from sim.verify.observers.servers.buckets import object_stores, own_name
+from sim.verify.observers.servers.own_names import own_suffix
 from sim.verify.options import LiveOptions
 from sim.verify.steps.isolated import probed_pod, why_not_probed_from
 

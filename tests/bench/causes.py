@@ -12,7 +12,7 @@ from sim.manifests.audit.audit import RULES
 from sim.result import Place, Result, Step, StepRun
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import SINGLE_POINT
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.report.model import Report
 from sim.verify.report.rows import ServerRow
 from sim.verify.report.terminal import View

@@ -19,7 +19,7 @@ import docker
 
 from scenarios.throughput.requests import requests_of
 from sim.backends.containers import labels
-from sim.backends.containers.builds import renew, with_plan
+from sim.backends.containers.development.builds import renew, with_plan
 from sim.backends.containers.stack import LiveStack, open_stack
 from sim.backends.preparing import TopologyFile
 from sim.checks.comparison.judgement import USUAL_REPEATS, compare

@@ -16,7 +16,7 @@ from sim.actions.backup.content import read, store
 from sim.actions.backup.manifest import write_manifest
 from sim.actions.backup.places import FolderPlace
 from sim.backends.containers.stack import LiveStack
-from sim.cli.backup_places import backup_key
+from sim.cli.data.backup_places import backup_key
 from sim.clock import SystemClock
 from sim.servers.mysql.session import backticked, root_session
 from sim.support.waiting import poll

@@ -7,8 +7,9 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
 
-from sim.backends.containers import labels, state
+from sim.backends.containers import labels
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import state
 from sim.backends.containers.sweeping import sweep
 from sim.backends.containers.watchdog import start_watchdog
 

@@ -17,9 +17,9 @@ from minio import Minio
 from minio.commonconfig import Tags
 
 import sim
-from sim.backends.containers import freshness
+from sim.backends.containers.data import freshness
+from sim.backends.containers.data.resetting import record_contents
 from sim.backends.containers.engine import connect
-from sim.backends.containers.resetting import record_contents
 from sim.backends.containers.stack import LiveStack, open_stack
 from sim.clock import SystemClock
 from sim.errors import RigError

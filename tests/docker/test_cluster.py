@@ -14,8 +14,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers import cluster_state
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import cluster_state
 from sim.backends.containers.sweeping import orphans, stacks_present
 from sim.backends.kubernetes import streams
 from sim.backends.kubernetes.resources import NAMESPACES, PODS, Object, Resource

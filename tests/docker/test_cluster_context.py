@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 import yaml
 
-from sim.backends.kubernetes.health import HEALTHY, health_of
+from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
 from sim.backends.kubernetes.lifecycle import open_cluster
 from sim.backends.kubernetes.probing.own_pods import ROLE
 from sim.backends.kubernetes.resources import DEPLOYMENTS, LEASES, NAMESPACES, NODES, PODS, STATEFUL_SETS, name_of
@@ -25,7 +25,7 @@ from sim.backends.kubernetes.shared import lease
 from sim.backends.kubernetes.shared.consent import LABEL
 from sim.clock import SystemClock
 from sim.support.waiting import poll
-from sim.verify.drills.rollout import RESTARTED
+from sim.verify.drills.faults.rollout import RESTARTED
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM

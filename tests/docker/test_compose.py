@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from sim.backends.containers.engine import connect
 from sim.backends.preparing import StackOptions, images_for, planner, read_topology_file
-from sim.cli.run import run
+from sim.cli.runs.run import run
 from sim.clock import SystemClock
 from sim.manifests.render.compose import project_subnet
 from sim.record import read_record

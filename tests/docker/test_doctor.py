@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from sim.backends.containers.doctor import gather
+from sim.backends.containers.diagnosis.doctor import gather
 from sim.backends.containers.engine import connect, find_engine
 from sim.cli.doctor import doctor
 from sim.errors import RigError

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers import active_faults
+from sim.backends.containers.saved import active_faults
 from sim.backends.containers.stack import LiveStack
 from sim.errors import Unreachable
 from sim.support.waiting import poll

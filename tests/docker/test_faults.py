@@ -26,7 +26,7 @@ from sim.actions.faults.restart import Restart
 from sim.actions.faults.rolling import Rolling
 from sim.actions.faults.terminate import Terminate
 from sim.actions.faults.zone_loss import ZoneLoss
-from sim.backends.containers import active_faults
+from sim.backends.containers.saved import active_faults
 from sim.backends.containers.stack import LiveStack
 from sim.clock import SystemClock
 from sim.history import Outcome

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from sim.backends.containers import trial_container
+from sim.backends.containers.diagnosis import trial_container
 from sim.backends.containers.engine import connect
 from sim.backends.containers.host_helper import helper_image, host_helper
 from sim.backends.containers.on_host import cgroups, machine

@@ -10,8 +10,8 @@ import pytest
 import requests
 import yaml
 
-from sim.backends.containers import cluster_state
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import cluster_state
 from sim.servers.postgresql.contents import Database
 from tests.docker.client_manifests import _object, _served, _server
 from tests.docker.kept import SIM, removed_afterwards

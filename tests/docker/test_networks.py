@@ -8,7 +8,7 @@ import pytest
 
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.network_namespaces import NetworkNamespaces
+from sim.backends.containers.network.network_namespaces import NetworkNamespaces
 from sim.backends.containers.stack import LiveStack
 from sim.backends.preparing import StackOptions, prepare, read_topology_file
 from sim.errors import RigError

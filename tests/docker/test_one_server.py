@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers import active_faults
+from sim.backends.containers.saved import active_faults
 from sim.backends.containers.stack import LiveStack
 from sim.clock import SystemClock
 from sim.support.waiting import poll

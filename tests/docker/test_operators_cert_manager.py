@@ -11,9 +11,9 @@ from cryptography import x509
 from scenarios.kubernetes.certificates import SCENARIO
 from sim.backends.images.ensure import ensure_images
 from sim.backends.kubernetes.applying import Applier
+from sim.backends.kubernetes.inspection.parts import stand_ins
 from sim.backends.kubernetes.operators.objects import secret_values
 from sim.backends.kubernetes.operators.real.cert_manager import OPERATOR, local_issuer
-from sim.backends.kubernetes.parts import stand_ins
 from sim.backends.kubernetes.resources import SECRETS, Object, name_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess

@@ -13,13 +13,14 @@ from typing import Any
 import pytest
 
 from scenarios.isolation.edges import SCENARIOS as EDGES
-from sim.backends.containers import active_faults, network_namespaces
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.pod_containers import PodContainers
-from sim.backends.containers.pod_network import EnginePodNetwork
-from sim.backends.containers.pods import PodEngine
-from sim.backends.containers.policy_enforcement import MISSING
+from sim.backends.containers.network import network_namespaces
+from sim.backends.containers.network.pod_network import EnginePodNetwork
+from sim.backends.containers.network.policy_enforcement import MISSING
+from sim.backends.containers.pod.pod_containers import PodContainers
+from sim.backends.containers.pod.pods import PodEngine
+from sim.backends.containers.saved import active_faults
 from sim.backends.containers.stack import LiveStack
 from sim.backends.preparing import StackOptions, prepare, read_topology_file
 from sim.backends.probing.model import NODE, Edge, Listener, Question, Reach

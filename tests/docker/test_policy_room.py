@@ -10,7 +10,7 @@ from dataclasses import replace
 
 import pytest
 
-from sim.backends.containers.pod_network import EnginePodNetwork
+from sim.backends.containers.network.pod_network import EnginePodNetwork
 from sim.backends.probing.model import NODE, Answer, Edge, Listener, Question, Reach
 from sim.topology.policy.objects import Cluster, IPBlock, NetworkPolicy, Pod, Protocol, Rule
 from sim.topology.policy.verdict import oracle_of

@@ -7,8 +7,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from sim.backends.containers import active_faults, labels
-from sim.backends.containers.policy_enforcement import MISSING
+from sim.backends.containers import labels
+from sim.backends.containers.network.policy_enforcement import MISSING
+from sim.backends.containers.saved import active_faults
 from sim.backends.containers.stack import LiveStack
 from sim.errors import Unreachable
 from tests.docker.deadlines import DEADLINE_S

@@ -13,8 +13,9 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers import active_faults, freshness, state
+from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import active_faults, state
 from sim.backends.containers.stack import LiveStack, open_stack
 from sim.errors import EXIT_BAD_INPUT, EXIT_PASS, EXIT_UNKNOWN, Unreachable
 from sim.servers.mysql.admin import LocalAdmin

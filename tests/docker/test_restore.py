@@ -14,7 +14,8 @@ from random import Random
 
 import pytest
 
-from sim.backends.containers import active_faults, labels, state
+from sim.backends.containers import labels
+from sim.backends.containers.saved import active_faults, state
 from sim.backends.containers.stack import open_stack
 from sim.clock import SystemClock
 from sim.support.waiting import poll

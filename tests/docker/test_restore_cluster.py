@@ -5,7 +5,7 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from sim.backends.containers import active_faults
+from sim.backends.containers.saved import active_faults
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 from tests.docker.databases import END, Server, next_second, wait_for_sleep, with_dump

@@ -12,10 +12,11 @@ from contextlib import nullcontext
 import pika
 import pytest
 
-from sim.backends.containers import active_faults, labels
+from sim.backends.containers import labels
 from sim.backends.containers.engine import connect
-from sim.backends.containers.pods import PodEngine
+from sim.backends.containers.pod.pods import PodEngine
 from sim.backends.containers.resuming import resume
+from sim.backends.containers.saved import active_faults
 from sim.backends.containers.stack import LiveStack, open_stack
 from sim.backends.containers.startup import NoProgress
 from sim.servers.rabbitmq.balanced import balancer_address

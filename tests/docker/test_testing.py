@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers import state
+from sim.backends.containers.saved import state
 
 PAGES = [Path(__file__).parents[2] / "docs" / page for page in ("guides/testing.md", "reference/pytest-plugin.md")]
 

@@ -12,8 +12,9 @@ import pymysql
 import pytest
 
 import sim
-from sim.backends.containers import labels, state
+from sim.backends.containers import labels
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import state
 from sim.testing.platform import Platform
 
 _CONFTEST = """

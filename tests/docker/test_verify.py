@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers import state
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import state
 from sim.backends.containers.sweeping import stacks_present
 from sim.clock import SystemClock
 from sim.support.waiting import poll

@@ -10,10 +10,10 @@ import pytest
 from scenarios.throughput.capacity_model import capacity_model
 from scenarios.throughput.knee import Ladder
 from sim.backends.containers import engine, inventory, stack
-from sim.backends.containers.calibrations import latest_calibration
+from sim.backends.containers.saved.calibrations import latest_calibration
 from sim.backends.memory.platform import FakePlatform
 from sim.checks.capacity.calibration import read_calibration
-from sim.cli import calibrating
+from sim.cli.performance import calibrating
 from sim.clock import SteppedClock
 from sim.record import Host
 from sim.servers.service.fake.workload import GATEWAY_CPU_S

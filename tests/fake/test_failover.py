@@ -16,7 +16,7 @@ from scenarios.observability import board_faults
 from sim.backends.memory.platform import FakePlatform
 from sim.checks import leadership
 from sim.checks.operations import INTENT
-from sim.cli.drill_view import DrillState
+from sim.cli.runs.drill_view import DrillState
 from sim.history import Outcome
 from sim.run.selection import lasting
 from sim.scenario import Scenario, ScenarioContext

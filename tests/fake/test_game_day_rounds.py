@@ -19,7 +19,7 @@ from sim.actions.faults.by_hand import context_on
 from sim.backends.memory.platform import FakePlatform
 from sim.backends.preparing import StackOptions, fake_stack
 from sim.checks import operations as ops
-from sim.cli.run_view import RunView
+from sim.cli.runs.run_view import RunView
 from sim.clock import SteppedClock
 from sim.errors import RigError
 from sim.history import History, Observation, only, read_history

@@ -11,7 +11,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from sim.cli.app import cli
-from sim.cli.known_scenarios import FOLDERS_VARIABLE
+from sim.cli.runs.known_scenarios import FOLDERS_VARIABLE
 from sim.servers.protocol import Servers
 
 _PAGE = Path(__file__).parents[2] / "docs" / "reference" / "own-scenarios.md"

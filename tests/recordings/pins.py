@@ -9,7 +9,7 @@ from typing import Any
 
 from click.testing import CliRunner
 
-from sim.cli.judge import judge
+from sim.cli.runs.judge import judge
 from tests.recordings.archive import Files
 
 

@@ -15,9 +15,9 @@ _IN_CONTAINERS = re.compile(r"/(on_host|in_pod|services)/|program\.py|packet_del
 _OF_LINUX = re.compile(r"^/(proc|sys)(/|$)")
 _EXCEPTIONS = {
     "sim/clock.py": "does without",
-    "sim/backends/containers/apparmor.py": "does without",
-    "sim/backends/containers/snapshot_file.py": "only with O_TMPFILE",
-    "sim/backends/containers/provision.py": "installs on Debian alone",
+    "sim/backends/containers/diagnosis/apparmor.py": "does without",
+    "sim/backends/containers/data/snapshot_file.py": "only with O_TMPFILE",
+    "sim/backends/containers/diagnosis/provision.py": "installs on Debian alone",
     "sim/backends/kubernetes/platform/view.py": "a path in a pod",
 }
 _GNU_ONLY = re.compile(

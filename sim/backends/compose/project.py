@@ -12,7 +12,7 @@ from docker.errors import DockerException
 from requests.exceptions import RequestException
 
 from sim.backends.containers.engine import no_answer
-from sim.backends.containers.env_file import env_values, read_env_text
+from sim.backends.containers.saved.env_file import env_values, read_env_text
 from sim.errors import BadInput
 from sim.servers.planning.pods import secret_names_of
 from sim.topology.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, labelled_image

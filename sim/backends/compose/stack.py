@@ -14,8 +14,8 @@ from requests.exceptions import RequestException
 
 from sim.backends.compose.capabilities import LACKS
 from sim.backends.compose.project import ComposeProject
-from sim.backends.containers.container_limits import usage
-from sim.backends.containers.container_view import ContainerView
+from sim.backends.containers.container.container_limits import usage
+from sim.backends.containers.container.container_view import ContainerView
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host import describe
 from sim.backends.containers.host import load as host_load

@@ -8,8 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from sim.backends.capabilities import Capability
-from sim.backends.containers import state
 from sim.backends.containers.inventory import resolve_stack_id, server_states
+from sim.backends.containers.saved import state
 from sim.backends.interface import NO_CLUSTER, Backend, FoundStack, NewStack, ShowStartup, StackRequest, StackSummary
 from sim.backends.kubernetes.backend import EmptyCluster, Kubernetes
 from sim.backends.preparing import Say, StackOptions, TopologyFile, missing_optional_images, prepare_images, stack_spec
@@ -87,7 +87,7 @@ class Containers(Backend):
 
     @contextmanager
     def attach(self, found: FoundStack) -> Iterator[StackUnderTest]:
-        from sim.backends.containers import freshness
+        from sim.backends.containers.data import freshness
         from sim.backends.containers.engine import connect
         from sim.backends.containers.stack import open_and_heal_stack
         from sim.backends.containers.watchdog import start_watchdog

@@ -13,11 +13,11 @@ import docker
 from docker.errors import DockerException
 
 from sim.backends.containers import labels
+from sim.backends.containers.container.local_container import DockerContainer, container_of
+from sim.backends.containers.container.ulimits import ulimits
 from sim.backends.containers.engine import engine_message
-from sim.backends.containers.host_ports import HostPorts
-from sim.backends.containers.local_container import DockerContainer, container_of
-from sim.backends.containers.state import state_root
-from sim.backends.containers.ulimits import ulimits
+from sim.backends.containers.network.host_ports import HostPorts
+from sim.backends.containers.saved.state import state_root
 from sim.clock import Clock
 from sim.errors import RigError
 from sim.servers.endpoint import Endpoint

@@ -21,8 +21,8 @@ import docker
 from docker.errors import DockerException
 from docker.utils.socket import STDOUT, SocketError, frames_iter
 
-from sim.backends.containers.attached import close_attached
-from sim.backends.containers.copying import copy_into
+from sim.backends.containers.container.attached import close_attached
+from sim.backends.containers.container.copying import copy_into
 from sim.backends.containers.engine import address_of, engine_message
 from sim.backends.images.leftovers import task_labels
 from sim.backends.images.store import LABEL_TASK

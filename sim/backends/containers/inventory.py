@@ -10,8 +10,9 @@ import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from sim.backends.containers import cluster_state, labels, state
+from sim.backends.containers import labels
 from sim.backends.containers.engine import no_answer
+from sim.backends.containers.saved import cluster_state, state
 from sim.errors import BadInput, NeedsDocumentedPlatform, RigError
 from sim.support.project import default_stack
 from sim.topology.plan.model import Plan

@@ -12,14 +12,15 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from sim.backends.containers import cluster_state, freshness, secrets, state
 from sim.backends.containers.balancer import start_balancer, wait_for_balancer
+from sim.backends.containers.data import freshness
+from sim.backends.containers.network.subnets import choose_subnet
 from sim.backends.containers.owning import watched_ownership
-from sim.backends.containers.pods import PodEngine
+from sim.backends.containers.pod.pods import PodEngine
+from sim.backends.containers.saved import cluster_state, secrets, state
+from sim.backends.containers.saved.state import StackState
 from sim.backends.containers.stack import LiveStack, pod_settings
 from sim.backends.containers.startup import Progress, Starter
-from sim.backends.containers.state import StackState
-from sim.backends.containers.subnets import choose_subnet
 from sim.backends.containers.sweeping import sweep
 from sim.backends.containers.watchdog import WatchdogHandle
 from sim.errors import BadInput, RigError, SimError, Unreachable

@@ -7,8 +7,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
-from sim.backends.containers import active_faults, labels, state
+from sim.backends.containers import labels
 from sim.backends.containers.engine import no_answer
+from sim.backends.containers.saved import active_faults, state
 from sim.backends.undo import ActiveFault
 from sim.servers.rabbitmq.balanced import balancer_ports
 from sim.topology.plan.model import Plan

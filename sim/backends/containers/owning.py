@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
-from sim.backends.containers import state
+from sim.backends.containers.saved import state
 from sim.backends.containers.watchdog import WatchdogHandle, start_watchdog
 from sim.errors import RigError
 

@@ -17,7 +17,7 @@ from sim.backends.containers import labels
 from sim.backends.containers.engine import engine_message, no_answer
 from sim.backends.containers.inventory import published_ports, server_states
 from sim.backends.containers.rows import PROBED_AT_ONCE, server_row
-from sim.backends.containers.state import StackState
+from sim.backends.containers.saved.state import StackState
 from sim.errors import Unreachable
 from sim.record import ServerRow
 from sim.servers.endpoint import Endpoint

@@ -12,15 +12,16 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from functools import partial
 
-from sim.backends.containers import active_faults, labels, state
+from sim.backends.containers import labels
 from sim.backends.containers.balancer import wait_for_balancer
+from sim.backends.containers.container.stopped_files import edit_file
 from sim.backends.containers.engine import engine_message
+from sim.backends.containers.network.taken_ports import holder_of
 from sim.backends.containers.outage import Inspected, Outage, find_outage, inspect_stack
-from sim.backends.containers.pods import PodEngine
+from sim.backends.containers.pod.pods import PodEngine
+from sim.backends.containers.saved import active_faults, state
 from sim.backends.containers.stack import LiveStack
 from sim.backends.containers.startup import CREATORS, Progress, Starter
-from sim.backends.containers.stopped_files import edit_file
-from sim.backends.containers.taken_ports import holder_of
 from sim.backends.control import ServerState
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.errors import BadInput, RigError

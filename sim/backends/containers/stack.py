@@ -8,15 +8,15 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, ClassVar
 
-from sim.backends.containers import active_faults, cluster_state, state
-from sim.backends.containers.configured import settings_of
+from sim.backends.containers.data.configured import settings_of
+from sim.backends.containers.data.resetting import Resetter, record_contents
 from sim.backends.containers.host import describe
 from sim.backends.containers.inventory import is_stopped, refuse_stopped
-from sim.backends.containers.pod_containers import PodSettings
-from sim.backends.containers.pods import PodEngine
-from sim.backends.containers.resetting import Resetter, record_contents
+from sim.backends.containers.pod.pod_containers import PodSettings
+from sim.backends.containers.pod.pods import PodEngine
 from sim.backends.containers.rows import PROBED_AT_ONCE, server_row
-from sim.backends.containers.state import Span, StackState
+from sim.backends.containers.saved import active_faults, cluster_state, state
+from sim.backends.containers.saved.state import Span, StackState
 from sim.backends.containers.sweeping import orphans, stacks_present, sweep
 from sim.backends.reset_report import Reset
 from sim.backends.undo import ActiveFault

@@ -10,14 +10,14 @@ from docker.errors import DockerException, NotFound
 from docker.models.containers import Container
 
 from sim.backends.containers import labels
-from sim.backends.containers.container_limits import change_limits, usage
-from sim.backends.containers.container_view import ContainerView
+from sim.backends.containers.container.container_limits import change_limits, usage
+from sim.backends.containers.container.container_view import ContainerView
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host_helper import ask_host
 from sim.backends.containers.inventory import published_ports, server_states
 from sim.backends.containers.on_host import cgroups
-from sim.backends.containers.pod_containers import PodSettings
-from sim.backends.containers.pod_termination import terminate
+from sim.backends.containers.pod.pod_containers import PodSettings
+from sim.backends.containers.pod.pod_termination import terminate
 from sim.backends.control import Usage
 from sim.errors import RigError, Unreachable
 from sim.servers.endpoint import Endpoint

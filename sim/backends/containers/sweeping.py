@@ -14,9 +14,10 @@ import docker
 from docker.errors import APIError, DockerException, NotFound
 from requests.exceptions import RequestException
 
-from sim.backends.containers import cluster_state, labels, state
-from sim.backends.containers.container_limits import remove_variants
+from sim.backends.containers import labels
+from sim.backends.containers.container.container_limits import remove_variants
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import cluster_state, state
 from sim.errors import BadInput, RigError
 
 _PARALLEL_REMOVALS = 8

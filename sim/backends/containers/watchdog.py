@@ -83,8 +83,8 @@ def _sweep_with_retries(stack_id: str) -> None:
     Holds the stack's lock: a new sim process may use the same name by now, and a stack that it keeps must not be
     removed.
     """
-    from sim.backends.containers import cluster_state, state  # noqa: PLC0415
     from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.saved import cluster_state, state  # noqa: PLC0415 - slow to load
     from sim.backends.containers.stack import heal_orphaned_faults  # noqa: PLC0415
     from sim.backends.containers.sweeping import sweep  # noqa: PLC0415
     from sim.clock import SystemClock  # noqa: PLC0415 - nothing heavy before it is needed
@@ -106,7 +106,7 @@ def _sweep_with_retries(stack_id: str) -> None:
 
 
 def _kept(stack_id: str) -> bool:
-    from sim.backends.containers import state  # noqa: PLC0415
+    from sim.backends.containers.saved import state  # noqa: PLC0415
     from sim.errors import SimError  # noqa: PLC0415
 
     with suppress(SimError):

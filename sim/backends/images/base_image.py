@@ -16,7 +16,6 @@ from pathlib import Path
 from docker.errors import DockerException, ImageNotFound
 from requests.exceptions import RequestException
 
-from sim.backends.images.apt import MIRROR_VARIABLE, SUITE, debian_mirror
 from sim.backends.images.building import Builder, elapsed_text, proxy_arguments
 from sim.backends.images.candidate import BASE, REPOSITORY, base_name, base_pulls
 from sim.backends.images.lock import Lock
@@ -24,6 +23,7 @@ from sim.backends.images.recipe import context_tar, large_temporary_folder, reci
 from sim.backends.images.registry import Registries
 from sim.backends.images.registry_errors import without_credentials
 from sim.backends.images.resolution import ImageUnavailableError
+from sim.backends.images.toolchain.apt import MIRROR_VARIABLE, SUITE, debian_mirror
 
 _BOOTSTRAPPED = f"{REPOSITORY}/{BASE}:bootstrapped-{SUITE}"
 _KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")

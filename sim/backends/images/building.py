@@ -17,11 +17,11 @@ from weakref import WeakSet
 from docker.errors import DockerException
 from requests.exceptions import RequestException
 
-from sim.backends.containers.ulimits import ulimits
+from sim.backends.containers.container.ulimits import ulimits
 from sim.backends.images.events import error_in
 from sim.backends.images.leftovers import task_labels
 from sim.backends.images.resolution import ImageUnavailableError
-from sim.backends.images.tools import stop_tools
+from sim.backends.images.toolchain.tools import stop_tools
 
 if TYPE_CHECKING:
     import docker

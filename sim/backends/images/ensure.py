@@ -20,7 +20,6 @@ from sim.backends.containers.engine import connect
 from sim.backends.images.base_image import BaseImage
 from sim.backends.images.building import Builder, elapsed_text
 from sim.backends.images.candidate import Candidate, base_pulls, candidates
-from sim.backends.images.fetching import fetch
 from sim.backends.images.lock import Lock, load_lock
 from sim.backends.images.offline import is_offline
 from sim.backends.images.recipe import context_tar, large_temporary_folder, recipe_files, steps_before_files
@@ -29,7 +28,8 @@ from sim.backends.images.registry import Registries
 from sim.backends.images.resolution import Found, ImageUnavailableError, eligible_candidates, find_present, obtain_best
 from sim.backends.images.server_versions import ServerVersions, chosen_versions
 from sim.backends.images.store import LABEL_COMPONENT, LABEL_VERSION, LocalImages, local_images
-from sim.backends.images.tools import stop_tools
+from sim.backends.images.toolchain.fetching import fetch
+from sim.backends.images.toolchain.tools import stop_tools
 from sim.errors import BadInput, RigError
 from sim.support.conda_forge import cache_folder
 from sim.topology.resolved_image import ResolvedImage

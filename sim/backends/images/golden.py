@@ -19,8 +19,8 @@ from typing import IO, TYPE_CHECKING, Any
 from docker.errors import DockerException, ImageNotFound
 from requests.exceptions import RequestException
 
+from sim.backends.containers.container.ulimits import ulimits
 from sim.backends.containers.engine import connect, no_answer
-from sim.backends.containers.ulimits import ulimits
 from sim.backends.images.building import Builder, elapsed_text
 from sim.backends.images.candidate import REPOSITORY
 from sim.backends.images.leftovers import task_labels

@@ -15,13 +15,13 @@ from requests.exceptions import RequestException
 
 from sim.backends.images.base_image import BaseImage
 from sim.backends.images.building import Builder, elapsed_text
-from sim.backends.images.buildkit import build_with_buildkit, find_buildx, needs_buildkit
 from sim.backends.images.candidate import base_pulls
 from sim.backends.images.custom import component_of
 from sim.backends.images.lock import load_lock
 from sim.backends.images.reference import tag_of
 from sim.backends.images.registry import Registries
 from sim.backends.images.resolution import ImageUnavailableError
+from sim.backends.images.toolchain.buildkit import build_with_buildkit, find_buildx, needs_buildkit
 from sim.errors import BadInput, RigError
 from sim.support.image_build import Build
 from sim.topology.model import Gateway, Service

@@ -16,8 +16,8 @@ from functools import partial
 import docker
 from docker.errors import NotFound
 
-from sim.backends.containers import cluster_state
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import cluster_state
 from sim.backends.kubernetes.agent_context import AgentContext
 from sim.backends.kubernetes.agent_process import started_file
 from sim.backends.kubernetes.api import KubernetesApi
@@ -28,12 +28,12 @@ from sim.backends.kubernetes.control_plane.containers import ControlPlane
 from sim.backends.kubernetes.control_plane.programs import API_SERVER
 from sim.backends.kubernetes.events import Events
 from sim.backends.kubernetes.gitops.start import start_gitops
+from sim.backends.kubernetes.inspection.readiness import api_unready
 from sim.backends.kubernetes.nodes.pulls import serve_pulls
 from sim.backends.kubernetes.nodes.storage import Provisioner
 from sim.backends.kubernetes.nodes.system_objects import system_objects
 from sim.backends.kubernetes.operators.start import start_operators
 from sim.backends.kubernetes.ports.load_balancers import start_load_balancers
-from sim.backends.kubernetes.readiness import api_unready
 from sim.clock import SystemClock
 from sim.errors import EXIT_PASS, Refused, RigError, SimError
 from sim.support.waiting import poll, wait_until

@@ -7,8 +7,8 @@ import sys
 import threading
 from pathlib import Path
 
-from sim.backends.containers import cluster_state
-from sim.backends.containers.log_excerpt import log_excerpt
+from sim.backends.containers.output.log_excerpt import log_excerpt
+from sim.backends.containers.saved import cluster_state
 from sim.backends.kubernetes.cluster import Cluster
 from sim.errors import RigError
 from sim.support.pipes import child_environment

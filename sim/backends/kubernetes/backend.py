@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from sim.backends.capabilities import Capability
-from sim.backends.containers import cluster_state, state
+from sim.backends.containers.saved import cluster_state, state
 from sim.backends.interface import Backend, FoundStack, NewStack, ShowStartup, StackRequest, StackSummary
 from sim.backends.preparing import Say, StackOptions, TopologyFile, complete_plan
 from sim.backends.stack_under_test import StackUnderTest
@@ -111,7 +111,7 @@ class Kubernetes(Backend):
         """A cluster's servers are the control plane's programs and the agent."""
         from sim.backends.containers.engine import connect
         from sim.backends.kubernetes.cluster import load_cluster
-        from sim.backends.kubernetes.status import program_states
+        from sim.backends.kubernetes.inspection.status import program_states
 
         states = list(program_states(connect(), load_cluster(name)).values())
         created_at = datetime.fromtimestamp(cluster_state.saved_file(name).stat().st_mtime, UTC)

@@ -9,7 +9,8 @@ from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
 
-from sim.backends.containers import cluster_state, labels, state
+from sim.backends.containers import labels
+from sim.backends.containers.saved import cluster_state, state
 from sim.backends.images.server_versions import ServerVersions
 from sim.backends.kubernetes.api import Context
 from sim.errors import BadInput, RigError

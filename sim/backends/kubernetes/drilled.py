@@ -13,9 +13,9 @@ from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
 from sim.backends.images.reference import repository_of, short_reference
 from sim.backends.kubernetes.api import JSON_PATCH, NOT_FOUND, KubernetesApi
+from sim.backends.kubernetes.inspection.written_files import FileReader
 from sim.backends.kubernetes.permissions import Disruption
 from sim.backends.kubernetes.resources import NODES, Object, Resource, name_of, namespace_of, uid_of
-from sim.backends.kubernetes.written_files import FileReader
 from sim.errors import Refused
 from sim.servers.endpoint import Endpoint
 from sim.verdict import Fidelity

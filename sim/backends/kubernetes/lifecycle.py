@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING
 from docker.errors import DockerException
 from requests.exceptions import RequestException
 
-from sim.backends.containers import cluster_state, state
+from sim.backends.containers.diagnosis.host_limits import warn_of_limits
 from sim.backends.containers.engine import connect, engine_message
-from sim.backends.containers.host_limits import warn_of_limits
+from sim.backends.containers.network.subnets import choose_subnet, create_pod_network
 from sim.backends.containers.owning import watched_ownership
-from sim.backends.containers.subnets import choose_subnet, create_pod_network
+from sim.backends.containers.saved import cluster_state, state
 from sim.backends.containers.sweeping import orphans, stacks_present, sweep
 from sim.backends.images.server_versions import chosen_versions
 from sim.backends.kubernetes.agent_process import agent_unready, require_not_exited, spawn_agent
@@ -36,15 +36,15 @@ from sim.backends.kubernetes.control_plane.prerequisites import (
     require_local_engine,
 )
 from sim.backends.kubernetes.control_plane.programs import API_SERVER, CONTROLLERS, ETCD
-from sim.backends.kubernetes.machine_share import set_cpu_weight
+from sim.backends.kubernetes.inspection.machine_share import set_cpu_weight
+from sim.backends.kubernetes.inspection.readiness import api_unready
+from sim.backends.kubernetes.inspection.status import program_states
 from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.migration import finish_migration, is_migrating, migrate
 from sim.backends.kubernetes.nodes.power import is_off
 from sim.backends.kubernetes.nodes.readiness import cluster_unready, metrics_unready, not_back, ready_at
-from sim.backends.kubernetes.readiness import api_unready
 from sim.backends.kubernetes.resources import NODES
 from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.kubernetes.status import program_states
 from sim.clock import SystemClock
 from sim.errors import BadInput, RigError
 from sim.support.waiting import wait_until
@@ -73,7 +73,7 @@ class ClusterSpec:
     metrics: bool = True
     """Whether it has metrics-server, which autoscalers and ``kubectl top`` need."""
     yields_cpu: bool = False
-    """See :func:`.machine_share.set_cpu_weight`."""
+    """See :func:`.inspection.machine_share.set_cpu_weight`."""
 
     @property
     def node_zones(self) -> dict[str, str]:

@@ -9,16 +9,22 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
-from sim.backends.containers import cluster_state, host, state
+from sim.backends.containers import host
 from sim.backends.containers.contention.meter import metering
 from sim.backends.containers.engine import connect
+from sim.backends.containers.saved import cluster_state, state
 from sim.backends.containers.sweeping import sweep
 from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import CONFLICT
 from sim.backends.kubernetes.drilled import ON_OWN_CLUSTER, KeptCluster, Provided, Undo, Work, is_stand_in
+from sim.backends.kubernetes.inspection.machine_share import (
+    Footprint,
+    measure_footprint,
+    running_containers,
+    set_cpu_weight,
+)
 from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, open_cluster, resume_cluster, start_cluster
-from sim.backends.kubernetes.machine_share import Footprint, measure_footprint, running_containers, set_cpu_weight
 from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.files import NodeFiles
 from sim.backends.kubernetes.nodes.images import NodeImages

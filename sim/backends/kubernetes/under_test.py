@@ -16,6 +16,7 @@ from sim.backends.containers.host import describe
 from sim.backends.images.lock import load_lock
 from sim.backends.images.store import local_images
 from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.inspection.parts import cluster_parts
 from sim.backends.kubernetes.manifests import Manifests, read_manifests
 from sim.backends.kubernetes.nodes.power import set_power
 from sim.backends.kubernetes.operators.external_secrets import target_secret
@@ -25,7 +26,6 @@ from sim.backends.kubernetes.operators.real.preparing import for_cluster, prepar
 from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.backends.kubernetes.operators.secret_store import NAMESPACE as STORE_NAMESPACE
 from sim.backends.kubernetes.operators.secret_store import entry_name, stored_secrets
-from sim.backends.kubernetes.parts import cluster_parts
 from sim.backends.kubernetes.platform.control import ClusterControl
 from sim.backends.kubernetes.ports.published import published_endpoint
 from sim.backends.kubernetes.resources import NAMESPACES, SECRETS, Object, name_of, namespace_of

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sim.backends.containers.log_streams import LogLine, merge_logs, now_s
+from sim.backends.containers.output.log_streams import LogLine, merge_logs, now_s
 from sim.backends.containers.stack import LiveStack
-from sim.report.failed_requests import readable, traced_view
 from sim.report.printable import printable
+from sim.report.run.failed_requests import readable, traced_view
 from sim.servers.kinds import TRACED_KINDS, trace_stores
 from sim.servers.log_protocol import LEVELS, at_least, level_of, trace_of
 from sim.servers.trace_protocol import TraceServer

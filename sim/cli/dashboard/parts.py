@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from sim.actions.faults.table import ALL_FAULTS, FAULTS
-from sim.backends.containers import active_faults
+from sim.backends.containers.saved import active_faults
 from sim.backends.containers.stack import LiveStack
 from sim.cli.dashboard.boards import any_prometheus, drawn, values
 from sim.cli.dashboard.commands import Commands
@@ -18,7 +18,7 @@ from sim.cli.dashboard.runs import last_runs
 from sim.cli.dashboard.servers import ServerWatch, restarts
 from sim.manifest_stack.opening import data_at_risk
 from sim.record import ServerRow
-from sim.report.failed_requests import traced_view
+from sim.report.run.failed_requests import traced_view
 from sim.report.summary import FIDELITY_MARKS, FIDELITY_WORDS
 from sim.servers.kinds import KINDS
 from sim.servers.log_protocol import LEVELS

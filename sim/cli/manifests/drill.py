@@ -13,13 +13,13 @@ from pathlib import Path
 import click
 
 from sim.actions.faults.fault import INJECT
-from sim.backends.containers import active_faults, cluster_state
 from sim.backends.containers.inventory import meant_manifests
+from sim.backends.containers.saved import active_faults, cluster_state
 from sim.checks.operations import FAULT
-from sim.cli.consent import require_consent
-from sim.cli.drill_view import LiveView, PlainView
-from sim.cli.progress import console, is_live
-from sim.cli.spinner import say
+from sim.cli.runs.drill_view import LiveView, PlainView
+from sim.cli.terminal.consent import require_consent
+from sim.cli.terminal.progress import console, is_live
+from sim.cli.terminal.spinner import say
 from sim.cli.verify.output import print_report, showing_progress
 from sim.cli.verify.plan import acceptances_of, project_of
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput

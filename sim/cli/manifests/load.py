@@ -9,7 +9,7 @@ from dataclasses import replace
 from sim.actions.load.journeys import parse_mix
 from sim.actions.load.open_loop import Segment
 from sim.actions.load.samples import LoadReport
-from sim.cli.spinner import spinner
+from sim.cli.terminal.spinner import spinner
 from sim.cli.verify.plan import project_of
 from sim.errors import BadInput
 from sim.manifest_stack.load import flows_of, send_mix

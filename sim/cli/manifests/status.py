@@ -8,9 +8,9 @@ from itertools import groupby
 
 import click
 
-from sim.backends.containers import freshness
+from sim.backends.containers.data import freshness
 from sim.backends.containers.inventory import meant_manifests
-from sim.cli.status_view import FIDELITY_MARKS, fault_warnings
+from sim.cli.stack.status_view import FIDELITY_MARKS, fault_warnings
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.workloads import APPLICATION

@@ -13,12 +13,12 @@ from typing import Any
 
 import psutil
 
-from sim.backends.containers import cluster_state, state
 from sim.backends.containers.engine import connect
-from sim.backends.containers.taken_ports import require_free
-from sim.cli.consent import require_consent
+from sim.backends.containers.network.taken_ports import require_free
+from sim.backends.containers.saved import cluster_state, state
 from sim.cli.manifests.status import print_workloads
-from sim.cli.spinner import say
+from sim.cli.terminal.consent import require_consent
+from sim.cli.terminal.spinner import say
 from sim.cli.verify.command import verify_manifests
 from sim.cli.verify.options import VerifyOptions
 from sim.cli.verify.output import showing_progress

@@ -12,7 +12,7 @@ from typing import Any
 import click
 
 from sim.cli.output_file import write_output
-from sim.cli.spinner import say
+from sim.cli.terminal.spinner import say
 from sim.cli.verify.baseline import baseline_of
 from sim.cli.verify.command_lines import next_command
 from sim.cli.verify.options import COPIES, VerifyOptions, verify_options

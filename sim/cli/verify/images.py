@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 import click
 
 from sim.backends.images import offline
-from sim.cli.spinner import is_animated
+from sim.cli.terminal.spinner import is_animated
 from sim.cli.verify.options import VerifyOptions
 from sim.errors import BadInput, SimError
 from sim.manifests.discover.inventory import Inventory

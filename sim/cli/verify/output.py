@@ -10,8 +10,8 @@ from pathlib import Path
 
 import click
 
-from sim.cli.echoing import echo_text, text_columns
-from sim.cli.spinner import is_animated, say, spinner
+from sim.cli.terminal.echoing import echo_text, text_columns
+from sim.cli.terminal.spinner import is_animated, say, spinner
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.units.finding import Unit

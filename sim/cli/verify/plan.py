@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from sim.cli.options import named_images
-from sim.cli.spinner import say, spinner
+from sim.cli.terminal.spinner import say, spinner
 from sim.cli.verify.baseline import earlier_report
 from sim.cli.verify.command_lines import command_for_another_cluster, deploying_command
 from sim.cli.verify.contradictions import refuse_contradictions
@@ -172,7 +172,7 @@ def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:
             next_step="name a kustomization, a Helm chart, a folder of manifests or a file",
         )
     if url:
-        from sim.verify.observers.http_load import target_of  # noqa: PLC0415 - slow to load
+        from sim.verify.observers.http.http_load import target_of  # noqa: PLC0415 - slow to load
 
         target_of(url, unit.inventory)  # refused now, not after the drills
 

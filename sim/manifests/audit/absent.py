@@ -9,9 +9,9 @@ from functools import lru_cache
 
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.pod_references import Contents, Reference, contents, required_by
+from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
-from sim.manifests.discover.spelling import misspelling_of
 from sim.topology.object_id import ObjectId
 
 _ALWAYS_THERE = frozenset({("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default")})

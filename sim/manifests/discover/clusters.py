@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from sim.manifests.discover.hosts import resolve
+from sim.manifests.discover.connections.hosts import resolve
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Server, Service, ServicePort, Workload
 from sim.servers.clustering import Monitor

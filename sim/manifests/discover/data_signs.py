@@ -6,9 +6,14 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from posixpath import join, normpath
 
-from sim.manifests.discover.dependencies import probe_text
+from sim.manifests.discover.connections.dependencies import probe_text
+from sim.manifests.discover.connections.possible_addresses import (
+    STORE_WORDS,
+    PossibleAddress,
+    possible_addresses,
+    service_names,
+)
 from sim.manifests.discover.model import Service, Workload
-from sim.manifests.discover.possible_addresses import STORE_WORDS, PossibleAddress, possible_addresses, service_names
 from sim.manifests.discover.recognition import COMPANIONS
 from sim.manifests.discover.settings import Setting, settings_of
 from sim.manifests.read.values import entries, mapping

@@ -11,7 +11,7 @@ from urllib.parse import unquote
 
 import yaml
 
-from sim.manifests.discover.addresses import addresses_in
+from sim.manifests.discover.connections.addresses import addresses_in
 
 _SECRET_NAME = re.compile(r"PASSWORD|PASSWD|(?<![A-Z])PASS$|PWD|SECRET|TOKEN|COOKIE|CREDENTIAL|(?:^|[_.-])KEY$")
 _ABOUT_A_SECRET = re.compile(

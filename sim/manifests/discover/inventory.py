@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from sim.manifests.discover.connections.hosts import by_name, host_references, namespaces_of
 from sim.manifests.discover.containers import Sources, at
 from sim.manifests.discover.created import (
     Created,
@@ -14,7 +15,6 @@ from sim.manifests.discover.created import (
     with_created_backends,
     with_created_workloads,
 )
-from sim.manifests.discover.hosts import by_name, host_references, namespaces_of
 from sim.manifests.discover.model import HostReference, Server, Service, Workload
 from sim.manifests.discover.observed import Observed, corrected_servers
 from sim.manifests.discover.operated import operated_servers

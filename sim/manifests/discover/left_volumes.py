@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
+from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.successors import DataPlace, place_on

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from sim.manifests.discover.addresses import URL, addresses_in
-from sim.manifests.discover.hosts import hosts_in
+from sim.manifests.discover.connections.addresses import URL, addresses_in
+from sim.manifests.discover.connections.hosts import hosts_in
 from sim.manifests.first_topology.part import Part, Variable
 from sim.servers.store import Section
 from sim.topology.programs import ENDPOINT_HOST

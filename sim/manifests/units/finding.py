@@ -11,7 +11,7 @@ from functools import cached_property, partial
 from pathlib import Path
 
 from sim.errors import BadInput
-from sim.manifests.discover.dependencies import is_program
+from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.read.encrypted import with_generated_values

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
+from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.spelling import misspelling_of
 from sim.manifests.read.chart_values import document_of, text_of
 from sim.manifests.read.installers import is_applied_by_hand
 from sim.manifests.read.repository import Repository

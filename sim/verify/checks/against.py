@@ -16,7 +16,8 @@ from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.predicted import upgrade
 from sim.verify.checks.starts.objects import NOT_APPLIED
 from sim.verify.checks.starts.workloads import CRASHED_FIRST, RESTARTED
-from sim.verify.checks.survives import availability, drain, durability, recovery
+from sim.verify.checks.survives import availability, drain, recovery
+from sim.verify.checks.survives.data import durability
 from sim.verify.checks.survives.journeys.rules import JOURNEY_FAILS
 from sim.verify.checks.symptoms.rules import ONLY_FAULTS
 from sim.verify.earlier_releases import released_wording

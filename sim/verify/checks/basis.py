@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from http import HTTPStatus
 
 from sim.history import Observation
-from sim.manifests.discover.dependencies import is_program
+from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, Workload
 from sim.support.wording import some

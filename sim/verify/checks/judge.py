@@ -27,25 +27,25 @@ from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import Subjects, is_shared
 from sim.verify.checks.supplied import about_applications
 from sim.verify.checks.survives.attempts import all_attempt_observations, judge_all_attempts
-from sim.verify.checks.survives.cascades import judge_cascades
+from sim.verify.checks.survives.clients.cascades import judge_cascades
+from sim.verify.checks.survives.clients.cut_connections import judge_cuts
+from sim.verify.checks.survives.clients.logins import judge_logins
+from sim.verify.checks.survives.clients.readiness import judge_readiness
+from sim.verify.checks.survives.clients.reconnects import judge_reconnects
 from sim.verify.checks.survives.cold_start import judge_cold_start
-from sim.verify.checks.survives.contents import ranked_by_contents
 from sim.verify.checks.survives.copies import join_copies
-from sim.verify.checks.survives.cut_connections import judge_cuts
+from sim.verify.checks.survives.data.contents import ranked_by_contents
+from sim.verify.checks.survives.data.failover import judge_failover
+from sim.verify.checks.survives.data.files import judge_files
+from sim.verify.checks.survives.data.memory import judge_memory
+from sim.verify.checks.survives.data.open_servers import judge_open_servers
+from sim.verify.checks.survives.data.partition import judge_partition
+from sim.verify.checks.survives.data.power_loss import judge_power_loss
+from sim.verify.checks.survives.data.queues import judge_queues
+from sim.verify.checks.survives.data.replica_writes import judge_replica_writes
 from sim.verify.checks.survives.dropped_requests import judge_dropped
-from sim.verify.checks.survives.failover import judge_failover
-from sim.verify.checks.survives.files import judge_files
 from sim.verify.checks.survives.full_stop import judge_full_stop
 from sim.verify.checks.survives.journeys.judge import has_only_tried_journeys, judge_journeys, judge_trials
-from sim.verify.checks.survives.logins import judge_logins
-from sim.verify.checks.survives.memory import judge_memory
-from sim.verify.checks.survives.open_servers import judge_open_servers
-from sim.verify.checks.survives.partition import judge_partition
-from sim.verify.checks.survives.power_loss import judge_power_loss
-from sim.verify.checks.survives.queues import judge_queues
-from sim.verify.checks.survives.readiness import judge_readiness
-from sim.verify.checks.survives.reconnects import judge_reconnects
-from sim.verify.checks.survives.replica_writes import judge_replica_writes
 from sim.verify.checks.survives.same_shape import judge_with_same_shapes
 from sim.verify.checks.survives.sigterm import judge_stopping
 from sim.verify.checks.survives.upgrade.judge import judge_upgrade

@@ -11,8 +11,8 @@ from sim.manifests.discover.operated import operator_of
 from sim.result import Result
 from sim.verdict import Status
 from sim.verify.checks.survives.availability import SINGLE_POINT
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.drain import DRAIN_BLOCKED
-from sim.verify.checks.survives.durability import WRITES_LOST
 from sim.verify.checks.survives.journeys.rules import IN_DRILLS
 
 _OF_ONE_POD = (SINGLE_POINT.name, DRAIN_BLOCKED.name)

@@ -11,11 +11,11 @@ from datetime import datetime
 
 from sim.backends.kubernetes.drilled import DrilledCluster, Provided
 from sim.backends.kubernetes.ephemeral import egress
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.probing.relay import Relay
-from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import PODS, Object, name_of
 from sim.errors import Refused, SimError
-from sim.manifests.discover.dependencies import is_program
+from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.supplied import is_supplied

@@ -12,7 +12,7 @@ from sim.backends.kubernetes.probing.relay import Relay
 from sim.backends.kubernetes.resources import Object
 from sim.clock import Clock
 from sim.errors import RigError
-from sim.manifests.discover.ingress_routes import public_hosts
+from sim.manifests.discover.connections.ingress_routes import public_hosts
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import ServicePort, Workload
 from sim.topology.object_id import ObjectId

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import cache as cache_of
 
 from sim.backends.kubernetes.cache import Cache
-from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.resources import (
     DAEMON_SETS,
     DEPLOYMENTS,

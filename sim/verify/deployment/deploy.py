@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from itertools import chain
 
-from sim.backends.containers.cluster_state import APPLIED_FILE
+from sim.backends.containers.saved.cluster_state import APPLIED_FILE
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.probing.relay import relay_in
 from sim.backends.kubernetes.resources import NETWORK_POLICIES

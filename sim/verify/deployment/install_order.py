@@ -10,8 +10,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
 
+from sim.manifests.discover.connections.dependencies import dependencies, reachable
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.dependencies import dependencies, reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId

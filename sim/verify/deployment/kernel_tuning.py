@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import re
 
+from sim.manifests.discover.connections.dependencies import with_scripts
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.dependencies import with_scripts
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries
 from sim.servers.container import Container, Mount

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from sim.backends.kubernetes.api import NOT_FOUND
 from sim.backends.kubernetes.applying import Applier
-from sim.backends.kubernetes.health import HEALTHY, health_of
+from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
 from sim.backends.kubernetes.probing.own_pods import ROLE
 from sim.backends.kubernetes.resources import NETWORK_POLICIES, Object, Resource, name_of, namespace_of, uid_of
 from sim.errors import Refused

@@ -7,7 +7,7 @@ from dataclasses import replace
 from itertools import chain
 
 from sim.backends.kubernetes.resources import Object, name_of
-from sim.manifests.discover.dependencies import is_program, probe_paths
+from sim.manifests.discover.connections.dependencies import is_program, probe_paths
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.permissions import has_role
 from sim.topology.object_id import ObjectId

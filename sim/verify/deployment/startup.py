@@ -9,7 +9,7 @@ from sim.backends.kubernetes.drilled import Activity, Provided
 from sim.backends.kubernetes.probing.relay import admit_clients
 from sim.backends.kubernetes.resources import JOBS, name_of, namespace_of
 from sim.history import Outcome
-from sim.manifests.discover.dependencies import awaited_servers, likely_dependencies
+from sim.manifests.discover.connections.dependencies import awaited_servers, likely_dependencies
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.backends.kubernetes.machine_share import Footprint
+from sim.backends.kubernetes.inspection.machine_share import Footprint
 
 _MAX_COPIES = 6
 _RESTART_INTERVAL_S = 60.0

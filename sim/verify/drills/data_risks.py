@@ -16,7 +16,7 @@ from sim.manifests.discover.servers import keeps_hostname
 from sim.servers.container import Mount
 from sim.servers.persistence import Risk
 from sim.verify.events.drill_facts import Loss, Reason
-from sim.verify.observers.persistence import Answer, ServerPod
+from sim.verify.observers.servers.persistence import Answer, ServerPod
 
 TEMPORARY = ("emptyDir", "ephemeral")
 _OF_ONE_NODE_OR_POD = frozenset({"hostPath", "csi"})

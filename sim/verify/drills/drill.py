@@ -21,7 +21,7 @@ from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.deployment.placement import fits_on_any_node
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts, Reason
-from sim.verify.observers.request_paths import Route
+from sim.verify.observers.http.request_paths import Route
 from sim.verify.report.time_spent import Phase
 
 _MAX_PARALLEL_TARGETS = 16

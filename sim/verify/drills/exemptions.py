@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.resources import Object
+from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.containers import read_containers
 from sim.manifests.discover.data_signs import sign_of_unkept_data
-from sim.manifests.discover.dependencies import main_container
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries, mapping
 from sim.verify.cluster.mesh import PROXIES
@@ -16,8 +16,8 @@ from sim.verify.drills.data_risks import TEMPORARY, observed_risks, predicted_ri
 from sim.verify.drills.drill import Drill
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import Reason
-from sim.verify.observers.persistence import ServerPod, as_in_template, running_pods, why_not_asked
 from sim.verify.observers.safeguards import why_spared
+from sim.verify.observers.servers.persistence import ServerPod, as_in_template, running_pods, why_not_asked
 
 
 def effect_on(drill: Drill, survey: Survey, workload: Workload) -> Effect:

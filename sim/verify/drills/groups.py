@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from sim.errors import RigError
-from sim.manifests.discover.dependencies import dependencies
+from sim.manifests.discover.connections.dependencies import dependencies
 from sim.manifests.discover.supplied import is_supplied
 from sim.support.wording import some
 from sim.topology.object_id import ObjectId

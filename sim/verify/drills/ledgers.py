@@ -22,11 +22,11 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.server_access import backends_of
 from sim.verify.drills.table import chosen_drills
 from sim.verify.events.servers import Primary
-from sim.verify.observers.ledgers import open_ledger, take_inventory, try_ledger, why_not_written
-from sim.verify.observers.own_names import as_letters, own_suffix
-from sim.verify.observers.queues import imitate_queues
-from sim.verify.observers.replicated_servers import FailoverObserver
-from sim.verify.observers.server_settings import record_settings
+from sim.verify.observers.servers.ledgers import open_ledger, take_inventory, try_ledger, why_not_written
+from sim.verify.observers.servers.own_names import as_letters, own_suffix
+from sim.verify.observers.servers.queues import imitate_queues
+from sim.verify.observers.servers.replicated_servers import FailoverObserver
+from sim.verify.observers.servers.server_settings import record_settings
 
 _MAX_PARALLEL_LEDGERS = 16
 _SERVER_RECOVERY_TIMEOUT_S = 180.0

@@ -17,7 +17,7 @@ from sim.verify.drills.drill import Attempt, Drill
 from sim.verify.drills.ledgers import Ledgers
 from sim.verify.drills.recovery import stop_all
 from sim.verify.observers.availability import answering_port, sampling
-from sim.verify.observers.ledgers import open_ledger
+from sim.verify.observers.servers.ledgers import open_ledger
 
 _FULL_BASELINE_ANSWERS = 15
 _SHORT_BASELINE_ANSWERS = 3

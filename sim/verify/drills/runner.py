@@ -14,7 +14,7 @@ from sim.support.waiting import poll
 from sim.support.wording import counted, listed
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.survives.attempts import drill_observations
-from sim.verify.checks.survives.durability import lost_with_its_pod
+from sim.verify.checks.survives.data.durability import lost_with_its_pod
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import FAULT_BEGINS, Recorder
@@ -30,7 +30,7 @@ from sim.verify.events.drill_facts import Reason
 from sim.verify.events.drills import DroppedOut, Spared
 from sim.verify.observers import safeguards
 from sim.verify.observers.clients import Clients, Watch
-from sim.verify.observers.persistence import ask_servers
+from sim.verify.observers.servers.persistence import ask_servers
 from sim.verify.options import LiveOptions
 from sim.verify.report.time_spent import Phase
 

@@ -10,7 +10,7 @@ import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from sim.backends.kubernetes.drilled import Provided
-from sim.manifests.discover.dependencies import is_program
+from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import node_bound_volume
 from sim.manifests.read.values import mapping

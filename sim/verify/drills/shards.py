@@ -11,8 +11,8 @@ from dataclasses import replace
 
 from sim.support.shard_choice import ShardChoice
 from sim.topology.object_id import ObjectId
-from sim.verify.drills import cut, delete, drain
 from sim.verify.drills.drill import Drill
+from sim.verify.drills.faults import cut, delete, drain
 from sim.verify.drills.plan import Planned, turns_of
 
 _OTHER_STEPS_S = 20

@@ -13,16 +13,16 @@ from sim.backends.kubernetes.permissions import permissions
 from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.manifests.discover.clusters import Cluster, clusters_of
+from sim.manifests.discover.connections.dependencies import dependencies
 from sim.manifests.discover.containers import Sources
 from sim.manifests.discover.data_signs import signs_by_workload
-from sim.manifests.discover.dependencies import dependencies
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.values import selector
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.objects import LabelSelector
 from sim.verify.cluster.view import View
-from sim.verify.observers.persistence import Answers, ServerPod, servers_in
+from sim.verify.observers.servers.persistence import Answers, ServerPod, servers_in
 
 _PDBS = Resource("policy/v1", "poddisruptionbudgets", "PodDisruptionBudget")
 READ_PDBS = permissions("policy", _PDBS.plural, "list")

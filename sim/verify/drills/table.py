@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from sim.backends.kubernetes.permissions import Disruption
-from sim.verify.drills import (
+from sim.verify.drills.drill import Drill
+from sim.verify.drills.faults import (
     cold_start,
     cut,
     delete,
@@ -22,7 +23,6 @@ from sim.verify.drills import (
     rollout,
     upgrade,
 )
-from sim.verify.drills.drill import Drill
 
 DRILLS = (
     kill.DRILL,

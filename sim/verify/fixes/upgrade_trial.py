@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from sim.manifests.discover.dependencies import dependencies, reachable
+from sim.manifests.discover.connections.dependencies import dependencies, reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Step, unfinished
 from sim.verdict import Fidelity, Status

@@ -14,7 +14,7 @@ from functools import cache
 from pathlib import Path
 
 import sim
-from sim.backends.containers.state import state_root
+from sim.backends.containers.saved.state import state_root
 from sim.errors import BadInput
 from sim.manifests.discover.clusters import writers_to
 from sim.manifests.discover.inventory import Inventory

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import cached_property
 
 from sim.manifests.discover.clusters import Cluster, clusters_of
-from sim.manifests.discover.dependencies import dependencies, is_program, likely_dependencies, reachable
+from sim.manifests.discover.connections.dependencies import dependencies, is_program, likely_dependencies, reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from sim.backends.images.offline import is_offline
 from sim.backends.images.server_versions import chosen_versions
-from sim.backends.kubernetes.image_ids import image_ids
+from sim.backends.kubernetes.inspection.image_ids import image_ids
 from sim.errors import SimError
 from sim.result import Replacement, Step
 from sim.topology.object_id import ObjectId
@@ -22,7 +22,7 @@ from sim.verify.incremental.choice import Choice
 from sim.verify.incremental.digests import Digests, Images, Signer, code_digest, stable_objects
 from sim.verify.incremental.earlier import DoubtError, Earlier
 from sim.verify.incremental.relations import Relations
-from sim.verify.observers.http_load import target_of
+from sim.verify.observers.http.http_load import target_of
 from sim.verify.options import LiveOptions
 from sim.verify.report.model import Since
 from sim.verify.saved.carried import Carried

@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 
 from sim.history import Outcome
-from sim.manifests.discover.dependencies import dependencies, is_program, may_serve
+from sim.manifests.discover.connections.dependencies import dependencies, is_program, may_serve
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
@@ -17,7 +17,7 @@ from sim.verify.events import operations as ops
 from sim.verify.events.clients import Depends
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drills import TurnEnd
-from sim.verify.observers.http_requests import (
+from sim.verify.observers.http.http_requests import (
     Requests,
     Routes,
     ask_pods,
@@ -26,12 +26,12 @@ from sim.verify.observers.http_requests import (
     outcome_of_answer,
     requesting,
 )
+from sim.verify.observers.http.request_paths import Route
 from sim.verify.observers.journey_drafts.fetching import draft_journeys
-from sim.verify.observers.kept_files import KeptFiles
 from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
-from sim.verify.observers.request_paths import Route
-from sim.verify.observers.server_contents import watch_contents
+from sim.verify.observers.servers.server_contents import watch_contents
+from sim.verify.observers.storage.kept_files import KeptFiles
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver, record_disturbance
 from sim.verify.observers.workers import Workers, watch_workers
 from sim.verify.options import LiveOptions

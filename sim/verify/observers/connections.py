@@ -16,7 +16,7 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.server_access import login_to
 from sim.verify.events.connections import Connected
 from sim.verify.observers.duties import count_pods
-from sim.verify.observers.server_data import usage_of
+from sim.verify.observers.servers.server_data import usage_of
 from sim.verify.observers.sessions import (
     Link,
     Links,

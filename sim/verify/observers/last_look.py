@@ -17,7 +17,7 @@ from sim.verify.cluster.symptoms.sightings import Sighting
 from sim.verify.cluster.symptoms.watch import START_DURATION_S, SymptomWatch
 from sim.verify.events.pods import STOPPED_BY_KUBELET
 from sim.verify.events.symptoms import OOM_KILLED, QUIET_DURATION_S, Kind, LastLog, Symptom, WatchEnded
-from sim.verify.observers.http_requests import Requests, Routes, requesting
+from sim.verify.observers.http.http_requests import Requests, Routes, requesting
 
 _MIN_UPTIME_S = 20.0
 """In a short run, the applications get this long to fail."""

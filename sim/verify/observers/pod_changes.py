@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TypedDict
 
-from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of, uid_of
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload

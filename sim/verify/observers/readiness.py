@@ -21,8 +21,8 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import is_ending
 from sim.verify.events.clients import CutOffPath, ReadinessTried
-from sim.verify.observers.http_requests import answer_fields, ask_pods, ask_services, outcome_of_answer
-from sim.verify.observers.request_paths import Route
+from sim.verify.observers.http.http_requests import answer_fields, ask_pods, ask_services, outcome_of_answer
+from sim.verify.observers.http.request_paths import Route
 
 _MARGIN_S = 3.0
 _ROUTING_TIMEOUT_S = 5.0

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.history import Outcome
-from sim.manifests.discover.dependencies import reachable
+from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.probes import tolerated_s
 from sim.topology.object_id import ObjectId
@@ -20,8 +20,8 @@ from sim.verify.cluster.view import is_ready, is_running, run_of
 from sim.verify.events.clients import Stuck, WorksAgain
 from sim.verify.events.common import HttpAnswer
 from sim.verify.observers.duties import Absent
-from sim.verify.observers.http_requests import answer_fields, ask_pods, outcome_of_answer
-from sim.verify.observers.request_paths import Route
+from sim.verify.observers.http.http_requests import answer_fields, ask_pods, outcome_of_answer
+from sim.verify.observers.http.request_paths import Route
 from sim.verify.observers.workers import Workers
 
 RECONNECT_TIMEOUT_S = 60.0

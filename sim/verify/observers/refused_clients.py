@@ -12,7 +12,7 @@ from http import HTTPStatus
 from sim.backends.kubernetes.probing.http_clients import HttpAnswer
 from sim.errors import SimError
 from sim.history import Outcome
-from sim.manifests.discover.dependencies import likely_dependencies
+from sim.manifests.discover.connections.dependencies import likely_dependencies
 from sim.manifests.discover.model import Server, Workload
 from sim.report.printable import printable
 from sim.servers.container import text_of
@@ -22,10 +22,10 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.connections import ClientRefused
 from sim.verify.events.journeys import JourneyTried
-from sim.verify.observers.http_requests import ask_services
+from sim.verify.observers.http.http_requests import ask_services
+from sim.verify.observers.http.request_paths import Route
 from sim.verify.observers.rejected_logins import doubt_about_account, probes_with_its_tools
-from sim.verify.observers.request_paths import Route
-from sim.verify.observers.server_data import access_to_pod, recent_log
+from sim.verify.observers.servers.server_data import access_to_pod, recent_log
 from sim.verify.observers.sessions import ask_each, client_pods, links_at
 
 _RECENT_S = 60.0

@@ -23,7 +23,7 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
 from sim.verify.events.connections import LoginRejected
 from sim.verify.events.start import Start
-from sim.verify.observers.server_data import recent_log, usage_of
+from sim.verify.observers.servers.server_data import recent_log, usage_of
 from sim.verify.observers.sessions import ClientPod, Links, ask_each, client_pods, pods_of
 
 _MIN_COUNT = 3

@@ -21,8 +21,8 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import has_ended, is_ending
 from sim.verify.events import operations as ops
 from sim.verify.events.servers import LedgerOpened
-from sim.verify.observers.ledgers import why_no_login
-from sim.verify.observers.server_data import access_to_pod, usage_of
+from sim.verify.observers.servers.ledgers import why_no_login
+from sim.verify.observers.servers.server_data import access_to_pod, usage_of
 
 _Answer = TypeVar("_Answer")
 

@@ -14,7 +14,7 @@ from sim.verify.checks.isolated import connections
 from sim.verify.checks.judge import LIVE_STEPS
 from sim.verify.checks.outcome import Coverage, no_evidence
 from sim.verify.checks.repeats import Repeat
-from sim.verify.checks.survives.cascades import BLAST_RADIUS
+from sim.verify.checks.survives.clients.cascades import BLAST_RADIUS
 
 OF_CONNECTIONS = frozenset(
     {

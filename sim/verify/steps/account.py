@@ -16,11 +16,11 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
-from sim.verify.observers.http_requests import Routes, first_answers, reachable_routes, usable_routes
+from sim.verify.observers.http.http_requests import Routes, first_answers, reachable_routes, usable_routes
+from sim.verify.observers.http.route_checks import check_routes, secrets_in_urls
 from sim.verify.observers.journeys.observer import Journeys, tried_journeys
 from sim.verify.observers.last_look import record_symptoms_until, take_last_look
 from sim.verify.observers.refused_clients import record_refused_clients
-from sim.verify.observers.route_checks import check_routes, secrets_in_urls
 from sim.verify.options import NO_DRILLS
 from sim.verify.steps.results import accounting_step
 

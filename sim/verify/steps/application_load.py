@@ -22,7 +22,7 @@ from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
 from sim.verify.events.application_load import AfterLoad, Climb
 from sim.verify.events.journeys import JourneyTried, journey_name
-from sim.verify.observers.http_load import target_of
+from sim.verify.observers.http.http_load import target_of
 from sim.verify.observers.load.aftermath import await_recovery, restarts_since
 from sim.verify.observers.load.batches import Batches
 from sim.verify.observers.load.climb import Climber, climb_of

@@ -27,7 +27,7 @@ from sim.verify.drills.side_by_side import LaneProgress, run_side_by_side
 from sim.verify.events import operations as ops
 from sim.verify.events.event import FIRST_COPY, LaneId
 from sim.verify.events.start import Start
-from sim.verify.observers.http_requests import first_answers, usable_routes
+from sim.verify.observers.http.http_requests import first_answers, usable_routes
 from sim.verify.observers.journeys.observer import Journeys
 from sim.verify.observers.last_look import record_symptoms_until, take_last_look
 from sim.verify.report.time_spent import Phase

@@ -27,7 +27,7 @@ from sim.verify.events import operations as ops
 from sim.verify.events.event import FIRST_COPY, LaneId
 from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.observers.clients import needs_of, observing
-from sim.verify.observers.http_requests import Routes
+from sim.verify.observers.http.http_requests import Routes
 from sim.verify.observers.journeys.observer import Journeys
 from sim.verify.observers.journeys.path import JourneyPath
 from sim.verify.observers.lasting_connections import LastingConnections

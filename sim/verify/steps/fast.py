@@ -31,8 +31,8 @@ from sim.verify.events import operations as ops
 from sim.verify.events.load import LoadFigures, Rate, ServerLoad
 from sim.verify.events.servers import Write
 from sim.verify.observers.attempts import load_until_decided
-from sim.verify.observers.http_load import load_service, steady_figures, target_of
-from sim.verify.observers.ledgers import first_write, open_ledger, why_not_written
+from sim.verify.observers.http.http_load import load_service, steady_figures, target_of
+from sim.verify.observers.servers.ledgers import first_write, open_ledger, why_not_written
 from sim.verify.observers.turn_observer import record_disturbance
 from sim.verify.steps.application_load import load_applications
 

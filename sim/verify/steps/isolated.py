@@ -26,10 +26,10 @@ from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
 from sim.verify.events.isolation import NothingToProbe, Parts, Probe
-from sim.verify.observers.buckets import try_buckets
 from sim.verify.observers.canary import PROBE_TIMEOUT_S, REJECTED, canary_pods, probe_twice, try_canary
 from sim.verify.observers.host_names import try_host_names
 from sim.verify.observers.safeguards import why_spared
+from sim.verify.observers.servers.buckets import try_buckets
 from sim.verify.scope import Scope
 
 

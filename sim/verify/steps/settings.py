@@ -14,7 +14,7 @@ from sim.manifests.units.finding import Unit
 from sim.result import Place, Result
 from sim.support.project import Project
 from sim.verify.checks.accepted.settings import SETTING_UNUSABLE
-from sim.verify.observers.http_load import target_of
+from sim.verify.observers.http.http_load import target_of
 from sim.verify.observers.journeys.path import path_of
 from sim.verify.supplied.supplies import supplies_for
 

@@ -7,8 +7,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from urllib.parse import quote
 
-from sim.manifests.discover.addresses import Address
-from sim.manifests.discover.hosts import by_name, resolve
+from sim.manifests.discover.connections.addresses import Address
+from sim.manifests.discover.connections.hosts import by_name, resolve
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.supplied import MADE_UP_DOMAIN

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from sim.manifests.discover.addresses import Address, addresses_in, plain_addresses, port_of
+from sim.manifests.discover.connections.addresses import Address, addresses_in, plain_addresses, port_of
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.servers.container import Container, Value, text_of

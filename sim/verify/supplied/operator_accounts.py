@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from sim.manifests.audit.absent import Absent
+from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.operated import operator_of
-from sim.manifests.discover.spelling import misspelling_of
 from sim.manifests.read.encrypted import generated_password
 from sim.topology.object_id import ObjectId
 from sim.verify.supplied.drafts import Drafts

@@ -11,9 +11,9 @@ from itertools import count
 
 from sim.backends.kubernetes.cluster import SERVICE_SUBNET
 from sim.errors import BadInput
-from sim.manifests.discover.hosts import by_name, host_aliases, is_in_cluster, namespaces_of, resolve
+from sim.manifests.discover.connections.hosts import by_name, host_aliases, is_in_cluster, namespaces_of, resolve
+from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.spelling import misspelling_of
 from sim.manifests.read.placeholders import MADE_UP
 from sim.servers.kinds import STORES
 from sim.servers.managed import Account

@@ -16,7 +16,7 @@ from sim.servers.ledger_store import LedgerStore
 from sim.servers.messaging_protocol import OperationResult
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.observers.ledgers import open_ledger
+from sim.verify.observers.servers.ledgers import open_ledger
 
 LEDGER = "upgrade"
 _RECONNECT_DELAY_S = 0.25

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
-from sim.manifests.discover.dependencies import reachable
+from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.recorder import outcome_of

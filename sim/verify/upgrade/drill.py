@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from sim.actions.load.writing import Entries, writing
-from sim.backends.kubernetes.health import holds_updates_back
+from sim.backends.kubernetes.inspection.health import holds_updates_back
 from sim.backends.kubernetes.resources import Object
 from sim.checks import operations as ledger_ops
 from sim.history import Outcome, only
@@ -27,11 +27,11 @@ from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.image_supply import supply_for
 from sim.verify.deployment.operators.adapting import adapt_to_operators
 from sim.verify.deployment.operators.preparation import install_operators
-from sim.verify.drills.upgrade import DRILL
+from sim.verify.drills.faults.upgrade import DRILL
 from sim.verify.events import operations as ops
 from sim.verify.events.clients import RouteTried
 from sim.verify.events.upgrade import UpgradeBegan, Upgraded
-from sim.verify.observers.http_requests import Routes, find_routes, requesting
+from sim.verify.observers.http.http_requests import Routes, find_routes, requesting
 from sim.verify.observers.journeys.observer import Journeys, tried_journeys
 from sim.verify.observers.last_look import take_last_look
 from sim.verify.observers.turn_observer import Disturbance, record_disturbance

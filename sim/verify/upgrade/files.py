@@ -15,10 +15,10 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
 from sim.verify.events.files import FilesUpgraded, MountAfterUpgrade
-from sim.verify.observers.file_kinds import is_within
-from sim.verify.observers.file_snapshots import Snapshot, compare, successor_of, take_snapshots
-from sim.verify.observers.kept_files import journey_stores
-from sim.verify.observers.pod_files import AppContainer, app_containers
+from sim.verify.observers.storage.file_kinds import is_within
+from sim.verify.observers.storage.file_snapshots import Snapshot, compare, successor_of, take_snapshots
+from sim.verify.observers.storage.kept_files import journey_stores
+from sim.verify.observers.storage.pod_files import AppContainer, app_containers
 
 
 @dataclass(frozen=True, slots=True)

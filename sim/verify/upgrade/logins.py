@@ -18,7 +18,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
 from sim.verify.events.upgrade import Login
-from sim.verify.observers.ledgers import open_ledger
+from sim.verify.observers.servers.ledgers import open_ledger
 
 _LEDGER = "login"
 _REFUSED_LOGIN_TIMEOUT_S, _SILENT_SERVER_TIMEOUT_S = 8.0, 30.0

@@ -21,7 +21,7 @@ from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
 from sim.verify.events.servers import Write
 from sim.verify.events.upgrade import DataRead, KeptData
-from sim.verify.observers.ledgers import try_ledger, why_not_written
+from sim.verify.observers.servers.ledgers import try_ledger, why_not_written
 from sim.verify.upgrade import data
 from sim.verify.upgrade.logins import accounts_in_use, accounts_of, try_accounts, untried_login
 from sim.verify.upgrade.start_changes import start_changes

@@ -21,8 +21,8 @@ from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events.clients import RouteTried
 from sim.verify.events.upgrade import Answers, FailingAnswer
-from sim.verify.observers.http_requests import answer_fields, ask_pods, find_routes
-from sim.verify.observers.request_paths import Route
+from sim.verify.observers.http.http_requests import answer_fields, ask_pods, find_routes
+from sim.verify.observers.http.request_paths import Route
 
 _SAMPLE_INTERVAL_S = 0.1
 _RECONNECT_TIMEOUT_S = 60.0

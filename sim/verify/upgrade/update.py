@@ -9,7 +9,7 @@ from functools import partial
 
 from sim.backends.kubernetes.api import NOT_FOUND
 from sim.backends.kubernetes.applying import Applier, in_order
-from sim.backends.kubernetes.health import HEALTHY, health_of
+from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
 from sim.backends.kubernetes.probing import own_pods
 from sim.backends.kubernetes.resources import NETWORK_POLICIES, Object, Resource, name_of, uid_of
 from sim.errors import Refused

@@ -18,7 +18,7 @@ import msgspec
 import pika
 import requests
 
-from sim.backends.containers.pod_containers import filled
+from sim.backends.containers.pod.pod_containers import filled
 from sim.backends.containers.stack import LiveStack
 from sim.services.contract import message
 from sim.services.contract.route import Route

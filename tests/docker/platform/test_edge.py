@@ -11,7 +11,7 @@ import pytest
 from cryptography import x509
 
 from sim.backends.containers.stack import LiveStack
-from sim.cli.welcome import welcome
+from sim.cli.stack.welcome import welcome
 from sim.servers.traefik.certificate import authority_of
 from sim.support.waiting import poll
 

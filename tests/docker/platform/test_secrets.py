@@ -15,7 +15,8 @@ import pytest
 from scenarios.secrets.checks.rotation import ALL_SERVERS
 from scenarios.secrets.credentials import Rotation
 from scenarios.secrets.sessions import as_operator, secret_sync
-from sim.backends.containers import active_faults, labels, state
+from sim.backends.containers import labels
+from sim.backends.containers.saved import active_faults, state
 from sim.backends.containers.stack import LiveStack
 from sim.backends.undo import ActiveFault
 from sim.clock import SystemClock

@@ -22,7 +22,7 @@ from sim.actions.backup.restoring import RestoreFailedError, restore, verify
 from sim.actions.backup.schedule import Find, Schedule, scheduled_backups
 from sim.backends.memory.images import fake_images
 from sim.backends.memory.platform import FakePlatform
-from sim.cli.backup import backup as backup_command
+from sim.cli.data.backup import backup as backup_command
 from sim.clock import SteppedClock
 from sim.errors import EXIT_INTERRUPTED, BadInput, RigError, SimError
 from sim.servers.dump_protocol import DumpClient

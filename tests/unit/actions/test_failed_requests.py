@@ -23,8 +23,8 @@ from sim.checks.operations import FAILED_REQUESTS
 from sim.clock import SteppedClock
 from sim.errors import Unreachable
 from sim.history import History, Observation, Outcome, read_history
-from sim.report.failed_requests import readable
 from sim.report.html import render_html
+from sim.report.run.failed_requests import readable
 from sim.run.execution import Run
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Scenario, ScenarioContext

@@ -7,7 +7,7 @@ import pytest
 from sim.actions.load.journeys import MIX, lacking
 from sim.actions.seeding.generate import generate
 from sim.actions.seeding.shop import SERVICES, part_for
-from sim.cli.load import _supported_mix
+from sim.cli.performance.load import _supported_mix
 from sim.errors import BadInput
 
 

@@ -12,7 +12,7 @@ import pytest
 from click.testing import CliRunner
 
 from sim.backends.table import BACKENDS
-from sim.cli import stacks
+from sim.cli.stack import stacks
 from sim.record import RECORD_FILE, read_record
 from sim.verdict import Status
 from tests.unit.samples.read_only.backend import ReadOnly
@@ -38,7 +38,7 @@ def run(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., int]:
     monkeypatch.setenv("SIM_SCENARIOS", "")
     monkeypatch.setattr("sim.backends.containers.engine.connect", Mock())
     monkeypatch.chdir(tmp_path)
-    spec = importlib.util.find_spec("sim.cli.run")
+    spec = importlib.util.find_spec("sim.cli.runs.run")
     command = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(command)
     return lambda *words: (

@@ -17,7 +17,7 @@ from sim.checks.operations import RESET, RIG_FAULT
 from sim.clock import SteppedClock
 from sim.errors import Unreachable
 from sim.history import History, Outcome
-from sim.report.resets import resets
+from sim.report.run.resets import resets
 from sim.run.execution import Run
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario, ScenarioContext

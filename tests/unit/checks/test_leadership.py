@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.backends.containers.log_lines import parse_log
+from sim.backends.containers.output.log_lines import parse_log
 from sim.checks.leadership import LeaderTerm, leader_at, leader_terms
 from sim.history import Outcome
 from tests.unit.samples.drill_histories import LEADER, OTHER, seen

@@ -15,7 +15,7 @@ from unittest.mock import Mock
 import pytest
 import yaml
 
-from sim.cli import listing
+from sim.cli.runs import listing
 from sim.errors import RigError
 from sim.topology.load import topology_text
 from tests.unit.samples.program import Program
@@ -251,7 +251,7 @@ def test_interruption_exits_with_130_and_a_rig_error_with_3(
 
 _WAITING_COMMAND = """
 import sys, time
-import sim.cli.listing
+import sim.cli.runs.listing
 from sim.cli import app
 
 def wait(*_args, **_options):
@@ -260,7 +260,7 @@ def wait(*_args, **_options):
     for _ in range(1200):
         time.sleep(0.05)
 
-sim.cli.listing.select = wait
+sim.cli.runs.listing.select = wait
 sys.argv = ["sim", "list"]
 app.main()
 """

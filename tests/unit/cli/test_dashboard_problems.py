@@ -7,8 +7,8 @@ import subprocess
 from pathlib import Path
 from types import SimpleNamespace
 
-from sim.backends.containers.local_output import copied_to, kept_output
-from sim.backends.containers.log_streams import LogLine
+from sim.backends.containers.development.local_output import copied_to, kept_output
+from sim.backends.containers.output.log_streams import LogLine
 from sim.cli.dashboard.logs import log_rows
 from sim.cli.dashboard.problems import alert_sources, broken_servers, queues_of, worst_first
 from tests.unit.cli.test_dashboard import PLAN

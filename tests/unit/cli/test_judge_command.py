@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-import sim.cli.judge
+import sim.cli.runs.judge
 from sim.checks.judging import judge_history, judge_run, overall
-from sim.cli.judge import judge
+from sim.cli.runs.judge import judge
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE
@@ -35,7 +35,7 @@ PRODUCT_SCENARIO = replace(SCENARIO, name="conformance/console", needs=("object-
 def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A run that passed, with two scenarios; a stand-in image cannot prove the claim of the second."""
     scenarios = {s.name: s for s in (SCENARIO, PRODUCT_SCENARIO)}
-    monkeypatch.setattr(sim.cli.judge, "known_scenarios", lambda: scenarios)
+    monkeypatch.setattr(sim.cli.runs.judge, "known_scenarios", lambda: scenarios)
     run = tmp_path / "reports" / "20261103T091502Z"
     run.mkdir(parents=True)
     history = History(run / HISTORY_FILE)
@@ -85,7 +85,7 @@ def test_another_verdict_or_number_is_a_difference_and_other_wording_is_not(
     directory: Path, monkeypatch: pytest.MonkeyPatch, verdict: Verdict, reasons: list[str]
 ) -> None:
     changed = replace(SCENARIO, claim="Every database is there", source="the manual", judge=lambda _: verdict)
-    monkeypatch.setattr(sim.cli.judge, "known_scenarios", lambda: {s.name: s for s in (changed, PRODUCT_SCENARIO)})
+    monkeypatch.setattr(sim.cli.runs.judge, "known_scenarios", lambda: {s.name: s for s in (changed, PRODUCT_SCENARIO)})
     document = json.loads(CliRunner().invoke(judge, [str(directory), "--json"]).stdout)
     assert [difference["reason"] for difference in document["differences"]] == reasons
 

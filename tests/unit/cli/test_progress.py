@@ -16,8 +16,8 @@ from click.testing import CliRunner
 
 from sim.cli.app import cli, main
 from sim.cli.docs import pages
-from sim.cli.fitting import fit_to_terminal
-from sim.cli.spinner import say, spinner
+from sim.cli.terminal.fitting import fit_to_terminal
+from sim.cli.terminal.spinner import say, spinner
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 

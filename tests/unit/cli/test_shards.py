@@ -12,8 +12,8 @@ from xml.etree import ElementTree as ET
 import pytest
 from click.testing import CliRunner, Result
 
-from sim.cli.judge import judge
-from sim.cli.run import run
+from sim.cli.runs.judge import judge
+from sim.cli.runs.run import run
 from sim.errors import BadInput
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, Shard, read_record
 from sim.report.summary import leaves_verdict_to_others

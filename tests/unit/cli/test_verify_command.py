@@ -20,7 +20,7 @@ from sim.result import Rule, Severity, Step
 from sim.support.waiting_text import waiting_text
 from sim.verdict import Status
 from sim.verify.checks.starts.service_ports import DEAD_PORT
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.context import Verification
 from sim.verify.report.summary import step_lines
 from sim.verify.saved.folder import judge_folder

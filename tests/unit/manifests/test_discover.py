@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from sim.manifests.discover.hosts import hosts_in
+from sim.manifests.discover.connections.hosts import hosts_in
 from sim.manifests.discover.recognition import recognize
 from sim.servers.container import Container, parse_image
 from sim.verdict import Status

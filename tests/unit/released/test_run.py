@@ -15,7 +15,7 @@ from click.testing import CliRunner
 from scenarios import SCENARIOS
 from sim.checks.judging import grouped
 from sim.checks.operations import ATTEMPT, DOCUMENTED, INTENT, NAMES, STEP
-from sim.cli.judge import judge
+from sim.cli.runs.judge import judge
 from sim.history import Observation, Outcome
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE
 from sim.scenario import Evidence

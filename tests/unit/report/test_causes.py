@@ -14,13 +14,13 @@ from sim.actions.failed_requests.evidence import FailedRequest, Line
 from sim.backends.memory.images import fake_images
 from sim.checks import operations as ops
 from sim.checks.judging import judge
-from sim.cli.drill_view import DrillState
+from sim.cli.runs.drill_view import DrillState
 from sim.history import Outcome
 from sim.record import Record, ScenarioResult
 from sim.report.charts.scenario_charts import charts
 from sim.report.html import render_html
-from sim.report.logged_spans import logged_spans
-from sim.report.run_junit import render_junit
+from sim.report.run.logged_spans import logged_spans
+from sim.report.run.run_junit import render_junit
 from sim.report.runbook import runbook
 from sim.report.terminal import print_record
 from sim.scenario import Evidence

@@ -14,7 +14,7 @@ from click.testing import CliRunner
 
 from scenarios import SCENARIOS
 from sim.backends.preparing import available_kinds
-from sim.cli.checklist import checklist
+from sim.cli.runs.checklist import checklist
 from sim.errors import BadInput
 from sim.manifests.audit.audit import RULES
 from sim.record import RECORD_FILE, TOPOLOGY_FILE, ScenarioResult, read_record

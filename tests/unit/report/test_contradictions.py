@@ -12,7 +12,7 @@ from rich.console import Console
 from sim.checks.judging import overall
 from sim.record import Record
 from sim.report.html import render_html
-from sim.report.run_junit import render_junit
+from sim.report.run.run_junit import render_junit
 from sim.report.summary import count, sentence
 from sim.report.terminal import print_record
 from sim.verdict import Status

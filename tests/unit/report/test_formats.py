@@ -18,7 +18,7 @@ from sim.manifests.audit import model as audit
 from sim.record import LeftOut, Record
 from sim.report.audit import WRITERS
 from sim.report.comparison import render_comparison_junit
-from sim.report.run_junit import render_junit
+from sim.report.run.run_junit import render_junit
 from sim.result import Origin, Place, Rule, Severity, Step, StepRun
 from sim.verdict import Status
 from sim.verify.checks.against import compare_results

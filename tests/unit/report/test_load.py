@@ -11,7 +11,7 @@ import pytest
 from sim.checks.statistics.histogram import Latencies
 from sim.checks.statistics.load_steps import Promise
 from sim.report.charts.scenario_charts import charts
-from sim.report.histograms import histogram_files, write_histograms
+from sim.report.run.histograms import histogram_files, write_histograms
 from tests.unit.samples.load_histories import gateway_run, segment, stall, step
 
 

@@ -13,8 +13,8 @@ import pytest
 from click.testing import CliRunner
 
 from sim.backends.preparing import StackOptions
-from sim.cli.run import run
-from sim.cli.verdict_lines import verdict_lines
+from sim.cli.runs.run import run
+from sim.cli.runs.verdict_lines import verdict_lines
 from sim.history import Outcome
 from sim.record import Record
 from sim.run.batches import Batch

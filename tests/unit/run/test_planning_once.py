@@ -10,7 +10,7 @@ import pytest
 
 from sim.backends import preparing
 from sim.backends.containers import lifecycle
-from sim.backends.containers.subnets import RANGE
+from sim.backends.containers.network.subnets import RANGE
 from sim.backends.memory.images import fake_images
 from sim.backends.preparing import StackOptions, available_kinds, complete_plan, read_topology_file, stack_spec
 from sim.run.execution import Output

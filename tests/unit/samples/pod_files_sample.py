@@ -9,10 +9,10 @@ from datetime import UTC, datetime
 from types import SimpleNamespace
 
 from sim.backends.kubernetes.drilled import ON_OWN_CLUSTER, Provided
-from sim.backends.kubernetes.written_files import Listing, WrittenFile
+from sim.backends.kubernetes.inspection.written_files import Listing, WrittenFile
 from sim.history import History
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.observers.file_kinds import is_within
+from sim.verify.observers.storage.file_kinds import is_within
 from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of
 
 STARTED_EPOCH_S = 1_800_000_000

@@ -10,7 +10,7 @@ import pytest
 
 from scenarios.kubernetes.checks import gitops as checks
 from scenarios.kubernetes.gitops import SCENARIOS
-from sim.backends.kubernetes.parts import stand_ins
+from sim.backends.kubernetes.inspection.parts import stand_ins
 from sim.backends.preparing import read_topology_file
 from sim.checks import operations as ops
 from sim.checks.judging import judge

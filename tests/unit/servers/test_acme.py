@@ -8,7 +8,7 @@ from pathlib import Path
 
 import yaml
 
-from sim.backends.containers.secrets import stack_secrets
+from sim.backends.containers.saved.secrets import stack_secrets
 from sim.servers.kinds import KINDS
 from sim.topology.plan.zones import zones
 from tests.unit.samples.plan_sample import file, packaged, plan

@@ -11,7 +11,7 @@ import pytest
 from sim.errors import Unreachable
 from sim.servers.rabbitmq.inspecting import membership, queues_by_api
 from sim.servers.redis.sentinel import obstacle_of
-from sim.verify.observers.queues import weakest
+from sim.verify.observers.servers.queues import weakest
 
 _CLASSIC = {"vhost": "/", "type": "classic", "durable": True, "node": "a", "effective_policy_definition": {}}
 _ROWS = [

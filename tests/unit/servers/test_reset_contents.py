@@ -9,7 +9,7 @@ from typing import Any, Self
 
 import pytest
 
-from sim.backends.containers import freshness
+from sim.backends.containers.data import freshness
 from sim.errors import EXIT_UNKNOWN, RigError
 from sim.servers.data_parts import RecordedContents
 from sim.servers.mysql import contents as mysql_contents

@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers.configured import ConfiguredLimits, ConfiguredServer, reconcile
-from sim.backends.containers.freshness import _FRESH
-from sim.backends.containers.policy_enforcement import MISSING, difference
+from sim.backends.containers.data.configured import ConfiguredLimits, ConfiguredServer, reconcile
+from sim.backends.containers.data.freshness import _FRESH
+from sim.backends.containers.network.policy_enforcement import MISSING, difference
 from sim.backends.reset_report import LIMITS, SETTINGS, Reset, Restored
-from sim.cli.reset import _document, _print
+from sim.cli.stack.reset import _document, _print
 from sim.errors import RigError
 from sim.record import Host
 from sim.scenario import ServerState, Usage

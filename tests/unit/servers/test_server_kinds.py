@@ -9,7 +9,7 @@ from unittest.mock import create_autospec
 import pytest
 
 from scenarios import SCENARIOS
-from sim.cli.shell import client_command
+from sim.cli.stack.shell import client_command
 from sim.errors import RigError
 from sim.servers.clients import LiveServers
 from sim.servers.data_parts import RecordedContents

@@ -14,7 +14,7 @@ from sim.verdict import Status
 from sim.verify.checks.accepted.accounts import account_results
 from sim.verify.checks.fast import judge_fast
 from sim.verify.checks.subjects import Subjects
-from sim.verify.checks.survives.durability import judge_ledger
+from sim.verify.checks.survives.data.durability import judge_ledger
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import DrillSubject
 from tests.unit.samples.stores_sample import audited, on_pvc, server_of

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from sim.backends.containers.secrets import stack_secrets
+from sim.backends.containers.saved.secrets import stack_secrets
 from sim.errors import BadInput
 from sim.servers.http_protocol import HttpReply
 from sim.servers.traefik.answers import GATEWAY, NOBODY, OWN_ANSWERS, answered_by

@@ -11,10 +11,10 @@ from pathlib import Path
 import click
 import pytest
 
-from sim.cli import spinner
 from sim.cli.app import cli
 from sim.cli.commands import COMMANDS
-from sim.cli.fitting import _wrap_line
+from sim.cli.terminal import spinner
+from sim.cli.terminal.fitting import _wrap_line
 from sim.support.hints import STACK_COMMANDS, for_stack
 from tests.unit.samples.program import Program
 

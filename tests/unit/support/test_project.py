@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers import inventory, state
+from sim.backends.containers import inventory
+from sim.backends.containers.saved import state
 from sim.errors import BadInput
 from sim.support.project import Project, default_stack, find_project
 from tests.unit.samples.own_programs import EXAMPLE

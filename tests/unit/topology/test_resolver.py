@@ -8,7 +8,7 @@ import pytest
 
 from sim.actions.faults.table import servers_hit
 from sim.backends.preparing import StackOptions, check_names, complete_plan, read_topology_file
-from sim.cli.backup_places import database_names
+from sim.cli.data.backup_places import database_names
 from sim.errors import BadInput
 from sim.topology.load import load_topology
 from sim.topology.plan.model import Plan

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from docker.types import Mount
 
-from sim.backends.containers.prober import ContainerConnection
+from sim.backends.containers.network.prober import ContainerConnection
 from sim.backends.power_loss import Canary, NoDiskError
 from sim.errors import RigError
 

@@ -15,7 +15,7 @@ from docker.types import DriverConfig, Mount
 
 from sim.backends.containers import labels
 from sim.backends.containers.engine import engine_message
-from sim.backends.containers.pod_containers import PodContainers
+from sim.backends.containers.pod.pod_containers import PodContainers
 from sim.backends.containers.power_loss.disk import LoopDisk, Volume, at_once, cut_power, restore_volumes
 from sim.backends.containers.stack_containers import StackContainers
 from sim.backends.power_loss import Canary, NoDiskError

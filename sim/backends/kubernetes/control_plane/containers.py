@@ -10,8 +10,8 @@ from typing import Any
 import docker
 
 from sim.backends.containers import labels
-from sim.backends.containers.copying import copy_into
-from sim.backends.containers.log_excerpt import log_excerpt
+from sim.backends.containers.container.copying import copy_into
+from sim.backends.containers.output.log_excerpt import log_excerpt
 from sim.backends.kubernetes.cluster import INNER_API_PORT, Cluster
 from sim.backends.kubernetes.control_plane.certificates import METRICS_SERVER
 from sim.backends.kubernetes.control_plane.programs import (

@@ -25,7 +25,7 @@ from sim.backends.kubernetes.control_plane.prerequisites import (
     require_local_engine,
 )
 from sim.backends.kubernetes.control_plane.programs import API_SERVER, ETCD
-from sim.backends.kubernetes.readiness import api_unready
+from sim.backends.kubernetes.inspection.readiness import api_unready
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.support.waiting import wait_until

@@ -12,7 +12,7 @@ from sim.backends.kubernetes.api import NOT_FOUND, KubernetesApi
 from sim.backends.kubernetes.applying import Applier, in_order
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.gitops.application import TRACKING, Ignored, Settings
-from sim.backends.kubernetes.health import health_of
+from sim.backends.kubernetes.inspection.health import health_of
 from sim.backends.kubernetes.manifests import identity
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.errors import Refused

@@ -23,7 +23,7 @@ from sim.backends.kubernetes.gitops.application import (
     Settings,
 )
 from sim.backends.kubernetes.gitops.comparing import Compared, Comparer, keeping_ignored
-from sim.backends.kubernetes.health import health_of, worst
+from sim.backends.kubernetes.inspection.health import health_of, worst
 from sim.backends.kubernetes.manifests import Manifests, read_manifests
 from sim.backends.kubernetes.resources import NAMESPACES, Object, name_of, namespace_of
 from sim.errors import BadInput, Refused, RigError, SimError

@@ -11,9 +11,9 @@ import yaml
 from docker.types import Mount
 
 from sim.backends.containers import labels
-from sim.backends.containers.copying import copy_into
-from sim.backends.containers.log_excerpt import log_excerpt
-from sim.backends.containers.ulimits import ulimits
+from sim.backends.containers.container.copying import copy_into
+from sim.backends.containers.container.ulimits import ulimits
+from sim.backends.containers.output.log_excerpt import log_excerpt
 from sim.backends.kubernetes.cluster import SERVICE_SUBNET, Cluster
 from sim.backends.kubernetes.control_plane.certificates import node_credentials
 from sim.backends.kubernetes.control_plane.settings import GO_ENVIRONMENT

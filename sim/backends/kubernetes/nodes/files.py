@@ -13,7 +13,7 @@ from urllib.parse import quote, unquote_to_bytes
 from docker.errors import DockerException
 
 from sim.backends.containers.engine import engine_message
-from sim.backends.kubernetes.written_files import LAYER, Listing, NodeContainer, WrittenFile
+from sim.backends.kubernetes.inspection.written_files import LAYER, Listing, NodeContainer, WrittenFile
 from sim.errors import RigError
 
 Run = Callable[..., bytes]
@@ -28,7 +28,7 @@ _MIN_TIMEOUT_S = 0.1
 
 
 class NodeFiles:
-    """See :class:`sim.backends.kubernetes.written_files.FileReader`."""
+    """See :class:`sim.backends.kubernetes.inspection.written_files.FileReader`."""
 
     def __init__(self, run: Run, tasks: str = TASKS) -> None:
         self._run = run

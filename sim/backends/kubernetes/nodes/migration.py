@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING
 
 from docker.types import Mount
 
-from sim.backends.containers import cluster_state, labels
+from sim.backends.containers import labels
+from sim.backends.containers.saved import cluster_state
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.cluster import Cluster, save_cluster
 from sim.backends.kubernetes.control_plane.certificates import METRICS_NAMESPACE, write_credentials

@@ -11,7 +11,7 @@ from docker.errors import DockerException
 
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host_helper import HostHelper, host_helper
-from sim.backends.containers.network_namespaces import NetworkNamespaces, PauseContainer
+from sim.backends.containers.network.network_namespaces import NetworkNamespaces, PauseContainer
 from sim.backends.containers.on_host import cgroups, resources
 from sim.backends.control import Limits, Usage
 from sim.backends.kubernetes.cluster import Cluster

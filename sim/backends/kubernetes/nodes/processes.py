@@ -8,6 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from docker.errors import DockerException
 
 from sim.backends.containers.engine import engine_message
+from sim.backends.kubernetes.inspection.written_files import NodeContainer
 from sim.backends.kubernetes.nodes.files import TASKS, NodeFiles, Run
 from sim.backends.kubernetes.nodes.pods import container_id
 from sim.backends.kubernetes.processes import (
@@ -17,7 +18,6 @@ from sim.backends.kubernetes.processes import (
     describing_script,
     states_in,
 )
-from sim.backends.kubernetes.written_files import NodeContainer
 from sim.errors import RigError
 
 _TIMEOUT_S = 30

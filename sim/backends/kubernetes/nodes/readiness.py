@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping
 
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.drilled import STAND_IN
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.nodes.power import is_off
 from sim.backends.kubernetes.nodes.system_objects import METRICS_API
-from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import API_SERVICES, NODES, PODS, SERVICE_ACCOUNTS, Object, name_of
 from sim.errors import Refused
 from sim.topology.plan.cluster import DNS_POD

@@ -9,9 +9,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 
-from sim.backends.containers.secrets import generate
+from sim.backends.containers.saved.secrets import generate
 from sim.backends.kubernetes.agent_context import AgentContext
 from sim.backends.kubernetes.controller import Controller
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.operators.kinds import RABBITMQ_CLUSTERS
 from sim.backends.kubernetes.operators.objects import secret_values
 from sim.backends.kubernetes.operators.rabbitmq_objects import (
@@ -25,7 +26,6 @@ from sim.backends.kubernetes.operators.rabbitmq_objects import (
     rabbitmq_objects,
 )
 from sim.backends.kubernetes.operators.reconciling import Outcome, Reconciler
-from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import (
     CONFIG_MAPS,
     PODS,

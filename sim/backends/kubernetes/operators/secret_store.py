@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 
-from sim.backends.containers.secrets import generate
+from sim.backends.containers.saved.secrets import generate
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.operators.kinds import STAND_IN
 from sim.backends.kubernetes.operators.objects import secret, secret_values

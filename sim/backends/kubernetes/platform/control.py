@@ -9,10 +9,10 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from sim.backends.containers.host_channels import Channel, open_socket
-from sim.backends.containers.pod_containers import PodSettings
-from sim.backends.containers.pod_network import EnginePodNetwork
-from sim.backends.containers.pod_termination import LONGEST_WAIT_S
-from sim.backends.containers.pods import PodEngine
+from sim.backends.containers.network.pod_network import EnginePodNetwork
+from sim.backends.containers.pod.pod_containers import PodSettings
+from sim.backends.containers.pod.pod_termination import LONGEST_WAIT_S
+from sim.backends.containers.pod.pods import PodEngine
 from sim.backends.control import ServerState, Usage
 from sim.backends.kubernetes.nodes.pods import NodePods, container_id
 from sim.backends.kubernetes.platform.network import probed_network

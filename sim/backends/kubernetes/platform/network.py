@@ -7,12 +7,12 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from sim.backends.containers.network_namespaces import NetworkNamespaces
-from sim.backends.containers.pod_network import EnginePodNetwork
-from sim.backends.containers.policy_enforcement import PolicyEnforcer
+from sim.backends.containers.network.network_namespaces import NetworkNamespaces
+from sim.backends.containers.network.pod_network import EnginePodNetwork
+from sim.backends.containers.network.policy_enforcement import PolicyEnforcer
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.nodes.pods import NodePods
 from sim.backends.kubernetes.nodes.policies import filtered_pods, wait_until_in_force
-from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, PODS, Object, name_of, namespace_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock

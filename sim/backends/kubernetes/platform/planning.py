@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from sim.backends.images.golden import image_id
 from sim.backends.images.layers import exported
 from sim.backends.kubernetes.documented_images import resolve_documented
-from sim.backends.kubernetes.parts import cluster_parts
+from sim.backends.kubernetes.inspection.parts import cluster_parts
 from sim.backends.kubernetes.platform.objects import OUTSIDE_THE_OVERLAY
 from sim.backends.preparing import Say, StackOptions, TopologyFile, check_budget, check_names, planner, real_services
 from sim.errors import BadInput

@@ -8,7 +8,7 @@ import time
 from collections.abc import Mapping, Sequence
 
 from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import Unreachable
 from sim.topology.plan.model import Plan, ServerSpec

@@ -7,17 +7,18 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from sim.backends.containers import active_faults, freshness, state
+from sim.backends.containers.data import freshness
+from sim.backends.containers.saved import active_faults, state
+from sim.backends.containers.saved.state import StackState
 from sim.backends.containers.startup import Progress
-from sim.backends.containers.state import StackState
 from sim.backends.kubernetes.applying import Applier, in_order
+from sim.backends.kubernetes.inspection.parts import with_installed
 from sim.backends.kubernetes.manifests import Manifests
 from sim.backends.kubernetes.operators import certificates
 from sim.backends.kubernetes.operators.kinds import CERTIFICATES
 from sim.backends.kubernetes.operators.objects import secret_values
 from sim.backends.kubernetes.operators.real.installing import installed_operators
 from sim.backends.kubernetes.operators.secret_store import platform_secrets
-from sim.backends.kubernetes.parts import with_installed
 from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned_objects
 from sim.backends.kubernetes.platform.stack import ClusterStack, SavedPlatform, load_platform, save_platform
 from sim.backends.kubernetes.platform.starting import wait_for_jobs, wait_for_servers

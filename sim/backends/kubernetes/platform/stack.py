@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING
 
 from pydantic import TypeAdapter, ValidationError
 
-from sim.backends.containers import freshness
+from sim.backends.containers.data import freshness
+from sim.backends.containers.saved.state import StackState
 from sim.backends.containers.stack import LiveStack
-from sim.backends.containers.state import StackState
 from sim.backends.kubernetes.cluster import Cluster
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.platform.control import ClusterControl
 from sim.backends.kubernetes.platform.gateway_queues import for_gateway_pods
 from sim.backends.kubernetes.platform.network import with_addresses
-from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import PODS, name_of
 from sim.backends.kubernetes.under_test import ClusterAccess
 from sim.backends.reset_report import Reset

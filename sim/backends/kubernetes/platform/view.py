@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 
-from sim.backends.containers.log_lines import parse_log
+from sim.backends.containers.output.log_lines import parse_log
 from sim.backends.control import ServerState
 from sim.backends.kubernetes import streams
 from sim.backends.kubernetes.api import KubernetesApi

@@ -14,8 +14,8 @@ import docker
 from docker.errors import DockerException
 
 from sim.backends.containers import labels
+from sim.backends.containers.container.exec_stream import stream_command
 from sim.backends.containers.engine import engine_message
-from sim.backends.containers.exec_stream import stream_command
 from sim.backends.images.recipe import short_key
 from sim.backends.kubernetes.cluster import MACHINE_HOST, PORT_HOSTS, Cluster
 from sim.backends.kubernetes.ports.containers import local_ports_of, start_with_ports

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-from sim.backends.containers.prober import Prober
+from sim.backends.containers.network.prober import Prober
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.probing.containers import Session, run_in_pod
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of

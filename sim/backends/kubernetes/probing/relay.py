@@ -10,9 +10,9 @@ from contextlib import contextmanager, suppress
 
 from sim.backends.kubernetes import streams
 from sim.backends.kubernetes.drilled import DrilledCluster
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.probing import own_pods
 from sim.backends.kubernetes.probing.containers import source_of
-from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import DEPLOYMENTS, NETWORK_POLICIES, PODS, Object, name_of
 from sim.clock import SystemClock
 from sim.errors import RigError, SimError

@@ -18,11 +18,11 @@ from sim.backends.effects import Effect
 from sim.backends.interface import FoundStack
 from sim.backends.kubernetes.api import Context, KubernetesApi
 from sim.backends.kubernetes.drilled import Activity
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.platform.network import with_addresses
 from sim.backends.kubernetes.platform.pods import ServerPods
 from sim.backends.kubernetes.platform.view import PodView, main_container
 from sim.backends.kubernetes.probing.relay import Relay, admit_clients, relay_in
-from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import Object
 from sim.backends.kubernetes.shared.capabilities import LACKS
 from sim.backends.kubernetes.shared.cluster import Remit, SharedCluster, shared_cluster

@@ -10,9 +10,9 @@ from functools import cache, lru_cache
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
-from sim.manifests.discover.commands import logins_in
+from sim.manifests.discover.connections.commands import logins_in
+from sim.manifests.discover.connections.hosts import host_aliases, hosts_in, resolve
 from sim.manifests.discover.containers import content_of
-from sim.manifests.discover.hosts import host_aliases, hosts_in, resolve
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import mapping

@@ -11,9 +11,9 @@ from sim.manifests.audit.absent import Absent, absent_objects
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.pod_references import Contents, contents, required_by
+from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
-from sim.manifests.discover.spelling import misspelling_of
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.topology.object_id import ObjectId
 from sim.topology.problems import near

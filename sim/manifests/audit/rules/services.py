@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.permissions import may_create_pods
-from sim.manifests.discover.spelling import misspelling_of
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import labels, mapping, selector, texts
 from sim.topology.marked_yaml import Plain

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from sim.facts import Facts, Problem
-from sim.manifests.discover.addresses import addresses_in
+from sim.manifests.discover.connections.addresses import addresses_in
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Server
 from sim.manifests.read.values import entries, mapping

@@ -7,9 +7,9 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 from sim.facts import Facts
-from sim.manifests.discover.commands import logins_in
+from sim.manifests.discover.connections.commands import logins_in
+from sim.manifests.discover.connections.hosts import hosts_in, resolve
 from sim.manifests.discover.containers import Sources
-from sim.manifests.discover.hosts import hosts_in, resolve
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.result import Result, Rule, Severity, Step

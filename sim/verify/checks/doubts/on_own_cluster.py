@@ -6,8 +6,8 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
+from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Workload
 from sim.manifests.discover.supplied import is_supplied

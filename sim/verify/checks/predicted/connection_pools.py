@@ -8,10 +8,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.facts import Facts
+from sim.manifests.discover.connections.pools import Pool, pools_in
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
-from sim.manifests.discover.pools import Pool, pools_in
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.capacity import ConnectionLimit
 from sim.servers.container import text_of

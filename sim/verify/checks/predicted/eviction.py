@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries, mapping

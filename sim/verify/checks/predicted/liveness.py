@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from functools import cache
 
 from sim.facts import Facts
+from sim.manifests.discover.connections.dependencies import dependencies, is_program, named_in, probe_text
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.dependencies import dependencies, is_program, named_in, probe_text
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.result import Result, Rule, Severity, Step

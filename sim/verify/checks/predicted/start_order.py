@@ -6,8 +6,8 @@ import re
 from collections.abc import Collection, Iterator
 
 from sim.facts import Facts
+from sim.manifests.discover.connections.dependencies import dependencies, named_in, probe_text, reachable, with_scripts
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.dependencies import dependencies, named_in, probe_text, reachable, with_scripts
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.result import Result, Rule, Severity, Step

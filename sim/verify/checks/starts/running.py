@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from sim.history import Observation
-from sim.manifests.discover.dependencies import reachable
+from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.verify.checks.doubts.on_own_cluster import Doubts
 from sim.verify.checks.subjects import Subjects, is_shared

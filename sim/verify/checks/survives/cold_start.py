@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from sim.history import Observation
-from sim.manifests.discover.dependencies import reachable
+from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
 from sim.support.wording import counted

@@ -12,7 +12,7 @@ from sim.manifests.audit.storage_advice import persistence_fix
 from sim.result import Details, Result, Severity, Step
 from sim.verify.checks.left_out import left_out_rule
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named
-from sim.verify.checks.survives.durability import WRITES_LOST, cache_fix, storage_facts
+from sim.verify.checks.survives.data.durability import WRITES_LOST, cache_fix, storage_facts
 from sim.verify.events.drill_facts import DrillFacts, Loss, Reason
 from sim.verify.events.drills import Spared
 from sim.verify.events.start import ClusterUsed

@@ -9,7 +9,7 @@ from itertools import chain
 from typing import Any, TypeVar
 
 from sim.history import Observation
-from sim.manifests.discover.dependencies import reachable
+from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.verify.checks.survives.requests import requests_after_good_baseline
 from sim.verify.events import operations as ops

@@ -10,9 +10,9 @@ from sim.result import Result
 from sim.verdict import Status
 from sim.verify.checks.subjects import Subjects, is_shared
 from sim.verify.checks.survives.availability import judge_downtime
+from sim.verify.checks.survives.data.durability import WRITES_LOST, judge_ledger, judge_not_drilled, predicted_loss
 from sim.verify.checks.survives.drain import judge_node_binding, judge_skipped_evictions
 from sim.verify.checks.survives.drill_runs import by_workload, drills_in
-from sim.verify.checks.survives.durability import WRITES_LOST, judge_ledger, judge_not_drilled, predicted_loss
 from sim.verify.checks.survives.recovery import NO_RETURN, judge_dropouts, judge_not_disrupted, judge_recoveries
 from sim.verify.checks.survives.spared import judge_spared
 from sim.verify.events.drills import DrillSubject, Spared

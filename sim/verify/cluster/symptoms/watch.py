@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.probing.own_pods import is_own
-from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import EVENTS, JOBS, PODS, Object, name_of, namespace_of, uid_of
 from sim.clock import Clock
 from sim.verify.cluster.not_ready import Cause, cause_of, failed_probe

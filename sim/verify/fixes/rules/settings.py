@@ -7,8 +7,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from sim.manifests.discover.clusters import clusters_of
+from sim.manifests.discover.connections.pools import pools_in
 from sim.manifests.discover.model import Server
-from sim.manifests.discover.pools import pools_in
 from sim.manifests.discover.scaling import is_declared_cache
 from sim.servers.container import Container, FieldPath, text_of
 from sim.servers.corrections import Concern, Correction

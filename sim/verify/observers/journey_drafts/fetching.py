@@ -11,15 +11,15 @@ from typing import Any
 from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse, HttpSender
 from sim.errors import RigError
 from sim.history import Outcome
-from sim.manifests.discover.ingress_routes import https_hosts
+from sim.manifests.discover.connections.ingress_routes import https_hosts
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.clients import RouteTried
 from sim.verify.events.journey_drafts import Draft, DraftRequest, JourneyDrafted
-from sim.verify.observers.http_requests import reachable_routes
+from sim.verify.observers.http.http_requests import reachable_routes
+from sim.verify.observers.http.request_paths import Route
 from sim.verify.observers.journey_drafts.site import Site
-from sim.verify.observers.request_paths import Route
 from sim.verify.options import LiveOptions
 from sim.verify.redaction import Redactor
 from sim.verify.report.journey_drafts import DRAFTS_FILE

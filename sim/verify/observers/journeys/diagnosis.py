@@ -9,8 +9,8 @@ from http import HTTPStatus
 
 from sim.errors import SimError
 from sim.history import Outcome
+from sim.manifests.discover.connections.ingress_routes import ingress_routes
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.ingress_routes import ingress_routes
 from sim.manifests.discover.model import Workload
 from sim.support.journeys import Request
 from sim.support.waiting import poll

@@ -7,12 +7,12 @@ from enum import StrEnum
 from urllib.parse import urlsplit
 
 from sim.errors import BadInput
-from sim.manifests.discover.ingress_routes import ingress_routes, route_for
+from sim.manifests.discover.connections.ingress_routes import ingress_routes, route_for
+from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
-from sim.manifests.discover.spelling import misspelling_of
 from sim.support.journeys import Command
-from sim.verify.observers.http_load import target_of
+from sim.verify.observers.http.http_load import target_of
 
 
 class Approach(StrEnum):

@@ -11,7 +11,7 @@ from sim.manifests.discover.model import Workload
 from sim.verify.checks.telling_lines import error_lines, has_lost_a_connection
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.isolation import HostName
-from sim.verify.observers.server_data import recent_log
+from sim.verify.observers.servers.server_data import recent_log
 from sim.verify.observers.sessions import uncalled_programs
 
 _MIN_ERRORS = 4

@@ -22,7 +22,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried, journey_target
-from sim.verify.observers.dead_ends import dead_end_of
+from sim.verify.observers.http.dead_ends import dead_end_of
 from sim.verify.observers.journeys.backlog import BacklogBuilder
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import secrets_of, values_from_secrets

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from sim.errors import BadInput
-from sim.manifests.discover.dependencies import is_program, likely_dependencies
+from sim.manifests.discover.connections.dependencies import is_program, likely_dependencies
 from sim.manifests.discover.inventory import Inventory
 from sim.support.journeys import Journey, Request
 from sim.topology.object_id import ObjectId

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
 from sim.backends.kubernetes.shared.consent import ALLOWED, LABEL, Consent
-from sim.manifests.discover.possible_addresses import PossibleAddress, service_names
+from sim.manifests.discover.connections.possible_addresses import PossibleAddress, service_names
 from sim.support.redaction import redact
 from sim.support.wording import listed
 from sim.topology.object_id import ObjectId

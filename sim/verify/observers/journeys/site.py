@@ -16,7 +16,7 @@ from sim.backends.kubernetes.probing.http_pool import HttpPool
 from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse, HttpSender
 from sim.clock import Clock
 from sim.errors import BadInput, RigError, SimError
-from sim.manifests.discover.dependencies import main_container
+from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.model import Server, Service, ServicePort, Workload
 from sim.servers.usage import Backlog, IdSearch, Location, SearchResult
 from sim.support.journeys import Command, Request
@@ -24,13 +24,13 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to
 from sim.verify.cluster.view import Backend
 from sim.verify.events.journeys import DataPlace
-from sim.verify.observers.files import search_files
 from sim.verify.observers.journeys.entrances import Entrance, Entrances, workload_for
 from sim.verify.observers.journeys.path import JourneyPath
 from sim.verify.observers.journeys.templates import Encoded
-from sim.verify.observers.ledgers import why_not_written
 from sim.verify.observers.safeguards import why_spared
-from sim.verify.observers.server_data import backlogs_of, search_server, usage_of
+from sim.verify.observers.servers.ledgers import why_not_written
+from sim.verify.observers.servers.server_data import backlogs_of, search_server, usage_of
+from sim.verify.observers.storage.files import search_files
 
 Counts = Mapping[DataPlace, Counter[str]]
 """How often each place has each id."""

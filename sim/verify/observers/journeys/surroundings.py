@@ -10,10 +10,10 @@ from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.probing.own_pods import ROLE
 from sim.backends.kubernetes.resources import ENDPOINT_SLICES, PODS, SERVICES, Object, Resource, name_of, namespace_of
 from sim.backends.kubernetes.shared.consent import Consent
+from sim.manifests.discover.connections.possible_addresses import PossibleAddress, is_own_ip, possible_addresses
 from sim.manifests.discover.containers import Sources, read_containers
 from sim.manifests.discover.data_signs import signs_of_a_store
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.possible_addresses import PossibleAddress, is_own_ip, possible_addresses
 from sim.manifests.discover.recognition import recognize
 from sim.manifests.discover.settings import Setting
 from sim.manifests.read.values import mapping

@@ -13,7 +13,7 @@ from sim.servers.usage import ID_DIGITS
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import JourneyWrite, journey_target
 from sim.verify.observers.journeys.session import Session
-from sim.verify.observers.own_names import as_letters
+from sim.verify.observers.servers.own_names import as_letters
 
 MAX_RATE_PER_S = 4.0
 _SURGE_FACTOR = 3.0

@@ -16,8 +16,8 @@ from sim.backends.kubernetes.probing.http_sender import HttpRequest
 from sim.backends.kubernetes.resources import PODS
 from sim.errors import RigError, SimError
 from sim.history import Outcome
-from sim.manifests.discover.dependencies import reachable
-from sim.manifests.discover.ingress_routes import https_hosts, ingress_routes
+from sim.manifests.discover.connections.dependencies import reachable
+from sim.manifests.discover.connections.ingress_routes import https_hosts, ingress_routes
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.support.load_settings import MAX_RATE_PER_S
 from sim.support.objectives import Objective
@@ -26,9 +26,9 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import Backend
 from sim.verify.observers.clients import needs_of
+from sim.verify.observers.http.request_paths import Route
 from sim.verify.observers.journeys.observer import WorkingJourney
 from sim.verify.observers.load.arrivals import Arrivals
-from sim.verify.observers.request_paths import Route
 
 REQUEST_TIMEOUT_S = 10.0
 _MAX_NEW_PODS = 20

@@ -19,7 +19,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.application_load import Stage
 from sim.verify.observers.load.containers import Containers, UseMeter
 from sim.verify.observers.load.flows import Balancer, Flow, TurnedAwayError
-from sim.verify.observers.server_data import recent_log
+from sim.verify.observers.servers.server_data import recent_log
 
 MAX_IN_FLIGHT = 192
 """More than MySQL and PostgreSQL accept by default."""

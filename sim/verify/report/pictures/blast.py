@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
-from sim.verify.checks.survives.cascades import Impact, blast_radius, other_dependencies_down
+from sim.verify.checks.survives.clients.cascades import Impact, blast_radius, other_dependencies_down
 from sim.verify.checks.survives.requests import failed
 from sim.verify.checks.survives.turns import Turn, turns_in
 from sim.verify.events.drills import Held

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from sim.manifests.discover.dependencies import dependencies
+from sim.manifests.discover.connections.dependencies import dependencies
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 

@@ -10,7 +10,7 @@ from sim.actions.load.journeys import JOURNEYS, MIX
 from sim.actions.load.limits import LoadLimits, judge_load, requests_of
 from sim.actions.load.samples import Kind, LoadReport
 from sim.checks.statistics.histogram import Latencies, merged
-from sim.cli.load_summary import lines, saturation_note
+from sim.cli.performance.load_summary import lines, saturation_note
 from sim.verdict import Status
 
 _BROWSING = Kind("browse", "products", 5000, 0, Latencies([0.01] * 5000))

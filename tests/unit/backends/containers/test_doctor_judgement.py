@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers.doctor_checks import Facts, Level, healthy, judge
+from sim.backends.containers.diagnosis.doctor_checks import Facts, Level, healthy, judge
 
 GIB = 1 << 30
 SUITABLE_MACHINE = Facts(

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers import host_limits
-from sim.backends.containers.apparmor import Conflict, conflicts
-from sim.backends.containers.doctor_checks import Level
-from sim.backends.containers.limit_checks import HostLimits, judge_limits
+from sim.backends.containers.diagnosis import host_limits
+from sim.backends.containers.diagnosis.apparmor import Conflict, conflicts
+from sim.backends.containers.diagnosis.doctor_checks import Level
+from sim.backends.containers.diagnosis.limit_checks import HostLimits, judge_limits
 
 ROOMY = HostLimits(
     cgroup_v2=True, inotify_instances=1024, inotify_watches=61_000, engine_open_files=524_288, own_open_files=524_288

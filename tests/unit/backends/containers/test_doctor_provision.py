@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.provision import _alive, advice
+from sim.backends.containers.diagnosis.provision import _alive, advice
 
 
 @pytest.mark.parametrize(

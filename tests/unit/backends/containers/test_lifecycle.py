@@ -8,8 +8,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from sim.backends.containers import freshness, lifecycle, owning, state
-from sim.backends.containers.state import StackState
+from sim.backends.containers import lifecycle, owning
+from sim.backends.containers.data import freshness
+from sim.backends.containers.saved import state
+from sim.backends.containers.saved.state import StackState
 from sim.clock import SteppedClock
 from sim.errors import RigError, Unreachable
 from sim.servers.data_parts import RecordedContents

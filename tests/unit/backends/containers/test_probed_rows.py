@@ -16,9 +16,9 @@ from docker.errors import NotFound
 
 from sim.backends.containers import labels
 from sim.backends.containers.probed_rows import probed_rows
+from sim.backends.containers.saved.state import Span, StackState
 from sim.backends.containers.stack import LiveStack, pod_settings
 from sim.backends.containers.stack_containers import StackContainers
-from sim.backends.containers.state import Span, StackState
 from sim.errors import RigError
 from sim.servers import readiness
 from tests.unit.samples.plan_sample import plan
@@ -110,7 +110,7 @@ def test_engine_that_stops_answering_is_a_fault_of_the_rig() -> None:
 def test_status_imports_nothing_that_starts_pods_or_runs_scenarios() -> None:
     modules = ", ".join(
         (
-            "sim.cli.status",
+            "sim.cli.stack.status",
             *(f"sim.backends.containers.{name}" for name in ("probed_rows", "active_faults", "freshness")),
         )
     )

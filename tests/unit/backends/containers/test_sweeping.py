@@ -9,7 +9,8 @@ import pytest
 from docker.errors import APIError
 from requests import Response
 
-from sim.backends.containers import state, sweeping
+from sim.backends.containers import sweeping
+from sim.backends.containers.saved import state
 from sim.errors import RigError
 
 

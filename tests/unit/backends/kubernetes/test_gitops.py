@@ -12,7 +12,7 @@ from sim.backends.kubernetes.gitops.application import Ignored, Settings
 from sim.backends.kubernetes.gitops.comparing import Compared, keeping_ignored
 from sim.backends.kubernetes.gitops.repository import commit_of, export
 from sim.backends.kubernetes.gitops.syncing import automatic_sync
-from sim.backends.kubernetes.health import health_of, worst
+from sim.backends.kubernetes.inspection.health import health_of, worst
 from sim.backends.kubernetes.manifests import read_manifests
 from sim.backends.kubernetes.resources import Object
 from sim.errors import BadInput

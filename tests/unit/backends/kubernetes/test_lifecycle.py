@@ -14,8 +14,8 @@ from unittest.mock import Mock
 import pytest
 from click.testing import CliRunner
 
-from sim.backends.containers import cluster_state, state
 from sim.backends.containers.engine import Address
+from sim.backends.containers.saved import cluster_state, state
 from sim.backends.containers.stack import find_or_reclaim_stack
 from sim.backends.containers.sweeping import orphans
 from sim.backends.images.lock import load_lock
@@ -31,7 +31,7 @@ from sim.errors import BadInput, RigError
 from sim.support.pipes import child_environment
 
 _HOLDS_THE_LOCK = (
-    "import sys; from sim.backends.containers.cluster_state import lock_as_agent; "
+    "import sys; from sim.backends.containers.saved.cluster_state import lock_as_agent; "
     "lock = lock_as_agent('one'); print(flush=True); sys.stdin.read()"
 )
 

@@ -12,9 +12,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from sim.backends.kubernetes.inspection.written_files import NodeContainer
 from sim.backends.kubernetes.nodes.files import NodeFiles
-from sim.backends.kubernetes.written_files import NodeContainer
-from sim.verify.observers.sqlite_copies import opened_copy
+from sim.verify.observers.storage.sqlite_copies import opened_copy
 
 APP = NodeContainer("node-1", "abc")
 _START = """

@@ -14,12 +14,12 @@ import pytest
 from sim.backends.images.candidate import candidates
 from sim.backends.images.lock import load_lock
 from sim.backends.images.store import LABEL_VERSION, LocalImages
+from sim.backends.kubernetes.inspection.parts import stand_ins, with_installed
 from sim.backends.kubernetes.operators.real.preparing import present_image
 from sim.backends.kubernetes.operators.real.readiness import wait_for_deployments
 from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.backends.kubernetes.operators.real.traefik_kinds import definitions
 from sim.backends.kubernetes.operators.traefik import traefik_objects
-from sim.backends.kubernetes.parts import stand_ins, with_installed
 from sim.backends.kubernetes.resources import PODS, Object
 from sim.cli import cluster_operators
 from sim.cli.cluster import up

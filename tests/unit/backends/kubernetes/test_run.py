@@ -11,8 +11,8 @@ import pytest
 from click.testing import CliRunner
 
 from scenarios import SCENARIOS
-from sim.backends.containers import cluster_state
 from sim.backends.containers.inventory import resolve_stack_id
+from sim.backends.containers.saved import cluster_state
 from sim.backends.interface import FoundStack
 from sim.backends.kubernetes.backend import Kubernetes
 from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned_objects
@@ -20,8 +20,8 @@ from sim.backends.kubernetes.platform.planning import checked_plan
 from sim.backends.kubernetes.platform.pods import assign_pods
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.backends.preparing import StackOptions, complete_plan, read_topology_file
-from sim.cli.run import run
-from sim.cli.up import up
+from sim.cli.runs.run import run
+from sim.cli.stack.up import up
 from sim.errors import BadInput
 from sim.run.placement import assign, places_for
 from sim.run.selection import select

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.calibrations import latest_calibration, save_calibration
+from sim.backends.containers.saved.calibrations import latest_calibration, save_calibration
 from sim.checks.capacity.calibration import read_calibration
 from sim.checks.capacity.run_calibration import model_error
 from sim.checks.operations import RIG_FAULT
-from sim.cli.calibrating import measured_calibration
+from sim.cli.performance.calibrating import measured_calibration
 from sim.errors import RigError
 from sim.history import Observation, Outcome
 from sim.record import Host

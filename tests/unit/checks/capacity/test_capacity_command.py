@@ -11,7 +11,7 @@ from click.testing import CliRunner, Result
 
 from sim.checks.capacity.calibration import default_calibration
 from sim.checks.capacity.run_calibration import SCENARIO
-from sim.cli.capacity import capacity
+from sim.cli.performance.capacity import capacity
 from sim.errors import BadInput
 from sim.history import History
 from sim.record import HISTORY_FILE

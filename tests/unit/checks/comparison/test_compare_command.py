@@ -12,7 +12,7 @@ from click.testing import CliRunner, Result
 from sim.checks.comparison.judgement import compare
 from sim.checks.comparison.model import Question
 from sim.checks.statistics import ratios
-from sim.cli.compare import compare_runs
+from sim.cli.performance.compare import compare_runs
 from sim.errors import BadInput
 from sim.record import RECORD_FILE
 from sim.report.comparison_page import render_comparison_html

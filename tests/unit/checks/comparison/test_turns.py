@@ -16,8 +16,8 @@ from sim.checks.comparison.judgement import compare
 from sim.checks.comparison.model import Call, Comparison, Question
 from sim.checks.comparison.runs import interleaved, read_build
 from sim.checks.statistics import ratios
-from sim.cli.compare import compare_runs
-from sim.cli.compare_builds import is_build, parse_build
+from sim.cli.performance.compare import compare_runs
+from sim.cli.performance.compare_builds import is_build, parse_build
 from sim.clock import SteppedClock
 from sim.errors import BadInput
 from sim.run.execution import Run

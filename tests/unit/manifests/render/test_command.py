@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from sim.backends.containers.env_file import env_values
+from sim.backends.containers.saved.env_file import env_values
 from sim.cli.render import render
 
 

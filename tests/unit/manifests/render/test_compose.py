@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 import yaml
 
-from sim.backends.containers.secrets import generate
+from sim.backends.containers.saved.secrets import generate
 from sim.manifests.render.compose import project_subnet, render_compose, render_secrets
 from sim.manifests.render.documented import documented_images
 from sim.manifests.render.prometheus import render_prometheus

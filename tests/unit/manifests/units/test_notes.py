@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from sim.cli.audit import audit
-from sim.cli.judge import judge
+from sim.cli.runs.judge import judge
 from tests.unit.samples.repositories import (
     IN_GIT,
     app,

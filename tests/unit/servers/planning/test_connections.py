@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from urllib.parse import unquote, urlsplit
 
-from sim.backends.containers.secrets import generate
+from sim.backends.containers.saved.secrets import generate
 from sim.servers.planning.connections import server_variables, service_variables, stack_variables
 from sim.topology.plan.model import Plan
 from sim.topology.plan.resolver import server_called

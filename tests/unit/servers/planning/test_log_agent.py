@@ -10,7 +10,7 @@ import docker
 import pytest
 
 from sim.backends.containers import labels
-from sim.backends.containers.pod_names import write_pod_names
+from sim.backends.containers.pod.pod_names import write_pod_names
 from sim.errors import BadInput
 from sim.manifests.render.compose import render_compose
 from sim.servers.log_protocol import level_of, trace_of

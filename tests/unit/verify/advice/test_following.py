@@ -9,7 +9,7 @@ import pytest
 from sim.history import Observation
 from sim.verdict import Status
 from sim.verify.checks.rules import rules_by_name
-from sim.verify.checks.survives.files import judge_files
+from sim.verify.checks.survives.data.files import judge_files
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.saved.inventory import Places, reduced
 from tests.unit.samples.repositories import IN_GIT, app, application, kustomization, verified

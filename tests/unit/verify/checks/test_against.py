@@ -17,7 +17,7 @@ from sim.verify.checks.left_out import left_out
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import SINGLE_POINT
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.recovery import NO_RETURN
 from sim.verify.earlier_releases import with_facts
 from tests.unit.samples.repositories import deployment

@@ -11,10 +11,10 @@ import pytest
 from sim.checks import operations as ledger
 from sim.history import Observation, Outcome
 from sim.verify.checks.subjects import Subjects
-from sim.verify.checks.survives.cascades import judge_cascades
+from sim.verify.checks.survives.clients.cascades import judge_cascades
+from sim.verify.checks.survives.clients.reconnects import judge_reconnects
 from sim.verify.checks.survives.cold_start import judge_cold_start
 from sim.verify.checks.survives.dropped_requests import judge_dropped
-from sim.verify.checks.survives.reconnects import judge_reconnects
 from sim.verify.checks.survives.recovery import judge_dropouts
 from sim.verify.checks.survives.sigterm import judge_stopping
 from sim.verify.events import operations as ops

@@ -13,7 +13,7 @@ from sim.verify.checks.predicted.ordered_start import predict_ordered_start
 from sim.verify.checks.predicted.partitions import predict_partitions
 from sim.verify.checks.predicted.queues import predict_queues
 from sim.verify.checks.predicted.replica_writes import predict_replica_writes
-from sim.verify.observers.request_paths import routes_of
+from sim.verify.observers.http.request_paths import routes_of
 from sim.verify.options import LiveOptions
 from sim.verify.saved.inventory import Places, from_document, to_document
 from tests.unit.samples.cluster_manifests import broker, client, redis, sentinels, service, stateful_set

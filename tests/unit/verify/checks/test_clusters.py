@@ -13,13 +13,13 @@ from sim.checks.outages import HEAL, INJECT
 from sim.history import Observation
 from sim.result import Result
 from sim.servers.clustering import Queue
-from sim.verify.checks.survives.failover import judge_failover
+from sim.verify.checks.survives.data.failover import judge_failover
+from sim.verify.checks.survives.data.partition import judge_partition
+from sim.verify.checks.survives.data.queues import judge_queues
+from sim.verify.checks.survives.data.replica_writes import judge_replica_writes
 from sim.verify.checks.survives.full_stop import judge_full_stop
-from sim.verify.checks.survives.partition import judge_partition
-from sim.verify.checks.survives.queues import judge_queues
-from sim.verify.checks.survives.replica_writes import judge_replica_writes
-from sim.verify.drills import full_stop, partition
 from sim.verify.drills.drill import Drill
+from sim.verify.drills.faults import full_stop, partition
 from sim.verify.events import operations as ops
 from sim.verify.events.common import DEADLOCK
 from tests.unit.samples.cluster_manifests import broker, redis, sentinels

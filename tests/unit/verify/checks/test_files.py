@@ -6,15 +6,15 @@ from dataclasses import asdict
 
 import pytest
 
-from sim.backends.kubernetes.written_files import Listing
+from sim.backends.kubernetes.inspection.written_files import Listing
 from sim.servers.usage import Location, Role
 from sim.verify.checks.predicted.upgrade import upgrade_results
-from sim.verify.checks.survives.files import judge_files
+from sim.verify.checks.survives.data.files import judge_files
 from sim.verify.checks.survives.upgrade.judge import judge_upgrade
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.journeys import DataPlace
-from sim.verify.observers.kept_files import KeptFiles
+from sim.verify.observers.storage.kept_files import KeptFiles
 from sim.verify.observers.turn_observer import Disturbance
 from sim.verify.upgrade.files import note_files, record_files
 from tests.unit.samples.pod_files_sample import EMPTY_DIR, PVC, Later, Pods, sqlite, web

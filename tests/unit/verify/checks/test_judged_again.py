@@ -12,7 +12,7 @@ import pytest
 import yaml
 from click.testing import CliRunner, Result
 
-from sim.cli.judge import judge
+from sim.cli.runs.judge import judge
 from sim.cli.verify.command import verify_manifests
 from sim.errors import BadInput
 from sim.history import Outcome

@@ -14,8 +14,8 @@ from sim.manifests.audit.audit import audit_manifests
 from sim.manifests.audit.storage_advice import persistence_fix
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.subjects import Subjects
-from sim.verify.checks.survives.durability import predicted_loss
-from sim.verify.checks.survives.reconnects import judge_reconnects
+from sim.verify.checks.survives.clients.reconnects import judge_reconnects
+from sim.verify.checks.survives.data.durability import predicted_loss
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
 from sim.verify.report.causes import cause_keys, causes_of

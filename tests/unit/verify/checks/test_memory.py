@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.verify.checks.survives.memory import judge_memory
+from sim.verify.checks.survives.data.memory import judge_memory
 from sim.verify.events import operations as ops
 from tests.unit.samples.verify_live_sample import deployment, inventory_of, outcomes, seen
 

@@ -8,9 +8,9 @@ import pytest
 
 from sim.checks import operations as ledger
 from sim.history import Outcome
-from sim.verify.checks.survives.power_loss import judge_power_loss
+from sim.verify.checks.survives.data.power_loss import judge_power_loss
 from sim.verify.checks.survives.workloads import judge_survives
-from sim.verify.drills import kill, power_loss
+from sim.verify.drills.faults import kill, power_loss
 from sim.verify.events import operations as ops
 from tests.unit.samples.stores_sample import on_pvc
 from tests.unit.samples.verify_live_sample import NOT_READY, inventory_of, seen

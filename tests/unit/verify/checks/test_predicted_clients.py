@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from sim.manifests.discover.dependencies import dependencies
+from sim.manifests.discover.connections.dependencies import dependencies
 from sim.verify.checks.predicted.liveness import predict_cascades
 from sim.verify.checks.predicted.readiness import predict_early_traffic
 from sim.verify.checks.predicted.sigterm import predict_sigterm

@@ -7,9 +7,9 @@ from dataclasses import replace
 import pytest
 
 from sim.history import Observation, Outcome
-from sim.verify.checks.survives.readiness import judge_readiness
-from sim.verify.checks.survives.reconnects import judge_reconnects
-from sim.verify.drills import failover
+from sim.verify.checks.survives.clients.readiness import judge_readiness
+from sim.verify.checks.survives.clients.reconnects import judge_reconnects
+from sim.verify.drills.faults import failover
 from sim.verify.events import operations as ops
 from tests.unit.samples.verify_live_sample import outcomes, seen, subject
 from tests.unit.verify.checks.test_clients import API, BUSY, SHOP, STORE, WEB, outage, pod, request, stuck, turn

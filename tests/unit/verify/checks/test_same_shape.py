@@ -10,7 +10,7 @@ from sim.history import Observation
 from sim.result import Result, Step
 from sim.verify.checks.coverage import coverage_of
 from sim.verify.checks.judge import Evidence, judge_step
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.same_shape import judge_with_same_shapes
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops

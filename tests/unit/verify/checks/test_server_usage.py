@@ -12,10 +12,10 @@ from sim.history import Observation, Outcome
 from sim.result import Result, Severity
 from sim.servers.usage_access import Contents
 from sim.verify.causes.edits import NO_PVC, Edit
-from sim.verify.checks.survives.contents import ranked_by_contents
-from sim.verify.checks.survives.durability import WRITES_LOST
-from sim.verify.checks.survives.logins import judge_logins
-from sim.verify.checks.survives.reconnects import judge_reconnects
+from sim.verify.checks.survives.clients.logins import judge_logins
+from sim.verify.checks.survives.clients.reconnects import judge_reconnects
+from sim.verify.checks.survives.data.contents import ranked_by_contents
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.events import operations as ops
 from sim.verify.report.cause_wording import fix_of
 from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of, outcomes, seen, subject

@@ -13,7 +13,7 @@ from sim.verify.checks.judge import Evidence, judge_step
 from sim.verify.checks.outcome import step_status
 from sim.verify.checks.supplied import about_applications
 from sim.verify.checks.survives.availability import SINGLE_POINT
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.journeys.rules import LOSES_WRITES
 from sim.verify.events import operations as ops
 from sim.verify.report.supplied import SuppliedRow, settling_lines, supplied_sentence, with_users

@@ -12,11 +12,11 @@ from sim.errors import BadInput
 from sim.history import Observation, Outcome
 from sim.verdict import Status
 from sim.verify.checks.predicted.liveness import CASCADE
-from sim.verify.checks.survives.durability import lost_with_its_pod
+from sim.verify.checks.survives.data.durability import lost_with_its_pod
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_names import DRAINED
-from sim.verify.observers.http_load import target_of
+from sim.verify.observers.http.http_load import target_of
 from sim.verify.report.causes import causes_of
 from tests.unit.samples.verify_live_sample import (
     NOT_READY,

@@ -12,7 +12,7 @@ from sim.manifests.discover.observed import with_sources
 from sim.servers.container import Value, text_of
 from sim.servers.inspection import Process
 from sim.servers.login import Credentials
-from sim.verify.checks.survives.open_servers import judge_open_servers
+from sim.verify.checks.survives.data.open_servers import judge_open_servers
 from sim.verify.cluster.server_accounts import candidates_for
 from sim.verify.cluster.server_logins import Answer, observed_of
 from sim.verify.cluster.server_processes import server_at

@@ -7,11 +7,11 @@ from dataclasses import replace
 
 import pytest
 
-from sim.backends.kubernetes.machine_share import Footprint
+from sim.backends.kubernetes.inspection.machine_share import Footprint
 from sim.support.shard_choice import ShardChoice
-from sim.verify.drills import delete, drain
 from sim.verify.drills.copy_count import copies_for
 from sim.verify.drills.drill import Target
+from sim.verify.drills.faults import delete, drain
 from sim.verify.drills.plan import Planned
 from sim.verify.drills.shards import plan_of_shard
 from sim.verify.drills.table import DRILLS

@@ -13,8 +13,8 @@ from sim.errors import RigError
 from sim.result import Step
 from sim.verify.checks.judge import Evidence, judge_step
 from sim.verify.checks.unconfirmed import unconfirmed_turns
-from sim.verify.drills import drain, hang, rollout
 from sim.verify.drills.drill import Target
+from sim.verify.drills.faults import drain, hang, rollout
 from sim.verify.drills.lane import Lane
 from sim.verify.drills.runner import DrillRunner
 from sim.verify.drills.schedule import Schedule, Turn

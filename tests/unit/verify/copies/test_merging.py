@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 from click.testing import CliRunner
 
-from sim.cli.judge import judge
+from sim.cli.runs.judge import judge
 from sim.errors import BadInput
 from sim.history import Observation, Outcome
 from sim.result import Step, unfinished

@@ -9,7 +9,7 @@ import pytest
 from sim.history import Outcome
 from sim.verify.checks.symptoms.account import judge_symptoms
 from sim.verify.checks.unconfirmed import excused_workloads
-from sim.verify.drills import kill
+from sim.verify.drills.faults import kill
 from sim.verify.events.drills import TurnEnd
 from tests.unit.verify.symptoms.histories import DB, WEB, history_of, not_passed, running_in
 from tests.unit.verify.symptoms.test_account import CRASH, END, KILL, SLOW, UNREADY, fault

@@ -16,8 +16,8 @@ from sim.verify.cluster.not_ready import UNSCHEDULABLE, Cause
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.confinement import Confinement, confine, namespaces_for, use_loaded_images
 from sim.verify.deployment.egress_block import require_admission
-from sim.verify.drills import delete, hang, kill
 from sim.verify.drills.exemptions import reason_to_spare
+from sim.verify.drills.faults import delete, hang, kill
 from sim.verify.drills.survey import Survey
 from tests.unit.samples.confined import confined
 from tests.unit.samples.verify_live_sample import deployment, inventory_of, known, made, service

@@ -18,7 +18,7 @@ from sim.manifests.discover.observed import Observed
 from sim.manifests.pods import Pods
 from sim.verify.checks.operated import with_operators_advice
 from sim.verify.checks.starts.judge import judge_starts
-from sim.verify.checks.survives.failover import judge_failover
+from sim.verify.checks.survives.data.failover import judge_failover
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.operators.adapting import adapt_to_operators

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from sim.backends.effects import Stopped
-from sim.backends.kubernetes.health import HEALTHY, PROGRESSING, health_of
+from sim.backends.kubernetes.inspection.health import HEALTHY, PROGRESSING, health_of
 from sim.backends.kubernetes.resources import DEPLOYMENTS, EVENTS, NODES, PODS, STATEFUL_SETS
 from sim.errors import Refused, RigError, Unreachable
 from sim.history import Outcome
@@ -18,12 +18,12 @@ from sim.servers.object_store.ledger_store import ObjectLedgerStore
 from sim.servers.protocol import ObjectAnswer
 from sim.verify.cluster.deployed import WITHHELD, Deployed
 from sim.verify.deployment.service_ports import try_services
-from sim.verify.drills import drain, rollout
 from sim.verify.drills import ledgers as ledger_keeping
 from sim.verify.drills.drill import Attempt, Target
+from sim.verify.drills.faults import drain, rollout
 from sim.verify.events import operations as ops
-from sim.verify.observers import buckets
 from sim.verify.observers.host_names import names_to_try
+from sim.verify.observers.servers import buckets
 from sim.verify.steps.isolated import why_not_probed_from
 from tests.unit.samples.verify_cluster_sample import NODE, Sample, consent, pod_of, unschedulable
 from tests.unit.samples.verify_live_sample import Object, deployment, service

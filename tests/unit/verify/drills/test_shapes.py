@@ -8,11 +8,11 @@ import pytest
 
 from sim.backends.kubernetes.drilled import Activity, Provided
 from sim.backends.kubernetes.resources import NODES, PODS
-from sim.manifests.discover.dependencies import awaited_servers
+from sim.manifests.discover.connections.dependencies import awaited_servers
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.readiness_delays import shorten_delays
-from sim.verify.drills import rollout
 from sim.verify.drills.drill import Attempt, Target
+from sim.verify.drills.faults import rollout
 from sim.verify.drills.plan import Planned, keep_one_per_shape, plan, turns_of
 from sim.verify.drills.shapes import representatives
 from sim.verify.drills.survey import Pdb, Survey

@@ -12,12 +12,12 @@ from sim.errors import Unreachable
 from sim.history import Outcome
 from sim.support.waiting import poll
 from sim.verdict import Status
-from sim.verify.checks.survives.cascades import judge_cascades
-from sim.verify.drills import hang, kill, rollout
+from sim.verify.checks.survives.clients.cascades import judge_cascades
 from sim.verify.drills.drill import Attempt, Target
-from sim.verify.drills.holding import hold
+from sim.verify.drills.faults import hang, kill, rollout
+from sim.verify.drills.faults.holding import hold
+from sim.verify.drills.faults.restarts import prompting_kubelets
 from sim.verify.drills.loads import Loads
-from sim.verify.drills.restarts import prompting_kubelets
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drills import Held, TurnEnd
 from tests.unit.samples.verify_cluster_sample import Sample, pod_of

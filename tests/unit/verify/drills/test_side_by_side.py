@@ -9,7 +9,7 @@ import pytest
 from sim.clock import InterruptibleClock
 from sim.errors import RigError
 from sim.support.waiting import poll
-from sim.verify.drills import kill
+from sim.verify.drills.faults import kill
 from sim.verify.drills.schedule import Schedule, Turn
 from sim.verify.drills.side_by_side import LaneProgress, run_side_by_side
 from sim.verify.events.event import LaneId

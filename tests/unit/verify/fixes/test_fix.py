@@ -18,8 +18,8 @@ from sim.result import Severity, measured
 from sim.verify.checks.predicted.flush import UNSAFE_FLUSH
 from sim.verify.checks.predicted.liveness import CASCADE
 from sim.verify.checks.survives.availability import INTERRUPTED
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.dropped_requests import DROPPED
-from sim.verify.checks.survives.durability import WRITES_LOST
 from sim.verify.checks.survives.recovery import NO_RETURN
 from sim.verify.events.drill_names import DRAINED
 from sim.verify.fixes.proof import Prover

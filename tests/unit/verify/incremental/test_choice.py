@@ -15,7 +15,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.checks.fast import SLOW_SERVER
 from sim.verify.checks.isolated.connections import AS_WRITTEN
 from sim.verify.checks.starts.workloads import NOT_STARTED
-from sim.verify.checks.survives.reconnects import NO_RECONNECT
+from sim.verify.checks.survives.clients.reconnects import NO_RECONNECT
 from sim.verify.incremental.choice import Choice
 from sim.verify.incremental.digests import Digests, Signer, package_digest, stable_objects
 from sim.verify.incremental.relations import Relations

@@ -3,7 +3,7 @@
 import pytest
 
 from sim.history import Outcome
-from sim.verify.checks.survives.cut_connections import judge_cuts
+from sim.verify.checks.survives.clients.cut_connections import judge_cuts
 from sim.verify.events.connections import ConnectionCut
 from sim.verify.observers.lasting_connections import outgoing_in
 from tests.unit.verify.checks.conditions.histories import verdicts

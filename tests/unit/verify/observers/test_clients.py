@@ -11,17 +11,17 @@ import pytest
 from sim.backends.kubernetes.probing.http_clients import HttpAnswer, HttpClient
 from sim.backends.kubernetes.resources import EVENTS, PODS
 from sim.history import Outcome, only
-from sim.verify.drills import cold_start, hang, outage
 from sim.verify.drills.drill import Attempt
+from sim.verify.drills.faults import cold_start, hang, outage
 from sim.verify.drills.plan import plan
 from sim.verify.drills.survey import Survey
 from sim.verify.dry_run import request_lines
 from sim.verify.events import operations as ops
-from sim.verify.observers import http_requests as requesting
 from sim.verify.observers.clients import needs_of
+from sim.verify.observers.http import http_requests as requesting
+from sim.verify.observers.http.request_paths import routes_of, unusable_urls
 from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
-from sim.verify.observers.request_paths import routes_of, unusable_urls
 from sim.verify.options import LiveOptions
 from tests.unit.samples.verify_cluster_sample import Sample, pod_of
 from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, made, service

@@ -19,13 +19,13 @@ from sim.servers.messaging_protocol import OperationResult
 from sim.servers.redis import ledger
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import backends_of
-from sim.verify.drills import full_stop, partition
-from sim.verify.drills.full_stop import _Start
+from sim.verify.drills.faults import full_stop, partition
+from sim.verify.drills.faults.full_stop import _Start
 from sim.verify.drills.survey import Survey
 from sim.verify.events import operations as ops
-from sim.verify.observers.cluster_membership import Rejoining
-from sim.verify.observers.failover import Takeover
-from sim.verify.observers.ledgers import open_ledger, try_ledger
+from sim.verify.observers.servers.cluster_membership import Rejoining
+from sim.verify.observers.servers.failover import Takeover
+from sim.verify.observers.servers.ledgers import open_ledger, try_ledger
 from tests.unit.samples.cluster_manifests import broker, redis, sentinels, stateful_set
 from tests.unit.samples.verify_cluster_sample import Sample
 

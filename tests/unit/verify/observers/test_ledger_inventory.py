@@ -9,7 +9,7 @@ from minio.error import S3Error
 
 from sim.servers.object_store.bulk import bodies
 from sim.verify.events.servers import LedgerRead
-from sim.verify.observers.ledgers import take_inventory
+from sim.verify.observers.servers.ledgers import take_inventory
 from tests.unit.samples.pod_files_sample import Pods
 from tests.unit.samples.verify_live_sample import deployment
 

@@ -22,7 +22,7 @@ from sim.verify.checks.isolated.host_names import UNREACHABLE
 from sim.verify.checks.repeats import Repeat
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import INTERRUPTED, SINGLE_POINT
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.report.causes import causes_of, summary_of
 from sim.verify.report.causes_text import News
 from sim.verify.report.document import render_json

@@ -18,7 +18,7 @@ from sim.verify.checks.acceptance import parse_acceptances, with_acceptances
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.coverage import coverage_of
 from sim.verify.checks.starts.workloads import NOT_STARTED
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.journeys.rules import NOT_TESTED
 from sim.verify.checks.survives.recovery import NO_RETURN
 from sim.verify.events import operations as ops

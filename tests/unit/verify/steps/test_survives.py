@@ -10,8 +10,8 @@ import pytest
 from sim.backends.kubernetes.resources import PODS
 from sim.errors import RigError
 from sim.history import Outcome
-from sim.verify.drills import kill
 from sim.verify.drills.drill import Attempt, Target
+from sim.verify.drills.faults import kill
 from sim.verify.drills.lane import Lane
 from sim.verify.drills.runner import DrillRunner
 from sim.verify.drills.schedule import Schedule, Turn

@@ -10,7 +10,7 @@ from dataclasses import asdict
 import pytest
 
 from sim.errors import BadInput
-from sim.manifests.discover.dependencies import dependencies
+from sim.manifests.discover.connections.dependencies import dependencies
 from sim.support.supply_settings import SERVER_KINDS
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.supplied.guessing import MANAGED

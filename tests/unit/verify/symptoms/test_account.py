@@ -9,8 +9,8 @@ import pytest
 from sim.history import Outcome
 from sim.result import Severity, Step
 from sim.verify.checks.judge import Evidence, judge_step
-from sim.verify.checks.survives.durability import WRITES_LOST
-from sim.verify.checks.survives.reconnects import NO_RECONNECT
+from sim.verify.checks.survives.clients.reconnects import NO_RECONNECT
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.symptoms.account import judge_symptoms
 from sim.verify.events import operations as ops
 from sim.verify.events.clients import Request

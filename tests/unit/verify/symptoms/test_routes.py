@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.history import Outcome
-from sim.manifests.discover.ingress_routes import ingress_routes
+from sim.manifests.discover.connections.ingress_routes import ingress_routes
 from sim.verify.checks.symptoms.routes import judge_routes
 from sim.verify.events.routes import Reply, RouteChecked, Source
 from tests.unit.samples.verify_live_sample import deployment, inventory_of, made, service

@@ -11,7 +11,7 @@ from sim.verify.checks.contention import doubt_of
 from sim.verify.checks.telling_lines import shortened, telling_lines
 from sim.verify.cluster.not_ready import cause_of
 from sim.verify.events.symptoms import Kind, Symptom
-from sim.verify.observers.http_requests import Routes
+from sim.verify.observers.http.http_requests import Routes
 from sim.verify.observers.last_look import take_last_look
 from tests.unit.samples.verify_cluster_sample import Sample, pod_of
 from tests.unit.samples.verify_live_sample import deployment, made

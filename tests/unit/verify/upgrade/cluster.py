@@ -18,7 +18,7 @@ from sim.actions.load.pacing import Progress
 from sim.actions.load.writing import put
 from sim.backends.kubernetes.api import NOT_FOUND, Answer
 from sim.backends.kubernetes.drilled import Provided
-from sim.backends.kubernetes.health import holds_updates_back
+from sim.backends.kubernetes.inspection.health import holds_updates_back
 from sim.backends.kubernetes.probing.http_clients import HttpAnswer
 from sim.backends.kubernetes.resources import (
     CONFIG_MAPS,
@@ -44,7 +44,8 @@ from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.operators.preparation import operators_under_way
 from sim.verify.events import operations as ops
-from sim.verify.observers import http_requests, ledgers
+from sim.verify.observers.http import http_requests
+from sim.verify.observers.servers import ledgers
 from sim.verify.options import LiveOptions
 from sim.verify.supplied.model import Supplies
 from sim.verify.upgrade import drill

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from sim.backends.images.lock import load_lock
 from sim.backends.images.resolution import ImageUnavailableError
-from sim.backends.images.tools import run_tool
+from sim.backends.images.toolchain.tools import run_tool
 from sim.backends.kubernetes.operators.real.operator import Platform, RealOperator, read_objects
 from sim.backends.kubernetes.resources import Object
 from sim.errors import RigError

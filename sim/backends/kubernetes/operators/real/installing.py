@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.applying import Applier
-from sim.backends.kubernetes.health import HEALTHY, health_of
+from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
 from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, DEFINITIONS, definition_name
 from sim.backends.kubernetes.operators.real import handover
 from sim.backends.kubernetes.operators.real.preparing import Prepared

@@ -16,12 +16,12 @@ from sim.backends.containers.engine import connect
 from sim.backends.images.building import stop_builds
 from sim.backends.images.candidate import candidates
 from sim.backends.images.ensure import Say, resolve_present
-from sim.backends.images.go import copy_module_files
 from sim.backends.images.layers import exported
 from sim.backends.images.leftovers import task_labels
 from sim.backends.images.lock import Lock, load_lock
 from sim.backends.images.resolution import ImageUnavailableError, find_present
 from sim.backends.images.store import LocalImages, local_images
+from sim.backends.images.toolchain.go import copy_module_files
 from sim.backends.kubernetes.applying import in_order
 from sim.backends.kubernetes.cluster import Cluster
 from sim.backends.kubernetes.documented_images import component_of, resolve_documented

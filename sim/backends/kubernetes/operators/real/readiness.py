@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 
-from sim.backends.containers.log_excerpt import log_excerpt
+from sim.backends.containers.output.log_excerpt import log_excerpt
 from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.health import HEALTHY, health_of
+from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
+from sim.backends.kubernetes.inspection.pod_trouble import is_hopeless, last_events, restarts_of, state_of
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.operators.kinds import REFRESHED
-from sim.backends.kubernetes.pod_trouble import is_hopeless, last_events, restarts_of, state_of
-from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import DEPLOYMENTS, PODS, Object, name_of, namespace_of, uid_of
 from sim.clock import Clock
 from sim.errors import NotReady, Refused

@@ -10,8 +10,8 @@ from sim.result import Details, Result, Severity, measured
 from sim.support.wording import some
 from sim.verify.checks.predicted import upgrade as predicted
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.survives.data.durability import entries_of, storage_facts
 from sim.verify.checks.survives.drill_runs import acknowledged_writes
-from sim.verify.checks.survives.durability import entries_of, storage_facts
 from sim.verify.events.upgrade import DataRead, KeptData, StartChange
 
 LOSES_DATA = measured(predicted.LOSES_DATA)

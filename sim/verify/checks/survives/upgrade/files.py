@@ -9,7 +9,7 @@ from sim.result import Details, Place, Result, Severity
 from sim.support.wording import some
 from sim.verify.checks.predicted import upgrade as predicted
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects
-from sim.verify.checks.survives.files import what_is_kept, what_is_lost, where_it_was
+from sim.verify.checks.survives.data.files import what_is_kept, what_is_lost, where_it_was
 from sim.verify.checks.survives.upgrade.data import LOSES_DATA
 from sim.verify.events.files import DataFiles, FilesUpgraded, MountAfterUpgrade
 

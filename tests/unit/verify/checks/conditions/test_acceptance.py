@@ -10,7 +10,7 @@ import pytest
 from sim.errors import BadInput
 from sim.verdict import Status
 from sim.verify.checks.acceptance import parse_acceptances, with_acceptances
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 
 _TODAY = date(2030, 1, 31)
 _LOST = WRITES_LOST.failed("Deployment shop/db", "lost", aspect="pod killed")

@@ -13,7 +13,7 @@ from sim.verdict import Fidelity, Status
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.left_out import left_out
 from sim.verify.checks.survives.availability import SINGLE_POINT
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 
 _DB = "Deployment shop/db"
 _ERROR = WRITES_LOST.failed(_DB, "lost", severity=Severity.ERROR)

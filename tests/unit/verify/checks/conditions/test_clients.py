@@ -7,11 +7,11 @@ from dataclasses import replace
 import pytest
 
 from sim.history import Observation, Outcome
-from sim.verify.checks.survives.cascades import judge_cascades
+from sim.verify.checks.survives.clients.cascades import judge_cascades
+from sim.verify.checks.survives.clients.readiness import judge_readiness
+from sim.verify.checks.survives.clients.reconnects import judge_reconnects
 from sim.verify.checks.survives.cold_start import judge_cold_start
 from sim.verify.checks.survives.dropped_requests import judge_dropped
-from sim.verify.checks.survives.readiness import judge_readiness
-from sim.verify.checks.survives.reconnects import judge_reconnects
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
 from tests.unit.samples.verify_live_sample import Object, inventory_of, made, seen, service, subject

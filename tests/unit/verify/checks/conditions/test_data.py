@@ -13,10 +13,10 @@ from sim.history import Observation, Outcome
 from sim.result import Severity
 from sim.verdict import Status
 from sim.verify.checks.survives.availability import SINGLE_POINT
-from sim.verify.checks.survives.contents import ranked_by_contents
-from sim.verify.checks.survives.durability import WRITES_LOST, lost_with_its_pod
-from sim.verify.checks.survives.partition import judge_partition
-from sim.verify.checks.survives.power_loss import judge_power_loss
+from sim.verify.checks.survives.data.contents import ranked_by_contents
+from sim.verify.checks.survives.data.durability import WRITES_LOST, lost_with_its_pod
+from sim.verify.checks.survives.data.partition import judge_partition
+from sim.verify.checks.survives.data.power_loss import judge_power_loss
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_names import PARTITION

@@ -9,7 +9,7 @@ import pytest
 from sim.result import Severity
 from sim.verify.checks.fast import SLOW_SERVER
 from sim.verify.checks.outcome import overall_status
-from sim.verify.checks.survives.durability import WRITES_LOST
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 
 _PASS = WRITES_LOST.passed("db", "kept")
 _ERROR = WRITES_LOST.failed("db", "lost", severity=Severity.ERROR)

@@ -12,9 +12,9 @@ from sim.history import Outcome
 from sim.result import Result, Severity
 from sim.verdict import Status
 from sim.verify.checks.fast import SLOW_SERVER
+from sim.verify.checks.survives.clients.reconnects import NO_RECONNECT
+from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.drain import DRAIN_BLOCKED
-from sim.verify.checks.survives.durability import WRITES_LOST
-from sim.verify.checks.survives.reconnects import NO_RECONNECT
 from sim.verify.checks.survives.recovery import NO_RETURN
 from sim.verify.checks.survives.upgrade.judge import STALLS
 from sim.verify.checks.symptoms.account import judge_symptoms

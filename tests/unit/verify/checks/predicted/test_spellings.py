@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from sim.manifests.discover.dependencies import dependencies, is_program
+from sim.manifests.discover.connections.dependencies import dependencies, is_program
 from sim.verify.checks.predicted.table import PREDICTIONS
 from tests.unit.samples.cluster_manifests import broker, client, stateful_set
 from tests.unit.samples.cluster_manifests import service as selecting

@@ -1,0 +1,1 @@
+"""Operations on one container: commands, files and limits."""

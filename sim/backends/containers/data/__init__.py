@@ -1,0 +1,1 @@
+"""Resets, saves and restores the data of a stack."""

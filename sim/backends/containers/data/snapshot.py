@@ -1,0 +1,179 @@
+"""Saves a running stack with its data in a file, and starts a new stack from such a file.
+
+All containers are paused while their data directories are copied, so the copies show one instant. Each server then
+starts from its copy as it would after a power failure: what it had confirmed is there. Redis and RabbitMQ first write
+out what they buffer.
+"""
+
+from __future__ import annotations
+
+import io
+import re
+import tarfile
+from collections.abc import Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path, PurePosixPath
+from secrets import token_hex
+from typing import TYPE_CHECKING
+
+from docker.errors import DockerException
+from pydantic import TypeAdapter
+from requests.exceptions import RequestException
+
+from sim.backends.containers import labels
+from sim.backends.containers.data.snapshot_file import Snapshot, SnapshotWriter, write_snapshot
+from sim.backends.containers.engine import engine_message
+from sim.backends.containers.inventory import is_stopped
+from sim.backends.containers.lifecycle import StackSpec
+from sim.backends.containers.pod.pod_containers import PodContainers
+from sim.backends.containers.saved import active_faults
+from sim.backends.containers.stack import LiveStack, pod_settings
+from sim.backends.undo import ActiveFault, UndoStep, apply_all
+from sim.errors import BadInput, RigError
+from sim.servers.mysql.dumping import CLONE_FILE
+from sim.servers.rabbitmq.flushing import flush_metadata
+from sim.topology.plan.model import Plan, ServerSpec
+
+if TYPE_CHECKING:
+    import docker
+
+_AT_ONCE = 4
+_PLAN = TypeAdapter(Plan)
+_WITH_BINARY_LOGS = ("mysql", "mysql-cluster")
+_CLIENTS = ("gateway", "service")
+
+
+def save(stack: LiveStack, target: Path) -> float:
+    """Write the stack to ``target``; returns for how long it was paused. The caller holds the stack's lock.
+
+    Raises BadInput for a stack with a fault in force or a server that is not running.
+    """
+    _require_healthy(stack)
+    with write_snapshot(target, stack.saved) as file:
+        if stack.plan.of_kind("redis"):
+            stack.servers.cache().save()
+        if nodes := stack.plan.of_kind("rabbitmq"):
+            flush_metadata([node.name for node in nodes], stack.servers.connector.execute)
+        began_s = stack.clock.now_s()
+        with _paused(stack):
+            for server in stack.plan.servers:
+                if server.data_path:
+                    _copy(stack, server, file)
+        return stack.clock.now_s() - began_s
+
+
+def _require_healthy(stack: LiveStack) -> None:
+    faults = [fault.fault for fault in active_faults.load(stack.id)]
+    if is_stopped(stack.engine.client, stack.id):
+        raise BadInput(f"Stack {stack.id} is stopped.", next_step=f"sim up --stack {stack.id}, which resumes it")
+    if faults:
+        raise BadInput(f"Active faults on stack {stack.id}: {', '.join(faults)}.", next_step="sim fault heal --all")
+    absent = [f"{name} ({state})" for name, state in stack.engine.states().items() if state != "running"]
+    if absent or not stack.saved.ready:
+        raise BadInput(
+            f"Stack {stack.id} is not complete: {', '.join(absent) or 'it did not come up'}.",
+            next_step=f"sim {'up' if stack.saved.ready else 'down'} --stack {stack.id}",
+        )
+
+
+@contextmanager
+def _paused(stack: LiveStack) -> Iterator[None]:
+    """Keep all containers paused while the ``with`` body runs, clients before the servers they write to.
+
+    The undo steps are stored, so that the watchdog resumes the stack if this process is killed.
+    """
+    names = [server.name for server in sorted(stack.plan.servers, key=lambda one: one.kind not in _CLIENTS)]
+    undo = tuple(UndoStep("unpause", name) for name in reversed(names))
+    record = ActiveFault("snapshot", tuple(names), undo, datetime.now(UTC).isoformat(timespec="seconds"))
+    stack.engine.record_fault(record)
+    try:
+        for name in names:
+            stack.engine.pause(name)
+        yield
+    finally:
+        apply_all(undo, stack.engine)
+        stack.engine.clear_fault(record)
+
+
+def _copy(stack: LiveStack, server: ServerSpec, file: SnapshotWriter) -> None:
+    try:
+        tar, _ = stack.engine.client.api.get_archive(labels.container_name(stack.id, server.name), server.data_path)
+        file.add(server.name, tar)
+    except (DockerException, RequestException) as error:
+        raise RigError(f"The data of {server.name} could not be copied.", evidence=engine_message(error)) from error
+
+
+def stack_spec(snapshot: Snapshot, name: str, plan: Plan) -> StackSpec:
+    """A new stack with the snapshot's data and secrets.
+
+    ``plan`` is the snapshot's, with images that this engine has.
+    """
+    held = snapshot.state.stack
+
+    def fill_volumes(stack: LiveStack) -> None:
+        with ThreadPoolExecutor(_AT_ONCE) as pool:
+            list(pool.map(lambda server: _fill(stack, stack.plan.server(server), snapshot), snapshot.servers))
+
+    return StackSpec(
+        name,
+        held.topology,
+        lambda subnet: _on_subnet(_restorable(plan, snapshot.servers), subnet),
+        held.enforce_limits,
+        held.enforce_policies,
+        secrets=held.secrets,
+        before_start=fill_volumes,
+        load_balancer=True,
+    )
+
+
+def _restorable(plan: Plan, with_data: tuple[str, ...]) -> Plan:
+    """The plan with a volume for each saved data directory."""
+    servers = (replace(s, persistent=s.persistent or s.name in with_data) for s in plan.servers)
+    return replace(plan, servers=tuple(servers))
+
+
+def _on_subnet(plan: Plan, subnet: str) -> Plan:
+    """The plan with all addresses moved to another /24, also those in files and environment variables."""
+    old, new = (network.rpartition(".")[0] for network in (plan.subnet, subnet))
+    text = _PLAN.dump_json(plan).decode()
+    return _PLAN.validate_json(re.sub(rf"(?<![\d.]){re.escape(old)}\.(?=\d)", f"{new}.", text))
+
+
+def _fill(stack: LiveStack, server: ServerSpec, snapshot: Snapshot) -> None:
+    """Create the server's volume with the saved data.
+
+    The engine copies files into a volume only through a container, so one is created and never started. ``nocopy``
+    keeps the image's own files out, such as those of an initialised database.
+    """
+    client: docker.DockerClient = stack.engine.client
+    stack_labels: Mapping[str, str] = PodContainers(client, pod_settings(stack.saved)).stack_labels(server)
+    volume, path = labels.volume_name(stack.id, server.name), PurePosixPath(server.data_path or "/")
+    try:
+        client.volumes.create(volume, labels=stack_labels)
+        made = client.api.create_container(
+            server.image.reference,
+            ["never-started"],
+            labels=stack_labels,
+            host_config=client.api.create_host_config(binds=[f"{volume}:{path}:nocopy"]),
+        )["Id"]
+        try:
+            client.api.put_archive(made, str(path.parent), snapshot.data(server.name))
+            if server.kind in _WITH_BINARY_LOGS:
+                client.api.put_archive(made, str(path), _clone_mark())
+        finally:
+            client.api.remove_container(made, v=True, force=True)
+    except (DockerException, RequestException) as error:
+        raise RigError(f"The data of {server.name} could not be restored.", evidence=engine_message(error)) from error
+
+
+def _clone_mark() -> bytes:
+    """A tar archive with the file that makes a copied MySQL server another one for backups."""
+    mark, archive = token_hex(8).encode(), io.BytesIO()
+    member = tarfile.TarInfo(CLONE_FILE)
+    member.size = len(mark)
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        tar.addfile(member, io.BytesIO(mark))
+    return archive.getvalue()

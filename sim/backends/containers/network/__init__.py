@@ -1,0 +1,1 @@
+"""A stack's subnet, its ports on loopback, and the enforcement and probing of its policies."""

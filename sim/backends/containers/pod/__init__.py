@@ -1,0 +1,1 @@
+"""Pods made of plain containers: how they start, stop and restart."""

@@ -1,0 +1,1 @@
+"""What sim keeps on disk about stacks between commands."""

@@ -1,0 +1,1 @@
+"""The compilers and package sources with which images are built locally."""

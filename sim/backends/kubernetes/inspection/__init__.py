@@ -1,0 +1,1 @@
+"""Reads the state of a cluster, its objects and its containers."""

@@ -1,0 +1,87 @@
+"""What a cluster takes of the engine's machine, and what that has left for further clusters."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from docker.errors import DockerException
+
+from sim.backends.containers import host, labels
+from sim.backends.containers.container import container_limits
+from sim.backends.containers.diagnosis.host_limits import read_limits
+from sim.backends.containers.diagnosis.limit_checks import max_clusters
+from sim.backends.containers.engine import no_answer
+from sim.backends.containers.host_helper import ask_host
+from sim.backends.containers.on_host import machine
+from sim.backends.kubernetes.control_plane.settings import SYSTEM_CPU_SHARES
+from sim.backends.kubernetes.nodes.containers import NODE_ROLE
+from sim.backends.kubernetes.resources import NODES, PODS
+from sim.backends.kubernetes.running import RunningCluster
+
+if TYPE_CHECKING:
+    import docker
+
+_ALIVE = frozenset({"running", "restarting"})
+_NODE_CPU_SHARES = 1024
+_YIELDING_CPU_SHARES = 256
+"""For each container. A whole control plane then weighs as much as one node of another cluster."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Footprint:
+    """``cpu_s`` has been used since the cluster started. A limit is None where it cannot be read."""
+
+    cpu_s: float
+    memory_bytes: int
+    image_bytes: int
+    cores: int
+    free_memory_bytes: int
+    free_disk_bytes: int | None
+    max_clusters: int | None
+    """How many like it the kernel's limits allow."""
+
+
+def measure_footprint(client: docker.DockerClient, running: RunningCluster) -> Footprint:
+    """Measures what the cluster takes of the machine. Raises RigError."""
+    cluster_id = running.cluster.id
+    containers = [container["Id"] for container in _containers(client, cluster_id)]
+    with ThreadPoolExecutor(len(containers) or 1) as pool:  # the engine takes up to a second for each
+        usages = list(pool.map(lambda container: container_limits.usage(client, container, cluster_id), containers))
+    free_memory_bytes, cores = host.available_memory_bytes(client)
+    image_sizes: set[int] = set()
+    for node in running.api.items(NODES):
+        image_sizes.update(image.get("sizeBytes", 0) for image in node["status"].get("images", ()))
+    return Footprint(
+        cpu_s=sum(usage.cpu_s for usage in usages),
+        memory_bytes=sum(usage.memory_bytes for usage in usages),
+        image_bytes=sum(image_sizes),
+        cores=cores,
+        free_memory_bytes=free_memory_bytes,
+        free_disk_bytes=ask_host(client, machine.free_disk_bytes),
+        max_clusters=max_clusters(read_limits(client), pods=len(running.api.items(PODS))),
+    )
+
+
+def set_cpu_weight(client: docker.DockerClient, cluster_id: str, *, yields: bool) -> None:
+    """A cluster that ``yields`` lets others have the CPU first. Raises RigError."""
+    try:
+        for container in _containers(client, cluster_id):
+            shares = _NODE_CPU_SHARES if container["Labels"].get(labels.ROLE) == NODE_ROLE else SYSTEM_CPU_SHARES
+            client.api.update_container(container["Id"], cpu_shares=_YIELDING_CPU_SHARES if yields else shares)
+    except (DockerException, OSError) as error:
+        raise no_answer(error) from error
+
+
+def running_containers(client: docker.DockerClient, cluster_id: str) -> set[str]:
+    """Returns the names of those that run, or that the engine is restarting. Raises RigError."""
+    containers = _containers(client, cluster_id)
+    return {container["Names"][0].lstrip("/") for container in containers if container["State"] in _ALIVE}
+
+
+def _containers(client: docker.DockerClient, cluster_id: str) -> list[dict[str, Any]]:
+    try:
+        return list(client.api.containers(all=True, filters={"label": f"{labels.STACK}={cluster_id}"}))
+    except (DockerException, OSError) as error:
+        raise no_answer(error) from error

@@ -1,0 +1,1 @@
+"""The commands that save and restore a stack's data."""

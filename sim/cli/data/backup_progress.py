@@ -1,0 +1,38 @@
+"""Shows how far ``sim backup`` or ``sim restore`` is, as the text of a spinner."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from sim.actions.backup.progress import Progress, Step
+from sim.cli.terminal.spinner import spinner
+
+_MIB = 2**20
+
+
+@contextmanager
+def shown_progress(first: str) -> Iterator[Progress]:
+    """Inside the block, print with ``say`` only."""
+    steps: dict[str, Step] = {}
+    lock = threading.Lock()
+    with spinner(first) as shown:
+
+        def report(step: Step) -> None:
+            with lock:
+                steps[step.server] = step
+                shown.show(describe([step for step in steps.values() if step.activity]) or first)
+
+        yield report
+
+
+def describe(steps: list[Step]) -> str:
+    """The step with most to do, and how many others are under way."""
+    if not steps:
+        return ""
+    step = max(steps, key=lambda one: max(one.total_bytes, one.done_bytes))
+    amount = f", {step.done_bytes / _MIB:.0f} MiB" if step.done_bytes >= _MIB else ""
+    if step.total_bytes >= _MIB:
+        amount = f", {step.done_bytes / _MIB:.0f} of {step.total_bytes / _MIB:.0f} MiB"
+    return f"{step.server}: {step.activity}{amount}" + (f" (+{len(steps) - 1} more)" if len(steps) > 1 else "")

@@ -1,0 +1,1 @@
+"""The commands that send load, compare builds and predict capacity."""

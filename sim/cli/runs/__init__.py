@@ -1,0 +1,1 @@
+"""The commands that list, run and judge scenarios."""

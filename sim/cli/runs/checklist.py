@@ -1,0 +1,161 @@
+"""``sim checklist``: the document's checklists for going live, ticked by evidence."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import click
+
+from sim.backends.preparing import StackOptions, available_kinds, planner, read_topology_file
+from sim.checks.comparison.runs import Repeat, run_folders
+from sim.cli import options
+from sim.cli.audit import audit_rendered
+from sim.cli.output_file import write_output
+from sim.cli.runs.known_scenarios import known_scenarios
+from sim.cli.terminal.spinner import say
+from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
+from sim.manifests.audit.audit import audit_manifests
+from sim.manifests.render.documented import documented_images
+from sim.record import RECORD_FILE, TOPOLOGY_FILE, read_record
+from sim.report.checklist.boxes import BOXES, Phase
+from sim.report.checklist.evidence import Evidence, State, tick
+from sim.report.checklist.text import checklist_text
+from sim.report.checklist_page import render_checklist_html
+from sim.report.printable import printable
+from sim.run.selection import applicable, select
+from sim.scenario import Scenario
+from sim.topology.load import load_topology
+from sim.topology.model import EnvironmentName, Topology
+from sim.topology.names import chosen_environment
+from sim.topology.plan.model import ServerKind
+from sim.topology.quantities import parse_duration_s
+
+_ANY_SUBNET = "10.0.0.0/24"
+_GOING_LIVE = "production"
+_REPORTS = Path("reports")
+
+
+@click.command()
+@click.argument("phase", type=click.Choice([phase.value for phase in Phase]), required=False)
+@click.option(
+    "--reports",
+    type=click.Path(path_type=Path, file_okay=False),
+    default=_REPORTS,
+    show_default=True,
+    metavar="DIR",
+    help="The folder of the runs.",
+)
+@click.option(
+    "--within",
+    default="7d",
+    show_default=True,
+    metavar="TIME",
+    help="Ignore runs that are older.",
+)
+@click.option(
+    "--manifests",
+    type=click.Path(path_type=Path),
+    multiple=True,
+    metavar="DIR",
+    help="Your manifests: an overlay; repeatable. Without it, their items stay open.",
+)
+@options.topology_option
+@options.environment_option
+@options.json_option
+@click.option(
+    "--html", type=click.Path(path_type=Path, dir_okay=False), metavar="FILE", help="Also write a printable HTML page."
+)
+def checklist(
+    *,
+    phase: str | None,
+    reports: Path,
+    within: str,
+    manifests: tuple[Path, ...],
+    topology_path: Path | None,
+    environment: EnvironmentName,
+    as_json: bool,
+    html: Path | None,
+) -> int:
+    """Fill in the go-live checklists from runs and manifests; all three, or one.
+
+    A run counts if it used this topology and real servers, and is not too old. Manual checks stay open, each with
+    a hint on how to do it. The environment is production, unless --env says otherwise.
+    Exit code 1: an item is not met. 3: evidence is missing.
+    """
+    max_age = _max_age(within)
+    document = read_topology_file(topology_path)
+    topology = document.topology
+    now = datetime.now(UTC)
+    if not environment and _GOING_LIVE in topology.environments:
+        environment = _GOING_LIVE
+    plan = planner(document, StackOptions(topology_path, environment), documented_images(topology))(_ANY_SUBNET)
+    kinds = {server.kind for server in plan.servers}
+
+    known = known_scenarios(topology)
+
+    def tried(wanted: Sequence[Scenario], where: EnvironmentName, there: set[ServerKind]) -> Sequence[Scenario]:
+        try:
+            return applicable(wanted, topology, where, there)[0]
+        except BadInput:  # the topology lacks what they are about
+            return ()
+
+    def scenarios(patterns: Sequence[str]) -> Sequence[Scenario]:
+        return tried(select(known, patterns), plan.environment, kinds)
+
+    usual = chosen_environment(topology, "")
+    usual_kinds = available_kinds(topology, usual)
+
+    def run_options(wanted: Sequence[Scenario]) -> Sequence[str]:
+        """The usual environment may lack what some of them need, such as a binary log."""
+        return (
+            *(("--env", plan.environment) if len(tried(wanted, usual, usual_kinds)) < len(wanted) else ()),
+            *(("--topology", str(topology_path)) if topology_path else ()),
+            *(("--report", str(reports)) if reports != _REPORTS else ()),
+        )
+
+    audits = [audit_manifests(manifest, Path.cwd()) for manifest in manifests] or audit_rendered(
+        topology_path, environment
+    )
+    runs = tuple(_runs(reports, topology))
+    evidence = Evidence(
+        runs=runs,
+        scenarios=scenarios,
+        manifests=audits,
+        now=now,
+        most_age=max_age,
+        run_options=run_options,
+        rendered=not manifests,
+    )
+    ticked = [tick(box, evidence) for box in BOXES if phase in (None, box.phase)]
+    if html is not None:
+        write_output(html, render_checklist_html(ticked, topology.name, f"{now:%Y-%m-%d}"))
+    if as_json:
+        boxes = [{"phase": e.box.phase, "text": e.box.text, "state": e.state, "why": e.why} for e in ticked]
+        click.echo(json.dumps({"schema": 1, "boxes": boxes}, indent=2, ensure_ascii=False))
+    else:
+        click.echo(printable(checklist_text(ticked)), nl=False)
+    states = {item.state for item in ticked}
+    return EXIT_PLATFORM_FAILED if State.BROKEN in states else EXIT_UNKNOWN if State.OPEN in states else EXIT_PASS
+
+
+def _max_age(text: str) -> timedelta:
+    try:
+        return timedelta(seconds=parse_duration_s(text))
+    except (ValueError, OverflowError) as error:
+        raise BadInput(f"--within {text}: {error}.", next_step="--within 12h, 7d or 2w") from error
+
+
+def _runs(reports: Path, topology: Topology) -> Iterator[Repeat]:
+    """The runs that are evidence for this topology."""
+    for folder in sorted(run_folders(reports)) if reports.is_dir() else ():
+        try:
+            run = Repeat(folder, read_record(folder / RECORD_FILE))
+            known = load_topology(folder / TOPOLOGY_FILE) == topology and run.began.tzinfo is not None
+        except BadInput as error:
+            say(f"skipped: {error.what}")
+            continue
+        if known and run.record.runtime != "fake":
+            yield run

@@ -1,0 +1,227 @@
+"""``sim drill``: runs one failover drill with live output and writes a runbook for the engineer on call."""
+
+from __future__ import annotations
+
+import shutil
+import sys
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import click
+from rich.console import Console
+
+from sim.backends.preparing import StackOptions, read_topology_file
+from sim.backends.table import BACKENDS, runtimes
+from sim.checks.judging import exit_code
+from sim.cli import options
+from sim.cli.runs.run_view import DRILLS, run_output
+from sim.cli.terminal.spinner import say
+from sim.errors import BadInput
+from sim.history import last_attempt, read_history
+from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, read_record, read_text
+from sim.report.printable import shortened
+from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown, runbook
+from sim.report.summary import in_memory
+from sim.report.terminal import print_record
+from sim.report.write import PAGE_FILE
+from sim.run.pipeline import RunRequest, run_scenarios
+from sim.run.selection import select
+from sim.scenario import Scenario
+from sim.scenarios import SCENARIOS, scenarios_for
+from sim.support.wrapping import wrapped
+from sim.topology.load import parse_topology
+from sim.topology.programs import GATEWAY_KEY
+from sim.verdict import Status
+
+_RUNS_READ = 20
+_OF_A_SERVICE = "service-"
+_HEADINGS = {
+    "Your services": (_OF_A_SERVICE,),
+    "Start here": ("broker-leader ", "mysql-commits ", "shop-gateway "),
+    "RabbitMQ and its clients": ("broker-", "consumer-"),
+    "MySQL, Redis, object store": ("mysql-", "cache-", "object-store-"),
+    "Impact on customers": ("shop-",),
+    "The whole platform": ("",),
+}
+"""Heading → how the names below it begin, followed by a space. A drill stands below the first heading that fits."""
+
+
+@click.command()
+@click.argument("name", required=False, metavar="[NAME]")
+@click.argument("workloads", nargs=-1, metavar="[WORKLOAD]…")
+@click.option(
+    "--on",
+    "--stack",
+    "stack",
+    metavar="STACK",
+    callback=options.note_stack,
+    help="Use a running stack (sim up) instead of starting one.",
+)
+@click.option("--yes", is_flag=True, help="Do not ask before injecting faults into a running stack.")
+@click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a drill.")
+@click.option(
+    "--runtime", type=click.Choice(runtimes()), default="docker", show_default=True, help="The same as for sim run."
+)
+@click.option(
+    "--report",
+    "reports",
+    type=click.Path(path_type=Path, file_okay=False),
+    default=Path("reports"),
+    show_default=True,
+    metavar="DIR",
+    help="Where the run's folder goes; the runbook is in it.",
+)
+@options.topology_option
+@options.server_versions_option
+@click.pass_context
+def drill(
+    context: click.Context,
+    /,
+    *,
+    name: str | None,
+    workloads: tuple[str, ...],
+    stack: str | None,
+    yes: bool,
+    seed: int | None,
+    runtime: str,
+    reports: Path,
+    topology_path: Path | None,
+) -> None:
+    """Inject a fault and watch its effect on clients. Without NAME: list the drills.
+
+    On a stack of sim up PATH the drills are those of sim verify: sim drill kill rabbitmq.
+    """
+    from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415 - slow to load
+
+    if stack and (runtime == "fake" or options.names_topology()):
+        what = "--runtime fake" if runtime == "fake" else "--topology"
+        raise BadInput(f"{what} would change nothing on a stack that is up.", next_step=f"omit {what} or --on")
+    if runtime != "fake" and (own := meant_manifests(stack)):
+        from sim.cli.manifests.drill import is_drill, list_drills, run_drill  # noqa: PLC0415
+
+        if name is None:
+            list_drills(own)
+            return
+        if stack or workloads or is_drill(name):
+            context.exit(run_drill(own, name, workloads, seed=seed, reports=reports / "verify", yes=yes))
+    if workloads:
+        raise BadInput("Only a stack of your own manifests has workloads.", next_step="sim up PATH, or --stack ID")
+    if name is None:
+        _list(reports, _drills(topology_path, stack))
+        return
+    # The drill of a service of the user's is known from the topology alone, and needs none of the other services.
+    key = _short(name).removeprefix(_OF_A_SERVICE) if _short(name).startswith(_OF_A_SERVICE) else ""
+    chosen = _chosen(name, _drills(topology_path, stack) if key else _drills(None, None))
+    only = (GATEWAY_KEY, _short(chosen.name).removeprefix(_OF_A_SERVICE)) if key and not stack else ()
+    if stack and not yes:
+        _ask(chosen, stack)
+    say(wrapped(f"{chosen.name}: {chosen.claim}", "", "  "))
+    with run_output(announces=False) as output:
+        request = RunRequest(
+            choose=lambda topology: (scenarios_for(topology)[chosen.name],),
+            options=StackOptions(topology_path, "", only),
+            reports=reports,
+            seed=seed,
+            backend=runtime,
+            reuse=stack is not None,
+            stack=stack,
+            watched=True,
+            to_repeat=_to_repeat(stack, only, topology_path),
+        )
+        record = run_scenarios(request, output)
+    directory = reports / record.run_id
+    _write_runbook(directory, record, chosen)
+    print_record(Console(), record, directory / PAGE_FILE)
+    click.echo(f"Runbook: {directory / MARKDOWN_FILE}")
+    context.exit(exit_code(record.verdict))
+
+
+def _to_repeat(stack: str | None, only: Sequence[str], topology_path: Path | None) -> tuple[str, ...]:
+    """The options with which ``sim run`` tries the drill in the same place."""
+    if stack:
+        return "--reuse", "--stack", stack
+    topology = ("--topology", str(topology_path)) if topology_path and options.names_topology() else ()
+    return *topology, *(("--only", ",".join(only)) if only else ())
+
+
+def _list(reports: Path, drills: Mapping[str, Scenario]) -> None:
+    """Lists the drills by what they break, each with its duration and its claim, cut to the terminal's width."""
+    left = {_short(name): scenario for name, scenario in drills.items()}
+    measured_s = _last_durations_s(reports)
+    width = max(map(len, left))
+    for heading, beginnings in _HEADINGS.items():
+        if not any(f"{name} ".startswith(beginnings) for name in left):
+            continue
+        click.echo(f"{click.style(heading.ljust(width + 2), bold=True)} {'about':>6}")
+        for name in [name for name in left if f"{name} ".startswith(beginnings)]:
+            scenario = left.pop(name)
+            duration = _duration(measured_s.get(scenario.name) or scenario.expected_duration_s)
+            claim = shortened(scenario.claim, max(24, _columns() - width - 11))
+            click.echo(f"  {name:<{width}} {duration:>6}  {claim}")
+    click.echo("\nDurations: as last measured here, else on two cores; without the stack's start.")
+    click.echo("sim drill NAME starts a stack of its own; --on STACK uses one that is up.")
+    click.echo("--runtime fake shows how it looks, without servers.")
+
+
+def _last_durations_s(reports: Path) -> dict[str, float]:
+    """Scenario → how long it took when it last passed on real servers, in the newest runs below ``reports``."""
+    found: dict[str, float] = {}
+    for file in sorted(reports.glob(f"[0-9]*/{RECORD_FILE}"))[-_RUNS_READ:]:
+        with suppress(BadInput):  # a damaged run only has no durations
+            record = read_record(file)
+            if not in_memory(record):
+                found |= {r.name: r.ended_s - r.began_s for r in record.scenarios if r.verdict is Status.PASS}
+    return found
+
+
+def _duration(seconds: float) -> str:
+    return f"{seconds:.0f} s" if seconds < 100 else f"{seconds / 60:.0f} min"
+
+
+def _drills(topology_path: Path | None, stack: str | None) -> dict[str, Scenario]:
+    """Returns the drills of the stack's topology, or of the file's."""
+    known = SCENARIOS
+    if stack or topology_path:
+        file = BACKENDS["docker"].find(stack, None, say).file if stack else read_topology_file(topology_path)
+        known = scenarios_for(file.topology)
+    return {name: scenario for name, scenario in known.items() if scenario.group == DRILLS}
+
+
+def _short(name: str) -> str:
+    return name.removeprefix(f"{DRILLS}/")
+
+
+def _columns() -> int:
+    return shutil.get_terminal_size((80, 24)).columns
+
+
+def _chosen(name: str, drills: Mapping[str, Scenario]) -> Scenario:
+    """The selected drill. Raises BadInput with similar names, or for a pattern that matches several."""
+    found = select(drills, (name if "/" in name else f"{DRILLS}/{name}",))
+    if len(found) > 1:
+        raise BadInput(
+            f"{name!r} matches {len(found)} drills.", next_step=f"one of them, such as {_short(found[0].name)}"
+        )
+    return found[0]
+
+
+def _ask(scenario: Scenario, stack: str) -> None:
+    """Asks for confirmation. Raises BadInput without a terminal, or if the answer is no."""
+    if not sys.stdin.isatty():
+        raise BadInput(f"No terminal to confirm fault injection on stack {stack}.", next_step="add --yes")
+    kinds = ", ".join(scenario.needs)
+    if not click.confirm(
+        f"{scenario.name} injects faults into stack {stack} ({kinds}) and heals them afterwards. Continue?"
+    ):
+        raise BadInput("No fault was injected.", next_step="answer y, or drill a stack of its own: omit --on")
+
+
+def _write_runbook(directory: Path, record: Record, scenario: Scenario) -> None:
+    result = next(r for r in record.scenarios if r.name == scenario.name)
+    path = directory / TOPOLOGY_FILE
+    seen = last_attempt([o for o in read_history(directory / HISTORY_FILE) if o.scenario == scenario.name])
+    sections = runbook(record, result, seen, parse_topology(read_text(path), str(path)))
+    title = f"Runbook: {scenario.name}"
+    (directory / MARKDOWN_FILE).write_text(as_markdown(title, sections), encoding="utf-8")
+    (directory / HTML_FILE).write_text(as_html(title, sections), encoding="utf-8")

@@ -1,0 +1,1 @@
+"""The commands that start, inspect, disturb and remove a stack."""

@@ -1,0 +1,146 @@
+"""``sim reset``: returns a running stack to its state after start-up, faster than ``sim down`` and ``sim up``."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from sim.backends.reset_report import LIMITS, POLICIES, SETTINGS
+from sim.cli import options
+from sim.cli.terminal.spinner import spinner
+from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput, NotReady
+from sim.record import plain
+from sim.support.wrapping import wrapped
+
+if TYPE_CHECKING:
+    from sim.backends.reset_report import Reset, Restored
+
+_SHOWN = 6
+_INITIAL_STATE = "its initial state"
+_WORDS = {
+    "faults": ("Faults", "healed"),
+    POLICIES: ("Policies", "changed", "restored"),
+    LIMITS: ("Limits", "changed", "restored"),
+    SETTINGS: ("Settings", "changed", "restored"),
+    "database": ("Databases", "rows removed", "seeded rows restored"),
+    "broker": ("Broker", "messages removed", "definitions restored"),
+    "objects": ("Buckets", "objects removed", "seeded objects restored"),
+    "cache": ("Cache", "keys removed"),
+    "services": ("Circuits", "open", "closed"),
+}
+"""Kind of part → the title of its line, and what its one or two numbers count."""
+_WITHOUT_DATA = frozenset({POLICIES, LIMITS, SETTINGS, "services"})
+"""Kinds without data to remove: their first number is that of the differences found."""
+
+
+@click.command()
+@options.stack_option
+@options.json_option
+@click.pass_context
+def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
+    """Reset a running stack to its state after start-up; faster than sim down and sim up.
+
+    Faults are healed, queues emptied, and databases, buckets, broker definitions and the cache are restored:
+    what sim seed, a scenario or you added is removed. So are Alertmanager silences, and changes to NetworkPolicies, to
+    limits, and to the settings and users of MySQL, Redis and RabbitMQ; each is listed. A canary is first
+    added to every part, to prove that leftovers would be detected. If a reset is interrupted, run it again.
+    A stopped stack is resumed first. Exit 3 when the reset is incomplete.
+    """
+    from sim.backends.containers.data import freshness  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.inventory import has_stopped_balancer, is_stopped, meant_manifests  # noqa: PLC0415
+    from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.cli.stack.resuming import resume_stack  # noqa: PLC0415
+    from sim.manifest_stack.opening import has_stopped, open_meant  # noqa: PLC0415 - drivers are imported only when needed
+
+    if (own := meant_manifests(stack)) and has_stopped(own):
+        from sim.cli.manifests.up import resume_manifests  # noqa: PLC0415
+
+        resume_manifests(own)
+    found = open_meant(stack, only_started=True)
+    if not found.saved.ready:
+        raise BadInput(
+            f"Stack {found.id!r} did not start completely: nothing to restore.",
+            next_step=f"sim down --stack {found.id}",
+        )
+    if is_stopped(found.engine.client, found.id) or has_stopped_balancer(found.engine.client, found.id):
+        with suppress(NotReady):  # a changed setting may keep it unready; the reset restores that, or reports it
+            resume_stack(found)
+    with state.ownership(found.id), spinner(f"resetting stack {found.id}"):
+        to = "its data from before the tests" if freshness.own_data_baseline(found.id) else _INITIAL_STATE
+        done = found.reset()
+    if as_json:
+        click.echo(json.dumps(_document(found.id, done), indent=2))
+    else:
+        _print(found.id, done, to, is_documented=found.is_documented)
+    context.exit(EXIT_UNKNOWN if done.problem else EXIT_PASS)
+
+
+def _document(stack: str, done: Reset) -> dict[str, Any]:
+    return {
+        "stack": stack,
+        # Null: nothing is known to be left, but some of the original state was never recorded.
+        "fresh": None if done.unknown and not done.problem else not done.problem,
+        "took_s": done.took_s,
+        "canaries": done.canaries,
+        "unseen": list(done.unseen),
+        "unknown": list(done.unknown),
+        "parts": plain(done.parts),
+    }
+
+
+def _print(stack: str, done: Reset, to: str = _INITIAL_STATE, *, is_documented: bool = True) -> None:
+    """Prints the result for people, within 80 columns."""
+    for kind, words in _WORDS.items():
+        parts = done.of(kind)
+        if parts:
+            click.echo(
+                f"{'✗' if any(part.left for part in parts) else '✓'} {words[0]:<10} {_describe_totals(parts, words)}"
+            )
+            if kind in {POLICIES, LIMITS, SETTINGS}:
+                _list(f"{part.part} {what}" if kind == SETTINGS else what for part in parts for what in part.found)
+    if done.unknown:
+        unrecorded = f"? {'Settings':<10} unknown: an earlier sim started this stack and kept no record"
+        click.echo(unrecorded if is_documented else "? Not reset")
+        _list(done.unknown)
+    click.echo(f"{'✗' if done.unseen else '✓'} {'Canaries':<10} {done.canaries} added, {_describe_canaries(done)}")
+    left = [f"{part.part}: {what}" for part in done.parts for what in part.left]
+    left += [f"{part}: its canary was not found, so its reset is not verified" for part in done.unseen]
+    if left:
+        click.echo("Left:")
+        _list(left)
+    if done.problem:
+        click.echo(f"stack {stack} was not fully reset. Retry: sim reset --stack {stack}")
+    elif done.unknown:
+        click.echo(f"stack {stack}: all recorded state is reset, after {done.took_s:.1f} s")
+    else:
+        click.echo(f"stack {stack} is reset to {to}, after {done.took_s:.1f} s")
+
+
+def _list(lines: Iterable[str]) -> None:
+    """Prints the first few lines, and the number of the others."""
+    every = list(lines)
+    for line in every[:_SHOWN]:
+        click.echo(wrapped(line))
+    if len(every) > _SHOWN:
+        click.echo(f"  and {len(every) - _SHOWN} more, which --json lists")
+
+
+def _describe_canaries(done: Reset) -> str:
+    """Whether the comparison detected every canary, and whether the reset removed them."""
+    if done.unseen:
+        return f"{len(done.unseen)} not seen"
+    return "all seen, none left" if not done.problem else "all seen"
+
+
+def _describe_totals(parts: tuple[Restored, ...], words: tuple[str, ...]) -> str:
+    """Totals of one kind: ``3 rows removed, 0 seeded rows restored (1 of 9 servers)``."""
+    numbers = (sum(part.removed for part in parts), sum(part.returned for part in parts))
+    if parts[0].kind in _WITHOUT_DATA:
+        numbers = (sum(len(part.found) for part in parts), numbers[1])
+    totals = ", ".join(f"{number} {word}" for number, word in zip(numbers, words[1:], strict=False))
+    changed = sum(1 for part in parts if part.found)
+    return f"{totals} ({changed} of {len(parts)} servers)" if len(parts) > 1 else totals

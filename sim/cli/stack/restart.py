@@ -1,0 +1,50 @@
+"""``sim restart``: restarts servers of a running stack as Kubernetes would."""
+
+from __future__ import annotations
+
+import sys
+
+import click
+
+from sim.cli import options
+from sim.cli.terminal.consent import require_consent, yes_option
+from sim.cli.terminal.fitting import fit_to_terminal
+from sim.cli.terminal.spinner import spinner
+
+
+@click.command()
+@click.argument("names", nargs=-1, required=True, metavar="NAME…")
+@options.stack_option
+@yes_option
+def restart(*, names: tuple[str, ...], stack: str | None, yes: bool) -> None:
+    """Restart servers or services gracefully (SIGTERM, grace period), and wait until they are ready.
+
+    \b
+    sim restart orders                 the service's pods, one after the other
+    sim restart redis products-service-mysql
+    """  # noqa: D301 - the control character makes click keep the line breaks below it
+    from sim.backends.containers.pod.restarting import restart as restart_server  # noqa: PLC0415
+    from sim.backends.containers.saved import state  # noqa: PLC0415
+    from sim.manifest_stack.opening import data_at_risk, open_meant, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.servers.kinds import KINDS  # noqa: PLC0415
+    from sim.topology.plan.resolver import pods_called  # noqa: PLC0415 - drivers are imported only when needed
+
+    found = open_meant(stack)
+    servers = pods_called(names, found.plan)
+    require_consent("A restart", data_at_risk(found, "restart", (server.name for server in servers)), yes=yes)
+    width = max(len(server.name) for server in servers)
+    with state.ownership(found.id):
+        # The last replica first, as a StatefulSet is restarted: the others serve meanwhile.
+        for server in reversed(servers):
+            with spinner(f"restarting {server.name}"):
+                done = restart_server(server, found.engine, found.clock)
+                if runs_manifests(found):
+                    found.await_address(server.app)
+                elif KINDS[server.kind].cluster_name:
+                    found.wait_for_cluster()
+            ended = f"killed after its grace period of {server.stop_grace_s:g} s" if done.killed else "ended"
+            line = (
+                f"{server.name:<{width}}  ready after {done.stop_s + done.ready_s:.1f} s"
+                f" ({ended} in {done.stop_s:.1f} s, started in {done.ready_s:.1f} s)"
+            )
+            click.echo(fit_to_terminal(line, sys.stdout))

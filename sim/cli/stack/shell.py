@@ -1,0 +1,64 @@
+"""``sim shell``: opens a server's client or a shell in its pod, logged in with the right account."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+import click
+
+from sim.cli import options
+from sim.errors import BadInput
+
+if TYPE_CHECKING:
+    from sim.topology.plan.model import ServerSpec
+
+
+def client_command(
+    server: ServerSpec, secrets: Mapping[str, str], *, administrator: bool
+) -> tuple[tuple[str, ...], dict[str, str]]:
+    """The command line and environment of the client for this kind of server."""
+    from sim.servers.kinds import KINDS  # noqa: PLC0415
+
+    terminal = KINDS[server.kind].terminal
+    if terminal:
+        return terminal(server, secrets, administrator)
+    if administrator:
+        raise BadInput(f"{server.name} has no separate administrator account.", next_step="omit --administrator")
+    return ("sh",), {}
+
+
+@click.command(context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False})
+@options.stack_option
+@click.option("--administrator", is_flag=True, help="Log in to a database as its superuser.")
+@click.argument("name", metavar="NAME")
+@click.argument("arguments", nargs=-1, metavar="[ARGUMENT]…", type=click.UNPROCESSED)
+@click.pass_context
+def shell(
+    context: click.Context, *, stack: str | None, administrator: bool, name: str, arguments: tuple[str, ...]
+) -> None:
+    """Open mysql, psql, redis-cli, or a shell in a server's pod, logged in; ARGUMENTs go to that program.
+
+    \b
+    sim shell orders-service-mysql -e 'SHOW TABLES'
+    sim shell redis INFO server
+    sim shell orders                        a shell in the service's pod
+    sim shell orders-service-mysql < dump.sql
+
+    The exit code is the program's own.
+    """  # noqa: D301 - the control character makes click keep the line breaks below it
+    from sim.backends.containers.container.terminal import attach_terminal  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.labels import container_name  # noqa: PLC0415
+    from sim.manifest_stack.opening import open_meant, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.topology.plan.resolver import server_called  # noqa: PLC0415 - drivers are imported only when needed
+
+    client = connect()
+    found = open_meant(stack)
+    if runs_manifests(found):
+        from sim.manifest_stack.shell import run_shell  # noqa: PLC0415
+
+        context.exit(run_shell(found, name, arguments, administrator=administrator))
+    server = server_called(name, found.plan)
+    command, environment = client_command(server, found.secrets, administrator=administrator)
+    context.exit(attach_terminal(client, container_name(found.id, server.name), (*command, *arguments), environment))

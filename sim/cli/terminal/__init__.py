@@ -1,0 +1,1 @@
+"""Prints, wraps, shows progress and asks at a terminal."""

@@ -1,0 +1,1 @@
+"""Finds in a container's settings whom it connects to, and how."""

@@ -1,0 +1,161 @@
+"""Which workloads need which: those whose Services they name in a variable, a command, a probe or a mounted file."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping
+
+from sim.manifests.discover.connections.addresses import addresses_in
+from sim.manifests.discover.connections.hosts import by_name, resolve
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Workload
+from sim.manifests.discover.supplied import is_supplied
+from sim.manifests.read.values import texts
+from sim.servers.container import Container, parse_image, text_of
+from sim.servers.kinds import STORES
+from sim.topology.object_id import ObjectId
+
+_NAME = r"([a-z][a-z0-9.-]{0,252})(?![\w.-])"
+# For scripts and templates. A Service is often called like an ordinary word, so the name alone is no reference.
+_AS_A_HOST = re.compile(
+    rf"""(?:://|@|\s-h\s?|nslookup\s|(?i:host|hostname|server)["']?\s?[=:\s]\s?["']?){_NAME}"""
+    rf"""|(?<![\w./-]){_NAME}["']?(?::|,?\s)\d{{2,5}}\b"""
+)
+_VARIABLE = re.compile(r"\$[{(]?(\w+)")
+_COMMENT = re.compile(r"^[ \t]*#.*", re.MULTILINE)
+_OWN_URL = re.compile(r"(?:localhost|127\.0\.0\.1)(?::[\w${}()]+)?(/[\w./-]*)")
+_PROBES = ("startupProbe", "livenessProbe", "readinessProbe")
+_SIDECAR = re.compile(r"exporter|metrics|reloader|fluent-?bit|filebeat|promtail")
+
+
+def is_program(workload: Workload, inventory: Inventory) -> bool:
+    """Neither a server nor one's companion, such as a Sentinel. A sidecar does not count."""
+    servers = {server.container.name for server in inventory.servers if server.workload.id == workload.id}
+    if all(container.init for container in workload.containers):
+        return False
+    main = main_container(workload)
+    return main.name not in servers and not any(store.is_companion(main) for store in STORES.values())
+
+
+def main_container(workload: Workload) -> Container:
+    """The first that is neither an init container nor, if there are others, a known sidecar."""
+    running = [container for container in workload.containers if not container.init]
+    return min(
+        running, key=lambda container: bool(_SIDECAR.search(f"{container.name} {parse_image(container.image).name}"))
+    )
+
+
+def named_in(text: str, workload: Workload, container: Container, inventory: Inventory) -> set[ObjectId]:
+    """The other workloads that a command of this container names, itself or by a variable."""
+    variables = set(_VARIABLE.findall(text))
+    own = (host for host in inventory.hosts if (host.workload.id, host.container) == (workload.id, container.name))
+    found = {target.id for host in own if host.variable in variables for target in host.targets}
+    return (found | _hosts_in([text], workload, inventory)) - {workload.id}
+
+
+def probe_text(container: Container, probe: str) -> str:
+    """Returns its command with the mounted scripts that it runs, or the host that it asks in place of the pod."""
+    hosts = (at(container.spec, probe, kind, "host") for kind in ("httpGet", "tcpSocket"))
+    command = " ".join(texts(at(container.spec, probe, "exec", "command")))
+    return " ".join([with_scripts(command, container), *(f"host={host}" for host in hosts if host)]).strip()
+
+
+def probe_paths(container: Container) -> Iterator[str]:
+    """The HTTP paths that its probes ask of the pod itself, also with a command such as curl. Without their queries."""
+    for probe in _PROBES:
+        yield from _OWN_URL.findall(probe_text(container, probe))
+        if path := at(container.spec, probe, "httpGet", "path"):
+            yield f"/{str(path).removeprefix('/').partition('?')[0]}"
+
+
+def with_scripts(command: str, container: Container) -> str:
+    """Followed by the mounted scripts that it names, without comments."""
+    named = ((word, text_of(container.files.get(word))) for word in command.split())
+    scripts = (text for path, text in named if path.endswith(".sh") or text.startswith("#!"))
+    return _COMMENT.sub("", "\n".join((command, *scripts)))
+
+
+def dependencies(inventory: Inventory) -> dict[ObjectId, set[ObjectId]]:
+    found = {workload.id: _hosts_in(_texts(workload), workload, inventory) for workload in inventory.workloads}
+    for host in inventory.hosts:
+        found[host.workload.id] |= {target.id for target in host.targets}
+    return {known: named - {known} for known, named in found.items()}
+
+
+def likely_dependencies(inventory: Inventory) -> dict[ObjectId, set[ObjectId]]:
+    """The workloads that each one may call. A CronJob is never applied, and is left out.
+
+    A server that no program names is taken to serve its namespace: its host may be set in their images.
+    """
+    workloads = {workload.id: workload for workload in inventory.workloads if workload.id.kind != "CronJob"}
+    all_named = dependencies(inventory)
+    named = {client: all_named[client] & workloads.keys() for client in workloads}
+    programs = [client for client, workload in workloads.items() if is_program(workload, inventory)]
+    selected = {workload.id for service in inventory.services for workload in service.workloads}
+    servers = {server.workload.id for server in inventory.servers} & selected & workloads.keys()
+    unnamed = servers.difference(*(named[program] for program in programs))
+    for program in programs:
+        named[program] |= {server for server in unnamed if may_serve(server, program)} - {program}
+    return named
+
+
+def may_serve(unnamed_server: ObjectId, program: ObjectId) -> bool:
+    """Whether a program's image may name a server that the manifests do not: in its namespace, or supplied."""
+    return unnamed_server.created_in == program.created_in or is_supplied(unnamed_server)
+
+
+def awaited_servers(inventory: Inventory, servers: Collection[ObjectId]) -> dict[ObjectId, set[ObjectId]]:
+    """The servers that each workload may need: all, if it names none.
+
+    Else those that it or the workloads it names do name, those in all their namespaces, and those that nobody names.
+    """
+    named = dependencies(inventory)
+    ids = {str(known): known for known in named}
+    edges = {str(k): list(map(str, v)) for k, v in named.items()}
+    unnamed = set(servers).difference(*named.values())
+
+    def awaited(known: ObjectId) -> set[ObjectId]:
+        reached = {ids[name] for name in reachable(str(known), edges) if name in ids}
+        namespaces = {workload.created_in for workload in (known, *reached)}
+        near = {server for server in servers if server.created_in in namespaces}
+        return near | unnamed if reached.intersection(servers) else set(servers)
+
+    return {known: awaited(known) for known in named}
+
+
+def reachable(start: str, edges: Mapping[str, Collection[str]]) -> set[str]:
+    """Returns all that the edges lead to, with ``start`` itself only if it is on a cycle."""
+    found = set[str]()
+    waiting = [start]
+    while waiting:
+        new = set(edges.get(waiting.pop(), ())) - found
+        found |= new
+        waiting += new
+    return found
+
+
+def _texts(workload: Workload) -> Iterable[str]:
+    for container in workload.containers:
+        yield container.command_line
+        yield from (_COMMENT.sub("", text_of(file)) for file in container.files.values())
+        yield from (probe_text(container, probe) for probe in _PROBES)
+        yield from (variable.text or "" for variable in container.variables.values())
+
+
+def _hosts_in(written: Iterable[str], workload: Workload, inventory: Inventory) -> set[ObjectId]:
+    parts = list(written)
+    text = "\n\0".join(parts)
+    hosts = {address.host for part in parts for address in addresses_in(part) if address.host}
+    hosts.update(before or after for before, after in _AS_A_HOST.findall(text))
+    named = by_name(inventory.services) if hosts else {}
+    services = [resolve(host, workload.namespace, named) for host in hosts]
+    # The name of a host outside is no ordinary word, so it counts wherever it stands.
+    services += (
+        service for service in inventory.services if any(_has_name(text, name) for name in service.outside_names)
+    )
+    return {workload.id for service in services if service for workload in service.workloads}
+
+
+def _has_name(text: str, host: str) -> bool:
+    return bool(re.search(rf"(?<![\w.-]){re.escape(host)}(?![\w-]|\.\w)", text))

@@ -1,0 +1,1 @@
+"""Step 5: how programs cope when what they depend on fails."""

@@ -1,0 +1,39 @@
+"""Step 5: whether a connection that kept receiving data returns after it was cut."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from sim.facts import Facts
+from sim.history import Observation, Outcome
+from sim.manifests.discover.inventory import Inventory
+from sim.result import Details, Origin, Result, Severity
+from sim.verify.checks.subjects import NOT_CHECKED, Subjects, last_error_line
+from sim.verify.checks.survives.clients.reconnects import NO_RECONNECT
+from sim.verify.events.connections import ConnectionCut
+
+_OPEN_AGAIN = "Open the watch, stream or subscription again whenever it ends, or exit so that the kubelet restarts it."
+
+
+def judge_cuts(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    subjects = Subjects(inventory)
+    return (_judge_cut(cut, subjects) for cut in ConnectionCut.all_in(observations))
+
+
+def _judge_cut(cut: ConnectionCut, subjects: Subjects) -> Result:
+    peer = subjects.name(cut.peer)
+    details: Details = {
+        "aspect": f"connection to {peer}",
+        "place": subjects.place(cut.target),
+        "origin": Origin.IMAGES,
+        "facts": Facts(drills=(cut.part,)),
+    }
+    if cut.is_ok:
+        return NO_RECONNECT.passed(cut.target, f"Its connection to {peer} returned after it was cut.", **details)
+    what = f"Its connection to {peer} kept receiving data, and had not returned {cut.waited_s:.0f} s after it was cut."
+    if cut.outcome is Outcome.INDETERMINATE and not cut.message:
+        why = "no restart brought it back either, so it may not be needed"
+        return NO_RECONNECT.unknown(cut.target, what, why, **details | NOT_CHECKED)
+    effect = f"{cut.message} until sim restarted its pods" if cut.message else "it returned when sim restarted its pods"
+    details |= {"mend": _OPEN_AGAIN, "severity": Severity.ERROR if cut.message else Severity.WARNING}
+    return NO_RECONNECT.failed(cut.target, what, effect, *last_error_line(cut.log), **details)

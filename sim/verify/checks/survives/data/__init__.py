@@ -1,0 +1,1 @@
+"""Step 5: what the drills did to servers and their data."""

@@ -1,0 +1,152 @@
+"""Resets a program's lasting connections to other applications, to the API server, and to servers without a ledger."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import dataclass
+from functools import partial
+
+from sim.backends.kubernetes.resources import uid_of
+from sim.history import Outcome
+from sim.manifests.discover.model import Workload
+from sim.support.waiting import poll
+from sim.support.wording import counted, listed
+from sim.topology.object_id import ObjectId
+from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods
+from sim.verify.drills.faults.silent_connections import close_at_client
+from sim.verify.events.connections import ConnectionCut
+from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.observers.lasting_connections import MIN_AGE_S, LastingConnections, Outgoing
+from sim.verify.observers.reconnection import may_restart, reconnect_timeout_s, replace_pods
+from sim.verify.observers.sockets import address_and_port
+
+_NAME = "cut"
+_LISTENING_DURATION_S = 20.0
+"""A connection that receives nothing in this time counts as idle."""
+_MIN_RECEPTIONS = 2
+_AFTER_RESTART_TIMEOUT_S = 30.0
+_POLL_S = 0.5
+
+_Link = tuple[ObjectId, str]
+"""A program and its peer."""
+
+
+def _cut(attempt: Attempt) -> Hits:
+    kernel = LastingConnections(attempt.platform)
+    connections = kernel.of(attempt.workloads)
+    receiving = _receiving(attempt, kernel, connections) if attempt.why_work_stopped else set()
+    hits = {program.id: _reset(attempt, kernel, program) for program in attempt.workloads}
+    awaited = _pods_by_link(connection for connection in receiving if not hits[connection.program].refusal)
+    if awaited and attempt.why_work_stopped:
+        _Return(attempt, kernel, attempt.why_work_stopped).record(awaited)
+    return hits
+
+
+def _receiving(attempt: Attempt, kernel: LastingConnections, connections: set[Outgoing]) -> set[Outgoing]:
+    """Returns those that keep receiving data. An idle pool rightly waits for its next request."""
+    received_bytes = {connection: connection.received_bytes for connection in connections}
+    receptions: Counter[Outgoing] = Counter()
+    receiving: set[Outgoing] = set()
+
+    def is_decided() -> bool:
+        still_open = [connection for connection in kernel.look(attempt.workloads) if connection in connections]
+        for connection in still_open:
+            receptions[connection] += connection.received_bytes > received_bytes[connection]
+            received_bytes[connection] = connection.received_bytes
+            if connection.is_pushed_to or receptions[connection] >= _MIN_RECEPTIONS:
+                receiving.add(connection)
+        receiving.intersection_update(still_open)
+        return _pods_by_link(receiving) == _pods_by_link(still_open)
+
+    attempt.platform.say(f"{_NAME}: watching which connections receive data")
+    poll(is_decided, attempt.recorder.clock, deadline_s=_LISTENING_DURATION_S, poll_s=MIN_AGE_S)
+    return receiving
+
+
+def _reset(attempt: Attempt, kernel: LastingConnections, program: Workload) -> Hit:
+    began_s = attempt.recorder.clock.now_s()
+    connections = kernel.look([program])
+    if not connections:
+        return Hit.refused(began_s, "it no longer kept a connection open", left_out=True)
+    for uid, pod in {uid_of(connection.pod): connection.pod for connection in connections}.items():
+        own = (connection for connection in connections if uid_of(connection.pod) == uid)
+        close_at_client(attempt.platform, pod, [address_and_port(connection.local)[1] for connection in own])
+    if connections & kernel.look([program]):
+        return Hit.refused(began_s, "this kernel cannot close a connection from outside", left_out=True)
+    peers = listed({connection.peer for connection in connections})
+    return Hit(began_s, f"sim reset {counted(len(connections), 'connection')} to {peers}", is_over=lambda: True)
+
+
+def _pods_by_link(connections: Iterable[Outgoing]) -> Counter[_Link]:
+    """Counts pods, and not which: after a new election, another one has the leader's connection."""
+    of_pods = {(connection.program, connection.peer, uid_of(connection.pod)) for connection in connections}
+    return Counter((program, peer) for program, peer, _ in of_pods)
+
+
+@dataclass(frozen=True, slots=True)
+class _Return:
+    """Waits for the connections, and restarts the programs whose connections stay away."""
+
+    attempt: Attempt
+    kernel: LastingConnections
+    why_work_stopped: Callable[[Workload], str]
+
+    def record(self, awaited: Counter[_Link]) -> None:
+        platform, recorder = self.attempt.platform, self.attempt.recorder
+        began_s = recorder.clock.now_s()
+        missing = self._wait(awaited, max(map(reconnect_timeout_s, self._programs_of(awaited))))
+        event = partial(ConnectionCut, waited_s=round(recorder.clock.now_s() - began_s, 1))
+        for program_id, peer in sorted(awaited.keys() - missing.keys()):
+            recorder.record(event(target=str(program_id), outcome=Outcome.OK, peer=peer))
+
+        stuck = self._programs_of(missing)
+        stopped_work = {program.id: self.why_work_stopped(program) for program in stuck}
+        logs = {program.id: platform.log_with_error(program) for program in stuck}
+        restartable = [program for program in stuck if may_restart(platform, program)]
+        replace_pods(platform, restartable, [pod for program in restartable for pod in platform.view.pods(program)])
+        still_missing = self._wait(missing, _AFTER_RESTART_TIMEOUT_S)
+        cured = {program.id for program in restartable if stopped_work[program.id] and self._works_again(program)}
+        for program_id, peer in sorted(missing):
+            outcome = Outcome.INDETERMINATE if (program_id, peer) in still_missing else Outcome.FAILED
+            work = stopped_work[program_id] if program_id in cured else ""
+            recorder.record(
+                event(target=str(program_id), outcome=outcome, peer=peer, message=work, log=logs[program_id])
+            )
+
+    def _works_again(self, program: Workload) -> bool:
+        clock = self.attempt.recorder.clock
+        return poll(lambda: not self.why_work_stopped(program), clock, deadline_s=_AFTER_RESTART_TIMEOUT_S, poll_s=1.0)
+
+    def _programs_of(self, links: Collection[_Link]) -> list[Workload]:
+        ids = {program_id for program_id, _ in links}
+        return [program for program in self.attempt.workloads if program.id in ids]
+
+    def _wait(self, awaited: Counter[_Link], timeout_s: float) -> Counter[_Link]:
+        """Returns those that have not come back."""
+        platform, clock = self.attempt.platform, self.attempt.recorder.clock
+        began_s = clock.now_s()
+        while awaited and clock.now_s() - began_s - platform.lost_s(began_s) < timeout_s:
+            platform.cluster.raise_if_stopped()
+            programs = self._programs_of(awaited)
+            platform.say(f"{_NAME}: waiting until {listed(program.name for program in programs)} reconnects")
+            clock.sleep_s(_POLL_S)
+            lacking = awaited - _pods_by_link(self.kernel.of(programs))
+            awaited = Counter({link: awaited[link] for link in lacking})
+        return awaited
+
+
+DRILL = Drill(
+    name=_NAME,
+    option=_NAME,
+    usual_turn_s=10,
+    facts=DrillFacts("its connections were cut", replaces_pod=False, stops_all_pods=True, cuts_connections=True),
+    does="Resets its lasting connections to other applications, the API server, and servers that sim has no client for",
+    suits=lambda survey, workload: workload.id in survey.with_lasting_connections,
+    aim=all_pods,
+    inject=_cut,
+    restarts_targets=False,
+    tests_clients=True,
+    writes_per_s=0.0,
+    needs_own_nodes=True,
+)

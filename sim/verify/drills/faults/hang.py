@@ -1,0 +1,84 @@
+"""A server hangs until its clients' probes have shown what they do: it accepts connections and answers nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+
+from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.errors import RigError
+from sim.manifests.discover.model import Workload
+from sim.support.waiting import poll
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.drills.drill import Attempt, Drill, Hits
+from sim.verify.drills.faults.dependency import aim_in_turns, stands_alone
+from sim.verify.drills.faults.holding import hold
+from sim.verify.drills.survey import Survey
+from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.drill_names import HANG
+
+_STATUS_UPDATE_TIMEOUT_S = 10.0
+
+
+def _has_clients(survey: Survey, workload: Workload) -> bool:
+    """Whether it is a lone server with lasting clients.
+
+    A hang in a replicated server is a failover, which other drills try.
+    """
+    return stands_alone(survey, workload) and any(
+        not client.runs_to_completion for client in survey.clients_of(workload)
+    )
+
+
+@contextmanager
+def _frozen(platform: Deployed, workload: Workload) -> Iterator[str]:
+    """Stops the processes of the workload's server for the block, and yields the evidence."""
+    container = platform.servers_in(workload)[0].container.name
+    pod = next(iter(platform.view.ready_pods(workload)), None)
+    if pod is None:
+        raise RigError("It had no ready pod.")
+
+    def status_in(live_pod: Object) -> Object:
+        statuses: Sequence[Object] = (
+            *live_pod["status"].get("containerStatuses", ()),
+            *live_pod["status"].get("initContainerStatuses", ()),
+        )
+        return next(status for status in statuses if status["name"] == container)
+
+    def has_ended() -> bool:
+        statuses = [status_in(live_pod) for live_pod in platform.view.pods(workload) if uid_of(live_pod) == uid_of(pod)]
+        running = [status for status in statuses if "running" in status["state"]]
+        return not any(status["containerID"] == frozen_status["containerID"] for status in running)
+
+    frozen_status = status_in(pod)
+    try:
+        platform.cluster.freeze(pod, frozen_status, frozen=True)
+        yield f"{name_of(pod)} was stopped with SIGSTOP"
+    finally:
+        try:
+            platform.cluster.freeze(pod, frozen_status, frozen=False)
+        except RigError:  # its own liveness probe may have had it killed
+            if not poll(has_ended, platform.recorder.clock, deadline_s=_STATUS_UPDATE_TIMEOUT_S):
+                raise
+
+
+def _freeze(attempt: Attempt) -> Hits:
+    return hold(attempt, partial(_frozen, attempt.platform))
+
+
+DRILL = Drill(
+    name=HANG,
+    option="hang",
+    usual_turn_s=10,
+    facts=DrillFacts("it hung", replaces_pod=False, stops_all_pods=True),
+    does="Stops the server's processes, until its clients' liveness probes have had time to act",
+    suits=_has_clients,
+    aim=aim_in_turns,
+    inject=_freeze,
+    restarts_targets=False,
+    fills_gaps=True,
+    tests_clients=True,
+    hits_supplied_servers=True,
+    needs_own_nodes=True,
+)

@@ -1,0 +1,75 @@
+"""A crash: SIGKILL for the container of a server, or of a journey's worker. Its pod and its volumes stay."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.permissions import IN_PODS, Disruption
+from sim.backends.kubernetes.probing import killing
+from sim.backends.kubernetes.resources import Object, name_of
+from sim.manifests.discover.connections.dependencies import main_container
+from sim.manifests.discover.model import Workload
+from sim.topology.object_id import ObjectId
+from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, first_pods, first_servers, hit_each
+from sim.verify.drills.faults.restarts import have_restarted, status_of
+from sim.verify.drills.survey import READ_PDBS, Survey
+from sim.verify.events.drill_facts import DrillFacts, Reason
+
+
+def _shares_processes(_survey: Survey, workload: Workload) -> Reason | None:
+    shares = workload.spec.get("hostPID") or workload.spec.get("shareProcessNamespace")
+    return Reason("its container shares its processes with others") if shares else None
+
+
+def _suits(survey: Survey, workload: Workload) -> bool:
+    return survey.server_of(workload) is not None or workload.id in survey.holders_of_work
+
+
+def _aim(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+    """Aims at the workers first: without their servers they would get no jobs to hold."""
+    targets = first_pods(survey, workloads, replaced)
+    return [target if survey.server_of(target.workload) else replace(target, turn=-1) for target in targets]
+
+
+def _kill(attempt: Attempt) -> Hits:
+    platform = attempt.platform
+    servers = first_servers(platform)
+
+    def hit(workload: Workload, pod: Object) -> Hit:
+        container = servers[workload.id].container if workload.id in servers else main_container(workload)
+        cluster = platform.cluster
+        if cluster.capabilities.controls_nodes:
+            # A kill from inside the pod takes seconds to prepare, and ends process 1 only when it next computes.
+            began_s = platform.recorder.clock.now_s()
+            cluster.kill(pod, status_of(pod, container.name))
+        else:
+            ago_s = killing.kill(cluster.api, pod, container.name, cluster.probe_image)
+            began_s = platform.recorder.clock.now_s() - ago_s
+        is_over = have_restarted(platform.view, workload, container.name, [pod])
+        return Hit(began_s, f"{name_of(pod)} was killed", is_over)
+
+    return hit_each(attempt, hit)
+
+
+DRILL = Drill(
+    name="pod killed",
+    option="kill",
+    usual_turn_s=15,
+    permissions=Disruption("kill a container", (*IN_PODS, *READ_PDBS)),
+    effect=Effect.DISRUPTS_PODS,
+    facts=DrillFacts(
+        "its process was killed",
+        replaces_pod=False,
+        kills_process=True,
+        caveat="A kill keeps the page cache, so this says nothing about a power loss.",
+    ),
+    does="Kills the server or a journey's worker, from an ephemeral container",
+    undo="the kubelet restarts it",
+    suits=_suits,
+    spares=_shares_processes,
+    aim=_aim,
+    inject=_kill,
+    hits_supplied_servers=True,
+)

@@ -1,0 +1,1 @@
+"""Sends HTTP requests to the applications."""

@@ -1,0 +1,371 @@
+"""Sends GET requests to the programs' Services for as long as a drill lasts, and records each answer."""
+
+from __future__ import annotations
+
+import math
+import statistics
+import threading
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field, replace
+from http import HTTPStatus
+from itertools import groupby
+from typing import TypedDict
+
+from sim.backends.kubernetes.probing.http_clients import HttpAnswer, HttpClient, all_answers, answers_of
+from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.errors import SimError
+from sim.history import Outcome
+from sim.manifests.discover.connections.ingress_routes import https_hosts
+from sim.manifests.discover.model import Workload
+from sim.support.waiting import poll
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import Recorder, outcome_of
+from sim.verify.events.clients import FirstAnswer, Request, RouteTried
+from sim.verify.events.common import TURNED_AWAY
+from sim.verify.observers.availability import open_ports
+from sim.verify.observers.http.request_paths import Route, routes_of
+from sim.verify.options import LiveOptions
+
+_REQUEST_INTERVAL_S = 0.5
+MAX_REQUESTS_PER_S = 60.0
+"""Of all clients together."""
+_MAX_CLIENTS = 120
+_EXTRA_CLIENTS = 5
+"""A workload whose pods are replaced gets more, so that requests are in progress whenever a pod stops."""
+_MAX_CLIENT_DURATION_S = 3600.0
+_QUEUEING_THRESHOLD_S = 0.5
+_MIN_BASELINE_ANSWERS = 2
+_ROUTING_TIMEOUT_S = 10.0
+_WARM_UP_TIMEOUT_S = 30.0
+_THREAD_JOIN_TIMEOUT_S = 10.0
+
+
+def outcome_of_answer(answer: HttpAnswer) -> Outcome:
+    if answer.status in TURNED_AWAY:
+        return Outcome.INDETERMINATE
+    return outcome_of(not answer.failure and answer.status < HTTPStatus.BAD_REQUEST)
+
+
+class AnswerFields(TypedDict):
+    """The fields of the history's ``HttpAnswer``, for the constructors of the types that extend it."""
+
+    port: int
+    path: str
+    probe: bool
+    status: int
+    failure: str
+    latency_s: float
+
+
+def answer_fields(route: Route, answer: HttpAnswer) -> AnswerFields:
+    return AnswerFields(
+        port=route.port.number,
+        path=route.path,
+        probe=route.probe,
+        status=answer.status,
+        failure=answer.failure,
+        latency_s=round(answer.latency_s, 4),
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Routes:
+    """The routes that answered well before the drills. ``queueing``: their program serves few requests at a time."""
+
+    all: Sequence[Route] = ()
+    queueing: Collection[Route] = ()
+    share: float = 1.0
+    """Of the limits on sim's clients and requests. Drill groups divide them by their number of ports."""
+
+    def leading_to(self, workloads: Sequence[Workload]) -> Routes:
+        own = [route for route in self.all if any(map(route.leads_to, workloads))]
+        return Routes(own, self.queueing, len(_by_port(own)) / len(_by_port(self.all))) if own else Routes()
+
+
+def find_routes(platform: Deployed, recorder: Recorder, options: LiveOptions) -> Routes:
+    """Tries each path. One that is not HTTP or answers with an error from the start is left alone. Raises RigError."""
+    return usable_routes(platform, recorder, first_answers(platform, reachable_routes(platform, options)))
+
+
+def usable_routes(platform: Deployed, recorder: Recorder, answers: dict[Route, HttpAnswer]) -> Routes:
+    """Records each route's answer, and returns those that the drills can request."""
+    for route, answer in answers.items():
+        is_good = outcome_of_answer(answer) is Outcome.OK
+        recorder.record(
+            RouteTried(target=str(route.service.id), outcome=outcome_of(is_good), **answer_fields(route, answer))
+        )
+    good = [route for route in answers if outcome_of_answer(answers[route]) is Outcome.OK]
+    queueing = [route for group in _by_port(good) if _queues_requests(platform, group, answers) for route in group]
+    return Routes(all=good, queueing=queueing)
+
+
+def reachable_routes(platform: Deployed, options: LiveOptions) -> list[Route]:
+    """The routes whose port is open, has a cluster IP, and leads to no stand-in."""
+    answered = open_ports(platform)
+    return [
+        route
+        for route in routes_of(platform.inventory, platform.programs(), options)
+        if (str(route.service.id), route.port.number) in answered
+        and platform.view.address_of(route.service)
+        and not any(leads_to_a_stand_in(platform, route, workload) for workload in route.service.workloads)
+    ]
+
+
+def first_answers(platform: Deployed, routes: Sequence[Route]) -> dict[Route, HttpAnswer]:
+    """The answer of each route, which is asked again for a while after a refusal, a server error or a timeout.
+
+    kube-proxy follows a Ready pod with a delay, to the program and from there to its servers. And a program that
+    is Ready before it has warmed up has the very defect that the drills look for.
+    """
+    latest: dict[Route, HttpAnswer] = {}
+    clock, patience = platform.recorder.clock, platform.patience()
+    began_s = clock.now_s()
+
+    def unsettled() -> list[Route]:
+        waited_s = clock.now_s() - began_s
+        return [route for route in routes if route not in latest or waited_s < _retry_for_s(latest[route]) * patience]
+
+    asked = list(routes)
+
+    def are_final() -> bool:
+        # A program's first answer may take long, so the second counts.
+        answers = ask(platform, [replace(_client(platform, [route]), count=2) for route in asked])
+        latest.update((asked[answer.client], answer) for answer in answers)
+        asked[:] = unsettled()
+        if asked:
+            platform.say(f"waiting until {asked[0].service.id.name} answers GET {asked[0].path}")
+        return not asked
+
+    poll(are_final, clock, deadline_s=_WARM_UP_TIMEOUT_S * patience, poll_s=1.0)
+    return {route: latest[route] for route in routes}
+
+
+def _retry_for_s(answer: HttpAnswer) -> float:
+    if answer.failure == "timeout":
+        return _WARM_UP_TIMEOUT_S
+    if answer.failure == "refused" or answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+        return _ROUTING_TIMEOUT_S
+    return 0.0
+
+
+def await_routing(platform: Deployed, routes: Routes) -> None:
+    """Waits until kube-proxy has followed the pods that have just become Ready: a refusal would spoil a baseline."""
+    complete = list(filter(platform.view.is_complete, platform.workloads))
+    pending = [group[0] for group in _by_port(routes.all) if any(map(group[0].leads_to, complete))]
+
+    def are_routed() -> bool:
+        if pending:
+            answers = ask(platform, [_client(platform, [route]) for route in pending])
+            pending[:] = [pending[answer.client] for answer in answers if answer.failure == "refused"]
+        return not pending
+
+    poll(are_routed, platform.recorder.clock, deadline_s=_ROUTING_TIMEOUT_S, poll_s=_REQUEST_INTERVAL_S)
+
+
+def leads_to_a_stand_in(platform: Deployed, route: Route, workload: Workload) -> bool:
+    listening = (container for container in workload.containers if route.port.target_in(workload) in container.ports)
+    return any(platform.provided[workload.id][container.name] is None for container in listening)
+
+
+def _queues_requests(platform: Deployed, routes: Sequence[Route], alone: dict[Route, HttpAnswer]) -> bool:
+    """Whether the program behind one port answers much more slowly when several clients ask at once.
+
+    More clients would then only make its probes wait in the same queue, until the kubelet restarts it.
+    """
+    slowest = max(routes, key=lambda route: alone[route].latency_s)
+    if alone[slowest].latency_s * (_EXTRA_CLIENTS + 2) < _QUEUEING_THRESHOLD_S:
+        return False
+    together = ask(platform, [replace(_client(platform, [slowest]), count=2)] * (_EXTRA_CLIENTS + 2))
+    return statistics.median(answer.latency_s for answer in together) > max(
+        _QUEUEING_THRESHOLD_S, 2 * alone[slowest].latency_s
+    )
+
+
+def ask(platform: Deployed, clients: Sequence[HttpClient]) -> list[HttpAnswer]:
+    platform.cluster.raise_if_stopped()
+    return all_answers(platform.relay, _behind_ingress(clients, platform), platform.recorder.clock)
+
+
+def _behind_ingress(clients: Sequence[HttpClient], platform: Deployed) -> list[HttpClient]:
+    hosts = https_hosts(platform.inventory)
+    return [replace(client, https_hosts=hosts) for client in clients]
+
+
+def _by_port(routes: Sequence[Route]) -> list[list[Route]]:
+    return [list(group) for _, group in groupby(routes, key=lambda route: (route.service.id, route.port))]
+
+
+def _client(platform: Deployed, routes: Sequence[Route]) -> HttpClient:
+    address = platform.view.address_of(routes[0].service)
+    return HttpClient(address, routes[0].port.number, [route.request for route in routes], len(routes))
+
+
+def ask_services(platform: Deployed, routes: Sequence[Route]) -> list[tuple[Route, HttpAnswer]]:
+    """Requests each route once, on a new connection to its Service. Raises RigError."""
+    answers = ask(platform, [_client(platform, [route]) for route in routes])
+    return [(routes[answer.client], answer) for answer in sorted(answers, key=lambda answer: answer.client)]
+
+
+def ask_pods(
+    platform: Deployed, pods: Sequence[tuple[Workload, Object]], routes: Sequence[Route]
+) -> list[tuple[Workload, Object, Route, HttpAnswer]]:
+    """Requests each path of each pod once. Raises RigError.
+
+    The requests bypass the Service, which would hide one broken pod among several.
+    """
+    asked: list[tuple[Workload, Object, list[Route]]] = []
+    clients = []
+    for workload, pod in pods:
+        for group in _by_port([route for route in routes if route.leads_to(workload)]):
+            if (address := pod["status"].get("podIP")) and (port := group[0].port.target_in(workload)):
+                asked.append((workload, pod, group))
+                clients.append(HttpClient(address, port, [route.request for route in group], len(group)))
+    answers = []
+    for answer in ask(platform, clients):
+        workload, pod, group = asked[answer.client]
+        answers.append((workload, pod, group[answer.request], answer))
+    return answers
+
+
+@dataclass(slots=True)
+class Requests:
+    """How often each route was answered so far, and how often well."""
+
+    routes: Sequence[Route]
+    answered: Counter[Route] = field(default_factory=Counter)
+    good: Counter[Route] = field(default_factory=Counter)
+    failed_s: float = -math.inf
+    """When the latest failure ended."""
+
+    def has_baseline(self) -> bool:
+        return all(self.answered[route] >= _MIN_BASELINE_ANSWERS for route in self.routes)
+
+    def working(self) -> list[Route]:
+        return [route for route in self.routes if 0 < self.answered[route] == self.good[route]]
+
+
+@contextmanager
+def requesting(
+    platform: Deployed, recorder: Recorder, routes: Routes, replaced: Collection[Workload] = ()
+) -> Iterator[Requests]:
+    """Requests all routes in the background, and records the answers. While the relay is away nothing is recorded.
+
+    Every port has a client with new connections and one that keeps its own. ``replaced`` workloads get more.
+    """
+    requests = Requests(routes.all)
+    plan = _plan(platform, routes, replaced)
+
+    def send(stop: threading.Event) -> None:
+        clients = _behind_ingress([client for client, _ in plan], platform)
+        for answer in answers_of(platform.relay, clients, recorder.clock, stop):
+            _, client_routes = plan[answer.client]
+            route = client_routes[answer.request]
+            outcome = outcome_of_answer(answer)
+            request = Request(
+                target=str(route.service.id),
+                outcome=outcome,
+                kept_alive=answer.kept_alive,
+                retried=answer.retried,
+                **answer_fields(route, answer),
+            )
+            recorder.record(request, at_s=answer.sent_s, actor="client")
+            if outcome is not Outcome.FAILED:
+                requests.good[route] += 1
+            else:
+                requests.failed_s = answer.sent_s + answer.latency_s
+            requests.answered[route] += 1
+        stop.set()
+
+    with _run_in_background(platform, send, is_needed=bool(plan)):
+        yield requests
+
+
+def _plan(platform: Deployed, routes: Routes, replaced: Collection[Workload]) -> list[tuple[HttpClient, list[Route]]]:
+    """The clients of a drill, each with its routes. Their requests are spread evenly over time."""
+    groups = _by_port(routes.all)
+    wanted = [(group, False) for group in groups] + [(group[::-1], True) for group in groups]
+    room = max(0, round(_MAX_CLIENTS * routes.share) - len(wanted))
+    wanted += _extra_clients(groups, routes.queueing, replaced)[:room]
+    every_s = max(_REQUEST_INTERVAL_S, len(wanted) / (MAX_REQUESTS_PER_S * routes.share))
+    plan = []
+    for number, (group, keeps_alive) in enumerate(wanted):
+        paced = replace(_client(platform, group), every_s=every_s, count=int(_MAX_CLIENT_DURATION_S / every_s))
+        plan.append((replace(paced, keeps_alive=keeps_alive, after_s=every_s * number / len(wanted)), group))
+    return plan
+
+
+def _extra_clients(
+    groups: Sequence[list[Route]], queueing: Collection[Route], replaced: Collection[Workload]
+) -> list[tuple[list[Route], bool]]:
+    """The further clients of the ``replaced`` workloads' ports: their routes, and whether they keep a connection."""
+    affected = [group for group in groups if group[0] not in queueing and any(map(group[0].leads_to, replaced))]
+    clients = []
+    for number in range(_EXTRA_CLIENTS):
+        keeps_alive = number == _EXTRA_CLIENTS - 1
+        for group in affected:
+            without_probes = [route for route in group if not route.probe]
+            clients.append((without_probes or group, keeps_alive))
+    return clients
+
+
+@contextmanager
+def greeting_new_pods(
+    platform: Deployed, recorder: Recorder, routes: Sequence[Route], workloads: Sequence[Workload]
+) -> Iterator[None]:
+    """Asks each new pod as soon as it is Ready. A failure through the Service does not say which pod it came from."""
+    routed = [workload for workload in workloads if any(route.leads_to(workload) for route in routes)]
+    known_uids = {uid_of(pod) for workload in routed for pod in platform.view.pods(workload)}
+
+    def greet(stop: threading.Event) -> None:
+        while not stop.wait(0.1):
+            new_pods = _new_ready_pods(platform, routed, known_uids)
+            known_uids.update(uid_of(pod) for _, pod in new_pods)
+            if new_pods:
+                _record_first_answers(platform, recorder, new_pods, routes)
+
+    with _run_in_background(platform, greet, is_needed=bool(routed)):
+        yield
+
+
+def _new_ready_pods(
+    platform: Deployed, workloads: Sequence[Workload], known_uids: Collection[str]
+) -> list[tuple[Workload, Object]]:
+    ready = ((workload, pod) for workload in workloads for pod in platform.view.ready_pods(workload))
+    return [(workload, pod) for workload, pod in ready if uid_of(pod) not in known_uids]
+
+
+def _record_first_answers(
+    platform: Deployed, recorder: Recorder, pods: Sequence[tuple[Workload, Object]], routes: Sequence[Route]
+) -> None:
+    for workload, pod, route, answer in ask_pods(platform, pods, routes):
+        first = FirstAnswer(
+            target=str(workload.id), outcome=outcome_of_answer(answer), pod=name_of(pod), **answer_fields(route, answer)
+        )
+        recorder.record(first, at_s=answer.sent_s)
+
+
+@contextmanager
+def _run_in_background(
+    platform: Deployed, work: Callable[[threading.Event], None], *, is_needed: bool
+) -> Iterator[None]:
+    """Runs ``work`` in a thread, and again whenever the relay has failed."""
+    stop = threading.Event()
+
+    def keep_working() -> None:
+        while is_needed and not stop.is_set():
+            try:
+                work(stop)
+            except SimError:
+                with suppress(SimError):
+                    if not stop.wait(1.0):
+                        platform.relay.find_pod()
+
+    thread = threading.Thread(target=keep_working, name="requesting", daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join(_THREAD_JOIN_TIMEOUT_S)

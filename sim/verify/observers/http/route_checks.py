@@ -1,0 +1,276 @@
+"""Requests each route through its Service and from each pod, and a failing one under other host names, too."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from http import HTTPStatus
+from urllib.parse import unquote
+
+from sim.backends.kubernetes.probing.http_clients import HttpAnswer, HttpClient
+from sim.backends.kubernetes.resources import name_of
+from sim.errors import BadInput
+from sim.history import Outcome
+from sim.manifests.discover.connections.ingress_routes import IngressRoute, public_hosts
+from sim.manifests.discover.model import Workload
+from sim.support.waiting import poll
+from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.recorder import Recorder
+from sim.verify.events.routes import Reply, RouteChecked, Source
+from sim.verify.observers.availability import open_ports
+from sim.verify.observers.http.dead_ends import dead_end_of
+from sim.verify.observers.http.http_requests import answer_fields, ask, leads_to_a_stand_in
+from sim.verify.observers.http.request_paths import Route, declared_routes, host_in_cluster, unusable_urls
+from sim.verify.observers.journeys.confidential import CONFIDENTIAL_NAME
+from sim.verify.observers.journeys.path import destination_of
+from sim.verify.options import LiveOptions
+
+_WARM_UP_TIMEOUT_S = 20.0
+"""Beyond the time that the first answers were given."""
+_REQUEST_TIMEOUT_S = 15.0
+"""A slow page is no broken one."""
+_REQUEST_INTERVAL_S = 0.05
+_MAX_PODS = 10
+_SERVICE = ""
+
+
+@dataclass(slots=True)
+class _Trial:
+    """``answers``: the latest of the Service and of each pod, by its name. ``other_hosts``: by the Host header."""
+
+    route: Route
+    source: Source
+    rule: IngressRoute | None = None
+    answers: dict[str, HttpAnswer] = field(default_factory=dict)
+    other_hosts: dict[str, HttpAnswer] = field(default_factory=dict)
+    accepted_host: str = ""
+    """The public host, if its own is rejected and that is not."""
+
+    @property
+    def host(self) -> str:
+        return self.accepted_host or self.route.host
+
+    @property
+    def is_rejected(self) -> bool:
+        return bool(self.answers) and all(map(_is_client_error, self.answers.values()))
+
+    @property
+    def may_be_warming_up(self) -> bool:
+        statuses = {answer.status for answer in self.answers.values()} - {HTTPStatus.NOT_IMPLEMENTED}
+        is_missing = self.source is Source.URL and HTTPStatus.NOT_FOUND in statuses
+        return is_missing or any(not status or status >= HTTPStatus.INTERNAL_SERVER_ERROR for status in statuses)
+
+
+def _is_client_error(answer: HttpAnswer) -> bool:
+    return HTTPStatus.BAD_REQUEST <= answer.status < HTTPStatus.INTERNAL_SERVER_ERROR
+
+
+def _port_of(route: Route) -> tuple[str, int]:
+    return str(route.service.id), route.port.number
+
+
+def check_routes(
+    platform: Deployed, recorder: Recorder, options: LiveOptions, first: dict[Route, HttpAnswer]
+) -> dict[Route, HttpAnswer]:
+    """Records how the declared routes answer, and those of the drills, which have had their ``first`` answers.
+
+    Returns the latter with their latest answers, under the host that works. In the user's cluster it sends nothing.
+    """
+    checks = _Checks(platform, options, recorder.clock.now_s())
+    for event in _urls_to_nowhere(platform, options):
+        recorder.record(event)
+    for route, rule in declared_routes(platform.inventory, options):
+        trial = _Trial(route, Source.INGRESS if rule else Source.URL, rule)
+        if obstacle := checks.obstacle(trial):
+            recorder.record(replace(checks.describe(trial), outcome=Outcome.INDETERMINATE, message=obstacle))
+        else:
+            checks.trials.append(trial)
+    http_ports = {_port_of(route) for route, answer in first.items() if answer.status}
+    for route, answer in first.items():
+        if _port_of(route) in http_ports and not checks.trial_of(route):
+            checks.trials.append(_Trial(route, Source.GUESS, answers={_SERVICE: answer}))
+    if platform.cluster.capabilities.may_change_workloads:
+        checks.experiment()
+    for trial in checks.trials:
+        recorder.record(checks.describe(trial))
+    return dict(checks.latest(route, answer) for route, answer in first.items())
+
+
+def secrets_in_urls(options: LiveOptions) -> Iterator[str]:
+    """Yields the tokens in the URLs' queries, which a quoted access log would show."""
+    for url in (options.url, *options.urls):
+        for name, _, value in (pair.partition("=") for pair in url.partition("?")[2].split("&")):
+            if value and CONFIDENTIAL_NAME.search(name):
+                yield from (value, unquote(value))
+
+
+def _urls_to_nowhere(platform: Deployed, options: LiveOptions) -> Iterator[RouteChecked]:
+    """A URL that names another namespace is taken to be meant for other manifests."""
+    namespaces = {workload.namespace for workload in platform.inventory.workloads}
+    for url, why in unusable_urls(platform.inventory, options):
+        name = url.partition("?")[0].split("://")[-1].rpartition("@")[2]
+        _, *domain = re.split("[:/]", name)[0].split(".")
+        outcome = Outcome.INDETERMINATE if domain and domain[0] not in namespaces else Outcome.FAILED
+        event = RouteChecked(target=f"URL {name}", outcome=outcome, source=Source.URL, name=name, message=why)
+        if dead_end := dead_end_of(url, platform.inventory):
+            event = replace(event, target=str(dead_end.subject), message=dead_end.why, fix=dead_end.fix)
+        yield event
+
+
+@dataclass(slots=True)
+class _Checks:
+    platform: Deployed
+    options: LiveOptions
+    began_s: float
+    trials: list[_Trial] = field(default_factory=list)
+
+    def obstacle(self, trial: _Trial) -> str:
+        """Says why the route cannot be tried; empty if it can."""
+        platform = self.platform
+        workloads = [workload for workload in trial.route.service.workloads if platform.view.ready_pods(workload)]
+        if not workloads or any(workload.id not in platform.provided for workload in workloads):
+            return "its Service has no Ready pod"
+        for workload in workloads:
+            if not platform.runs_own_program(workload) or leads_to_a_stand_in(platform, trial.route, workload):
+                return f"a stand-in runs for {workload.name}"
+            if workload not in platform.programs():
+                return f"{workload.name} is a server, whose pages sim's build may lack"
+        return trial.rule.obstacle if trial.rule else ""
+
+    def trial_of(self, route: Route) -> _Trial | None:
+        wanted = _port_of(route), route.request
+        return next((trial for trial in self.trials if (_port_of(trial.route), trial.route.request) == wanted), None)
+
+    def latest(self, route: Route, first: HttpAnswer) -> tuple[Route, HttpAnswer]:
+        trial = self.trial_of(route)
+        if trial is None or first.failure == "timeout":  # it is too slow for the drills
+            return route, first
+        return replace(route, host=trial.host), trial.answers.get(_SERVICE, first)
+
+    def experiment(self) -> None:
+        platform = self.platform
+        self._ask_everywhere(self.trials)
+        for trial in self.trials:
+            if trial.is_rejected:
+                self._try_other_hosts(trial)
+        opened = open_ports(platform)
+        awaited = [trial for trial in self.trials if _port_of(trial.route) in opened or trial.route.service.headless]
+
+        def have_settled() -> bool:
+            if failing := [trial for trial in awaited if trial.may_be_warming_up]:
+                platform.say(f"waiting until {failing[0].route.service.id.name} answers GET {failing[0].route.path}")
+                self._ask_everywhere(failing)
+            return not failing
+
+        poll(have_settled, platform.recorder.clock, deadline_s=_WARM_UP_TIMEOUT_S * platform.patience(), poll_s=1.0)
+        for trial in self.trials:
+            if not trial.other_hosts and all(
+                answer.status >= HTTPStatus.BAD_REQUEST for answer in trial.answers.values()
+            ):
+                self._try_other_hosts(trial)
+
+    def _destinations(self, route: Route) -> dict[str, tuple[str, int]]:
+        view = self.platform.view
+        destinations = {}
+        if address := view.address_of(route.service):
+            destinations[_SERVICE] = address, route.port.number
+        for backend in view.backends(route.service, route.port)[:_MAX_PODS]:
+            destinations[backend.pod] = backend.address, backend.port
+        return destinations
+
+    def _ask_everywhere(self, trials: Sequence[_Trial]) -> None:
+        """Has one client for each destination, so that many routes do not become a load."""
+        by_destination: dict[tuple[str, int], list[tuple[_Trial, str]]] = {}
+        for trial in trials:
+            trial.answers = {}
+            for pod, destination in self._destinations(trial.route).items():
+                by_destination.setdefault(destination, []).append((trial, pod))
+        clients = []
+        for destination, asked in by_destination.items():
+            clients.append(_client(destination, [(trial.host, trial.route.target) for trial, _ in asked]))
+        by_client = list(by_destination.values())
+        for answer in ask(self.platform, clients):
+            trial, pod = by_client[answer.client][answer.request]
+            trial.answers[pod] = answer
+
+    def _try_other_hosts(self, trial: _Trial) -> None:
+        """Visitors send the public host, so a URL or a guess that works under it works."""
+        route = trial.route
+        public = public_hosts(self.platform.inventory, route.service.workloads[0])[:3]
+        internal = [] if trial.source is Source.GUESS else [host_in_cluster(route.service), "localhost"]
+        hosts = [host for host in (*public, *internal) if host != route.host]
+        destination = next(iter(self._destinations(route).values()), None)
+        if not hosts or destination is None:
+            return
+        answers = ask(self.platform, [_client(destination, [(host, route.target) for host in hosts])])
+        trial.other_hosts = {hosts[answer.request]: answer for answer in answers}
+        own_statuses = {answer.status for answer in trial.answers.values()}
+        accepted = [
+            host for host in hosts if host in public and trial.other_hosts[host].status not in {0, *own_statuses}
+        ]
+        if accepted and not (trial.rule and trial.rule.host):
+            trial.accepted_host = min(accepted, key=lambda host: trial.other_hosts[host].status)
+            del trial.other_hosts[trial.accepted_host]
+            self._ask_everywhere([trial])
+
+    def describe(self, trial: _Trial) -> RouteChecked:
+        route = trial.route
+        rule = trial.rule
+        workload, log = self._suspect(trial)
+        of_port = [other for other in self.trials if _port_of(other.route) == _port_of(route)]
+
+        def reply(answer: HttpAnswer, host: str, pod: str = _SERVICE) -> Reply:
+            return Reply(**answer_fields(route, answer), host=host, pod=pod)
+
+        names = {Source.URL: route.host, Source.GUESS: f"{route.service.id.name}:{route.port.number}"}
+        return RouteChecked(
+            target=str((workload or route.service).id),
+            outcome=Outcome.OK,
+            source=trial.source,
+            name=rule.written if rule else names[trial.source] + route.path,
+            service=str(route.service.id),
+            ingress=str(rule.ingress) if rule else "",
+            field=rule.field if rule else (),
+            is_prefix=bool(rule and rule.is_prefix),
+            has_path_below=rule is not None
+            and any(_forwards(rule, path) for path in self._known_paths(route, of_port)),
+            speaks_http=any(answer.status for other in of_port for answer in other.answers.values()),
+            replies=tuple(reply(answer, trial.host, pod) for pod, answer in sorted(trial.answers.items())),
+            other_hosts=tuple(reply(answer, host) for host, answer in trial.other_hosts.items()),
+            log=log,
+            contention=self.platform.contention(self.began_s),
+        )
+
+    def _suspect(self, trial: _Trial) -> tuple[Workload | None, str]:
+        """Returns the workload of the first pod that fails, with its log; or else the Service's first workload."""
+        workloads = trial.route.service.workloads
+        for workload in workloads:
+            for pod in map(name_of, self.platform.view.ready_pods(workload)):
+                answer = trial.answers.get(pod) or trial.answers.get(_SERVICE)
+                if answer and not 0 < answer.status < HTTPStatus.BAD_REQUEST:
+                    return workload, self.platform.log_with_error(workload, [pod])
+        return next(iter(workloads), None), ""
+
+    def _known_paths(self, route: Route, of_port: Sequence[_Trial]) -> Iterator[str]:
+        for other in of_port:
+            if (
+                any(answer.status not in {0, HTTPStatus.NOT_FOUND} for answer in other.answers.values())
+                and not other.rule
+            ):
+                yield other.route.path
+        for journey in self.options.journeys:
+            for request in journey.requests:
+                with suppress(BadInput):
+                    entrance = destination_of(request, self.platform.inventory)
+                    if entrance.service.id == route.service.id:
+                        yield entrance.path
+
+
+def _forwards(rule: IngressRoute, path: str) -> bool:
+    return path == rule.path or (rule.is_prefix and path.startswith(f"{rule.path.rstrip('/')}/"))
+
+
+def _client(destination: tuple[str, int], requests: Sequence[tuple[str, str]]) -> HttpClient:
+    return HttpClient(*destination, requests, len(requests), every_s=_REQUEST_INTERVAL_S, timeout_s=_REQUEST_TIMEOUT_S)

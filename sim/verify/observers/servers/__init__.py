@@ -1,0 +1,1 @@
+"""Observes recognised servers: their data, settings and replicas."""

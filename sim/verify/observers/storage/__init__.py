@@ -1,0 +1,1 @@
+"""Observes the files and volumes of applications."""

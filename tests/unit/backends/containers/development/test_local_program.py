@@ -1,0 +1,88 @@
+"""A developer's command run by ``sim dev``: restarted when its source changes, and ended with its child processes."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from sim.backends.containers.development import local_program
+from sim.backends.containers.development.local_program import LocalProgram
+from sim.errors import BadInput
+from tests.unit.samples.reserved_ports import reserved_port
+
+
+def _wait_until(condition: Callable[[], bool]) -> None:
+    ends_s = time.monotonic() + 60
+    while not condition():
+        assert time.monotonic() < ends_s
+        time.sleep(0.05)
+
+
+def _is_alive(process: str) -> bool:
+    """Whether the process runs. A zombie does not."""
+    try:
+        return Path("/proc", process, "stat").read_text().rpartition(")")[2].split()[0] != "Z"
+    except OSError:
+        return False
+
+
+def test_changed_source_restarts_the_command_and_ends_its_child_process(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watching, enough, changes = threading.Event(), threading.Event(), local_program._changes
+
+    def noted_changes(source: Path) -> object:
+        if enough.is_set():
+            raise KeyboardInterrupt
+        found = changes(source)
+        watching.set()
+        return found
+
+    monkeypatch.setattr(local_program, "_changes", noted_changes)
+    starts = tmp_path / "starts"
+    source = tmp_path / "source"
+    source.mkdir()
+    with LocalProgram(f"sleep 300 & echo $NAME $! >> {starts}; wait", {"NAME": "orders"}, 1) as program:
+        _wait_until(lambda: starts.exists() and starts.read_text().endswith("\n"))
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(program.supervise, source, lambda _: None)
+            try:
+                _wait_until(watching.is_set)
+                # Written in place, the empty file and the full one could be seen as two changes.
+                (tmp_path / "app.py").write_text("changed")
+                (tmp_path / "app.py").rename(source / "app.py")
+                _wait_until(lambda: starts.read_text().count("\n") == 2)
+            finally:
+                enough.set()
+        first, second = (line.split() for line in starts.read_text().splitlines())
+        assert first[0] == "orders"
+        _wait_until(lambda: not _is_alive(first[1]))
+        assert _is_alive(second[1])
+    _wait_until(lambda: not _is_alive(second[1]))
+
+
+def test_command_that_exits_before_it_listens_is_bad_input() -> None:
+    """``sim dev`` replaces the stand-in only after the command listens."""
+    with reserved_port() as port, LocalProgram("exit 7", {}, port) as program, pytest.raises(BadInput, match="code 7"):
+        program.wait_listening()
+
+
+def test_without_a_source_folder_the_commands_exit_code_is_returned() -> None:
+    with LocalProgram("exit 7", {}, 1) as program:
+        assert program.supervise(None, print) == 7
+
+
+def test_source_changed_before_the_supervision_begins_is_noticed(tmp_path: Path) -> None:
+    def interrupt(line: str) -> None:
+        raise InterruptedError(line)
+
+    with LocalProgram("exit 7", {}, 1) as program:
+        program.note_source(tmp_path)
+        (tmp_path / "app.py").write_text("changed")
+        with pytest.raises(InterruptedError, match="changed"):
+            program.supervise(tmp_path, interrupt)

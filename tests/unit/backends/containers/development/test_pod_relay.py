@@ -1,0 +1,68 @@
+"""The relay in a pod forwards clients to a program on the developer's machine, which pods cannot reach."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import Iterator
+
+import pytest
+
+from sim.backends.containers.development import pod_relay
+from sim.backends.containers.development.local_service import _running, _Tunnels
+from sim.servers.endpoint import Endpoint
+from tests.unit.samples.reserved_ports import reserved_port
+
+_TOKEN = b"0123456789abcdef"
+
+
+@pytest.fixture
+def ports() -> Iterator[tuple[int, int]]:
+    """The relay's and the program's."""
+    with reserved_port() as inside, reserved_port() as local:
+        yield inside, local
+
+
+async def _listening(port: int) -> None:
+    while True:
+        with socket.socket() as client:
+            if client.connect_ex(("127.0.0.1", port)) == 0:
+                return
+        await asyncio.sleep(0.01)
+
+
+async def _echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    while data := await reader.read(1000):
+        writer.write(data.upper())
+    writer.close()
+
+
+async def _ask(port: int, text: bytes) -> bytes:
+    reader, writer = await asyncio.open_connection("127.0.0.1", port)
+    writer.write(text)
+    writer.write_eof()
+    answer = await reader.read()
+    writer.close()
+    return answer
+
+
+def test_forty_clients_reach_the_program_and_the_relays_port_is_free_afterwards(ports: tuple[int, int]) -> None:
+    """At most 16 tunnels wait for a client, and a client that sends nothing must not use one up."""
+    inside, local = ports
+
+    async def exchange() -> list[bytes]:
+        relay = asyncio.create_task(pod_relay.Relay(_TOKEN).serve(inside))
+        program = await asyncio.start_server(_echo, "127.0.0.1", local)
+        await asyncio.wait_for(_listening(inside), 60)
+        assert await _ask(inside, b"") == b""
+        texts = [f"client {number}".encode() for number in range(40)]
+        answers = await asyncio.wait_for(asyncio.gather(*(_ask(inside, text) for text in texts)), 60)
+        program.close()
+        await asyncio.wait_for(pod_relay.end(inside, _TOKEN), 60)
+        await asyncio.wait_for(relay, 60)
+        return answers
+
+    with _running(_Tunnels(Endpoint("127.0.0.1", inside), _TOKEN, local)):
+        assert asyncio.run(exchange()) == [f"CLIENT {number}".encode() for number in range(40)]
+    with pytest.raises(OSError, match="refused"):
+        socket.create_connection(("127.0.0.1", inside)).close()

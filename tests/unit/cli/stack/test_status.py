@@ -1,0 +1,17 @@
+"""What ``sim status`` says below its table about servers that are down on purpose."""
+
+from __future__ import annotations
+
+import pytest
+
+from sim.backends.containers.saved import active_faults
+from sim.backends.undo import ActiveFault
+from sim.cli.stack.status_view import fault_warnings
+
+
+def test_service_replaced_by_sim_dev_is_not_called_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+    faults = (ActiveFault(active_faults.DEV, ("orders-service",), (), ""), ActiveFault("pause", ("redis",), (), ""))
+    monkeypatch.setattr(active_faults, "load", lambda _stack_id: faults)
+    replaced, paused = fault_warnings("no-such-stack")
+    assert replaced.startswith("sim dev stopped orders-service for your application. End it with Ctrl-C")
+    assert paused == "Active fault: pause of redis. Heal it: sim fault heal --all --stack no-such-stack"
