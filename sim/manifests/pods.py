@@ -81,14 +81,15 @@ class Pods:
     @cached_property
     def _made_by_jobs(self) -> set[tuple[str, str]]:
         """The Secrets and ConfigMaps that the command or script of a Job creates, by namespace and name."""
-        return {
-            (job.namespace, name)
-            for job in self.workloads
-            if job.runs_to_completion
-            for container in job.containers
-            for script in (container.command_line, *(file.text or "" for file in container.files.values()))
-            for name in _CREATED.findall(script)
-        }
+        created: set[tuple[str, str]] = set()
+        for job in self.workloads:
+            if not job.runs_to_completion:
+                continue
+            for container in job.containers:
+                scripts = [container.command_line, *(file.text or "" for file in container.files.values())]
+                for script in scripts:
+                    created.update((job.namespace, name) for name in _CREATED.findall(script))
+        return created
 
     def named_after_custom_resource(self, namespace: str, name: str) -> bool:
         """Operators name what they make after their resource or its kind: ``orders-rw``, ``prometheus-operated``."""

@@ -143,11 +143,12 @@ def _allowed_connections(
 ) -> set[Connection]:
     """The connections that are allowed from or to the ``affected`` pods."""
     reached = [place for place in names if place in affected]
-    return {
-        Connection(names[destination], port, name)
-        for source, name in names.items()
-        for destination in (names if source in affected else reached)
-        if source != destination and oracle.connected(source, destination)
-        for (protocol, number), port in ports(destination).items()
-        if oracle.decide(source, destination, protocol, number).allowed
-    }
+    allowed = set()
+    for source, name in names.items():
+        for destination in names if source in affected else reached:
+            if source == destination or not oracle.connected(source, destination):
+                continue
+            for (protocol, number), port in ports(destination).items():
+                if oracle.decide(source, destination, protocol, number).allowed:
+                    allowed.add(Connection(names[destination], port, name))
+    return allowed

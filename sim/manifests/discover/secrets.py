@@ -19,13 +19,7 @@ _LITERALS = re.compile(r"literal sources \[(.*?)\]: ")  # as kustomize lists tho
 
 def secret_values(objects: Objects, workloads: Sequence[Workload], servers: Sequence[Server]) -> Iterator[str]:
     """What Secrets hold, unless the manifests show it anyway; and passwords that are written elsewhere."""
-    shown = {
-        value.text
-        for workload in workloads
-        for container in workload.containers
-        for name, value in container.variables.items()
-        if not value.from_secret and not names_a_secret(name)
-    }
+    shown = set(_plain_values(workloads))
     for known, data in objects.items():
         if known.kind in {"Secret", "ConfigMap"}:
             for key, text in content_of(known.kind, data).items():
@@ -56,3 +50,11 @@ def secrets_in_text(text: str) -> Iterator[str]:
         for name, value in _ASSIGNMENT.findall(line):
             if in_secret or (names_a_secret(name) and not _NAMES_AN_OBJECT.search(name)):
                 yield from (value.strip("\"'"), value.strip("\"'*!&").partition(" ")[0].removesuffix(":"))
+
+
+def _plain_values(workloads: Sequence[Workload]) -> Iterator[str]:
+    for workload in workloads:
+        for container in workload.containers:
+            for name, variable in container.variables.items():
+                if not variable.from_secret and not names_a_secret(name):
+                    yield variable.text

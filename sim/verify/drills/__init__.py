@@ -1,1 +1,1 @@
-"""The drills of step 5. Each is one file with a :class:`.drill.Drill`, and one line in :data:`.table.DRILLS`."""
+"""The drills of step 5. Each is one file in :mod:`.faults`, and one line in :data:`.table.DRILLS`."""

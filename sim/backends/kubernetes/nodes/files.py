@@ -56,7 +56,11 @@ class NodeFiles:
     ) -> Mapping[str, bytes]:
         """The start of each file that a glob pattern matches, also in the image and behind a link. Raises RigError."""
         outputs = self._ask("match", max_bytes, {container: patterns}, timeout_s)
-        return {path: data for output in outputs for _, read in _contents_in(output) for path, data in read.items()}
+        contents: dict[str, bytes] = {}
+        for output in outputs:
+            for _, read in _contents_in(output):
+                contents.update(read)
+        return contents
 
     def _ask(
         self, verb: str, limit: int, paths: Mapping[NodeContainer, Sequence[str]], timeout_s: float

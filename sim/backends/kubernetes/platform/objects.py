@@ -50,9 +50,11 @@ def _without_backup_account(found: Object) -> Object:
 
 
 def beside_the_overlay(plan: Plan, topology: Topology) -> list[Object]:
-    return [
-        found for kind in OUTSIDE_THE_OVERLAY for s in plan.of_kind(kind) for found in _workload_objects(s, topology)
-    ]
+    objects = []
+    for kind in OUTSIDE_THE_OVERLAY:
+        for server in plan.of_kind(kind):
+            objects += _workload_objects(server, topology)
+    return objects
 
 
 def _workload_objects(server: ServerSpec, topology: Topology) -> list[Object]:

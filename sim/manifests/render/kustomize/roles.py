@@ -28,18 +28,12 @@ def role_objects(topology: Topology, environment: EnvironmentName, namespaces: S
     roles = [role for role in (access.roles if access else ()) if environment in role.environments]
     prefix = topology.environments[environment].namespace
     custom = {role.access: f"{prefix}-custom-resources-{role.access}" for role in roles}
-    return [
-        *(_custom_resources(name, _VERBS[level]) for level, name in custom.items()),
-        *(
-            binding
-            for namespace in (None, *namespaces)
-            for role in roles
-            for binding in (
-                _binding(role.name, namespace, role.name, _BUILT_IN[role.access]),
-                _binding(f"{role.name}-custom-resources", namespace, role.name, custom[role.access]),
-            )
-        ),
-    ]
+    objects = [_custom_resources(name, _VERBS[level]) for level, name in custom.items()]
+    for namespace in (None, *namespaces):
+        for role in roles:
+            objects.append(_binding(role.name, namespace, role.name, _BUILT_IN[role.access]))
+            objects.append(_binding(f"{role.name}-custom-resources", namespace, role.name, custom[role.access]))
+    return objects
 
 
 def _custom_resources(name: str, verbs: Sequence[str]) -> Object:
