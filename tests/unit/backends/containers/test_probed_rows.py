@@ -111,7 +111,7 @@ def test_status_imports_nothing_that_starts_pods_or_runs_scenarios() -> None:
     modules = ", ".join(
         (
             "sim.cli.stack.status",
-            *(f"sim.backends.containers.{name}" for name in ("probed_rows", "active_faults", "freshness")),
+            *(f"sim.backends.containers.{name}" for name in ("probed_rows", "saved.active_faults", "data.freshness")),
         )
     )
     code = f"import sys, {modules}; print(*sys.modules)"
