@@ -217,7 +217,7 @@ def test_a_rig_killed_in_mid_fault_leaves_nothing_on_a_kept_stack(stack: LiveSta
     """Its watchdog heals the partition and the pause; the stack stays."""
     script = (
         "import os,signal,sys,random\n"
-        "from sim.backends.containers.engine import connect\nfrom sim.backends.containers import state\n"
+        "from sim.backends.containers.engine import connect\nfrom sim.backends.containers.saved import state\n"
         "from sim.backends.containers.stack import open_stack\n"
         "from sim.backends.containers.watchdog import start_watchdog\n"
         "from sim.actions.faults.partition import Partition\nfrom sim.actions.faults.pause import Pause\n"
