@@ -14,7 +14,7 @@ import time
 from collections.abc import Sequence
 from contextlib import closing, suppress
 
-from sim.backends.containers.development.pod_relay import join
+from sim.backends.containers.pod_relay import join
 
 _PREFERRED_S = 1.0
 """How long a silent node is waited for before the next is tried: the default timeout of a readiness probe."""

@@ -13,8 +13,7 @@ from pathlib import Path
 from docker.errors import DockerException
 from requests.exceptions import RequestException
 
-from sim.backends.containers import labels
-from sim.backends.containers.development import pod_relay
+from sim.backends.containers import labels, pod_relay
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.pod.pod_containers import PodContainers
 from sim.backends.containers.saved import active_faults, state

@@ -8,7 +8,7 @@ import struct
 from collections.abc import Sequence
 from contextlib import suppress
 
-from sim.backends.containers.development.pod_relay import join
+from sim.backends.containers.pod_relay import join
 from sim.backends.kubernetes.ports.endpoints import Endpoint
 from sim.topology.plan.model import LOOPBACK
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from sim.backends.containers.development import pod_relay
+from sim.backends.containers import pod_relay
 from sim.backends.containers.development.local_service import _running, _Tunnels
 from sim.servers.endpoint import Endpoint
 from tests.unit.samples.reserved_ports import reserved_port
