@@ -56,5 +56,5 @@ def _plain_values(workloads: Sequence[Workload]) -> Iterator[str]:
     for workload in workloads:
         for container in workload.containers:
             for name, variable in container.variables.items():
-                if not variable.from_secret and not names_a_secret(name):
+                if variable.text is not None and not variable.from_secret and not names_a_secret(name):
                     yield variable.text
