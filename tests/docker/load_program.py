@@ -37,7 +37,7 @@ def in_turn():
     """Its circuit breaker opens at the first timeout. The defect is that it never closes."""
     if BREAKER.is_set() and "jams" in DOES:
         return 503
-    if not ONE_AT_A_TIME.acquire(timeout=0.2):
+    if not ONE_AT_A_TIME.acquire(timeout=0.6):  # longer than the few clients wait that sim tries before the load
         BREAKER.set()
         return 503
     time.sleep(0.05)

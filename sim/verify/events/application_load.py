@@ -108,6 +108,8 @@ class Climb(Event):
     objective: Objective | None = None
     is_serial: bool = False
     """Its requests change one user's state, so sim has sent one write at a time."""
+    is_unexplained: bool = False
+    """It got no load because it had stopped working, although no drill had run."""
 
 
 @dataclass(frozen=True, kw_only=True)

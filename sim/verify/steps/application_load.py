@@ -128,7 +128,11 @@ def _works(platform: Deployed, recorder: Recorder, flow: Flow) -> bool:
     flow.reach &= {workload.id for workload in platform.running()}
     why = f"{flow.entry.name} is not running"
     if flow.entry.id in flow.reach:
-        why = await_recovery(platform, flow, _FIRST_ANSWER_TIMEOUT_S).message
+        state = await_recovery(platform, flow, _FIRST_ANSWER_TIMEOUT_S)
+        why = state.message
+        if why and not state.was_turned_away and not recorder.observations(ops.SURVIVES):
+            recorder.record(replace(climb_of(flow), outcome=Outcome.INDETERMINATE, message=why, is_unexplained=True))
+            return False
     try:
         if not why and flow.arrivals and not flow.arrivals.calibrate(partial(flow.send, 0)):
             why = f"the writes of {flow.name} do not arrive"

@@ -134,7 +134,7 @@ class _Flow:
     def judge_survival(self) -> Result:
         climb, after, details = self.climb, self.after, self._details
         if not climb.is_ok:
-            return NOT_SURVIVED.unknown(climb.target, f"No load was sent: {climb.message}.", **details | NOT_CHECKED)
+            return self._without_load()
         if after is None or (after.is_ok and not climb.stages):
             return NOT_SURVIVED.unknown(climb.target, f"The load of {climb.message} was not finished.", **details)
         capacity = capacity_text(climb, self._bottleneck) if climb.stages else "It got one request at a time."
@@ -153,6 +153,13 @@ class _Flow:
             )
         evidence.append(f"it worked {lasted(after.waited_s * 1000)} after the load")
         return NOT_SURVIVED.passed(climb.target, capacity, *evidence, **details)
+
+    def _without_load(self) -> Result:
+        climb, details = self.climb, self._details
+        if climb.is_unexplained:
+            message = f"It worked at first, and failed before any load or fault: {climb.message}."
+            return NOT_SURVIVED.unknown(climb.target, message, **details)
+        return NOT_SURVIVED.unknown(climb.target, f"No load was sent: {climb.message}.", **details | NOT_CHECKED)
 
     def _not_recovered(self, after: AfterLoad, capacity: str) -> Result:
         details = self._details | {"place": self.subjects.place(after.target)}

@@ -162,3 +162,9 @@ def test_a_wrong_setting_is_bad_input(tmp_path, monkeypatch, text):
     (tmp_path / "sim.toml").write_text(f"load = {text}")
     with pytest.raises(BadInput, match="load cannot be"):
         find_project(tmp_path)
+
+
+@pytest.mark.parametrize(("is_unexplained", "expected"), [(True, "UNKNOWN"), (False, "not checked")])
+def test_what_stops_working_without_a_fault_prevents_a_pass(is_unexplained, expected):
+    unsent = Climb(target=WEB, outcome=Outcome.INDETERMINATE, flow="f", message="503", is_unexplained=is_unexplained)
+    assert verdicts(judged(judge_overload, unsent), "overload-not-survived") == expected
