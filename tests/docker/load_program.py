@@ -1,6 +1,7 @@
 """An application for the tests of load and of lasting connections. ``DEFECTS`` chooses what it does, well or badly."""
 
 import collections
+import itertools
 import os
 import queue
 import socket
@@ -14,6 +15,7 @@ DOES = set(os.environ["DEFECTS"].split())
 KEPT = collections.deque(maxlen=None if DOES & {"leaks", "leaks-files"} else 2000)
 JOBS, STORED = queue.Queue(16), set()
 BREAKER, ONE_AT_A_TIME = threading.Event(), threading.Lock()
+PAGES = itertools.count(1)
 HEARD = {"at_s": time.monotonic()}
 
 
@@ -55,6 +57,9 @@ class Handler(BaseHTTPRequestHandler):
             self.answer(200 if self.path in STORED else 404)
         elif self.path == "/healthz":
             self.answer(200)
+        elif DOES & {"hangs-up", "limits"} and next(PAGES) % 300 == 0:
+            if "limits" in DOES:
+                self.answer(503)
         else:
             self.answer(404 if DOES & {"drops", "refuses"} else page())
 

@@ -25,7 +25,8 @@ def _verify(folder, applications, code, *options):
     write_manifests(folder, [part for application in applications for part in application], "load_program.py")
     report = json.loads(_sim(folder, "verify", "all.yaml", "--no-topology", "--json", *options, code=code))
     assert_judged_alike(folder / "reports/verify/latest", code, "PRIVATE KEY")
-    results = {(result["rule"], result["subject"].rpartition("/")[2]): result for result in report["results"]}
+    failures_last = sorted(report["results"], key=lambda result: result["status"] == "FAIL")
+    results = {(result["rule"], result["subject"].rpartition("/")[2]): result for result in failures_last}
     return results, {key: result["severity"] for key, result in results.items() if result["status"] == "FAIL"}
 
 
@@ -62,6 +63,14 @@ def test_refusals_are_fine_but_a_loss_a_jam_and_a_restart_are_not(tmp_path):
     for name in ("refuses", "sheds", "probe-answers"):
         assert results["overload-not-survived", name]["status"] == "PASS"
     assert results["service-too-slow", "refuses"]["status"] == "PASS"
+
+
+@pytest.mark.alone
+def test_a_soak_finds_a_rare_reset_and_a_rare_refusal_is_none(tmp_path):
+    (tmp_path / "sim.toml").write_text("load = {max_rate_per_s = 200, soak_s = 20}")
+    _, failures = _verify(tmp_path, [web(name, name, _LIMITED) for name in ("hangs-up", "limits")], 0, "--only=6")
+
+    assert failures == {("overload-not-survived", "hangs-up"): "warning"}
 
 
 @pytest.mark.gate

@@ -114,7 +114,7 @@ class Climb(Event):
 
 @dataclass(frozen=True, kw_only=True)
 class BatchErrors(Event):
-    """The server errors of a flow that had one request in flight. No overload explains them."""
+    """The server errors, resets and timeouts of a flow that had one request in flight. No overload explains them."""
 
     op = ops.BATCH_ERRORS
 

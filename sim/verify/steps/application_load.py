@@ -11,9 +11,11 @@ from functools import partial
 
 from sim.errors import SimError
 from sim.history import Outcome
+from sim.result import Step
 from sim.support.load_settings import MAX_RATE_PER_S
 from sim.support.objectives import ANY, Objective, objective_of
 from sim.support.wording import listed
+from sim.verdict import Status
 from sim.verify.checks.load.overload import BATCHES
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
@@ -21,6 +23,7 @@ from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
 from sim.verify.events.application_load import AfterLoad, Climb
+from sim.verify.events.drills import TurnEnd
 from sim.verify.events.journeys import JourneyTried, journey_name
 from sim.verify.observers.http.http_load import target_of
 from sim.verify.observers.load.aftermath import await_recovery, restarts_since
@@ -33,6 +36,7 @@ from sim.verify.observers.load.stages import StageRunner
 from sim.verify.observers.turn_observer import record_disturbance
 from sim.verify.options import NO_DRILLS, LiveOptions
 from sim.verify.steps.account import working_journeys, working_routes
+from sim.verify.steps.results import judged_so_far
 
 _MAX_FLOWS = 16
 _MAX_CLIMBS = 4
@@ -51,7 +55,7 @@ def load_applications(context: Verification, recorder: Recorder) -> None:
     balancer = Balancer(platform)
     with closing(balancer.pool):
         flows = _chosen(context, _flows(context, balancer, recorder), _MAX_FLOWS, "no load was sent to")
-        flows = [flow for flow in flows if _works(platform, recorder, flow)]
+        flows = [flow for flow in flows if _works(context, recorder, flow)]
         if not flows:
             return
         began_s = recorder.clock.now_s()
@@ -123,16 +127,19 @@ def _chosen(context: Verification, flows: Sequence[Flow], most: int, omission: s
     return chosen
 
 
-def _works(platform: Deployed, recorder: Recorder, flow: Flow) -> bool:
-    """What a drill has broken must not be blamed on the load."""
+def _works(context: Verification, recorder: Recorder, flow: Flow) -> bool:
+    """Tries the flow, and records why it fails: what was broken before must not be blamed on the load."""
+    platform = context.once(deployed)
     flow.reach &= {workload.id for workload in platform.running()}
     why = f"{flow.entry.name} is not running"
     if flow.entry.id in flow.reach:
         state = await_recovery(platform, flow, _FIRST_ANSWER_TIMEOUT_S)
+        if state.message and not state.was_turned_away and not _is_broken_by_a_drill(context, recorder, flow):
+            state = await_recovery(platform, flow)
+            if state.message and not state.was_turned_away:
+                _record_no_load(recorder, flow, state.message, is_unexplained=True)
+                return False
         why = state.message
-        if why and not state.was_turned_away and not recorder.observations(ops.SURVIVES):
-            recorder.record(replace(climb_of(flow), outcome=Outcome.INDETERMINATE, message=why, is_unexplained=True))
-            return False
     try:
         if not why and flow.arrivals and not flow.arrivals.calibrate(partial(flow.send, 0)):
             why = f"the writes of {flow.name} do not arrive"
@@ -143,8 +150,20 @@ def _works(platform: Deployed, recorder: Recorder, flow: Flow) -> bool:
     return not why
 
 
-def _record_no_load(recorder: Recorder, flow: Flow, why: str) -> None:
-    recorder.record(replace(climb_of(flow), outcome=Outcome.INDETERMINATE, message=why))
+def _is_broken_by_a_drill(context: Verification, recorder: Recorder, flow: Flow) -> bool:
+    """Whether a drill has hit something on its way, and step 5 has not passed."""
+    hit = {workload for turn in TurnEnd.all_in(recorder.history) for workload in turn.hit}
+    if hit.isdisjoint(map(str, flow.reach)):
+        return False
+    return any(
+        result.severity.is_error if result.status is Status.FAIL else not result.beyond_fidelity
+        for result in judged_so_far(Step.SURVIVES, context)
+        if result.status is not Status.PASS
+    )
+
+
+def _record_no_load(recorder: Recorder, flow: Flow, why: str, *, is_unexplained: bool = False) -> None:
+    recorder.record(replace(climb_of(flow), outcome=Outcome.INDETERMINATE, message=why, is_unexplained=is_unexplained))
 
 
 def _send(context: Verification, recorder: Recorder, balancer: Balancer, flows: Sequence[Flow]) -> None:

@@ -38,11 +38,18 @@ class HttpPool:
             return self._endpoints[address, port]
 
     def send(self, request: HttpRequest) -> HttpResponse:
-        """Sends the request once. Raises RigError."""
+        """Sends the request. Raises RigError.
+
+        A server may close a kept connection at any time. Like an ingress controller, it then repeats a GET only.
+        """
         endpoint = self.endpoint(request.address, request.port)
         connection = self._take_idle(endpoint) or connection_to(endpoint.host, endpoint.port)
         values = {declared.name: getattr(request, declared.name) for declared in fields(request)}
+        is_reused = connection.sock is not None
         response = HttpResponse(**exchange(connection, values))
+        if is_reused and request.method == "GET" and response.failure == "cut" and not response.status:
+            connection.close()
+            response = HttpResponse(**exchange(connection, values))
         if response.failure or connection.sock is None:
             connection.close()
         else:

@@ -28,7 +28,7 @@ NOT_SURVIVED = Rule(
     "An application does not survive a burst of requests",
     promise="Applications survive more load than they carry",
     finds="After step 6's load, an acknowledged write is lost or stuck, or the application still fails 60 s later. "
-    "Slow answers and refusals under the load are fine; status 500 with one request at a time is a warning.",
+    "Slow answers and refusals under the load are fine; a failure with one request at a time is a warning.",
     reason="A peak of a few seconds loses work, or becomes an outage that lasts until somebody restarts the pods.",
     mend="Release connections and locks on every path, also after an error, and refuse what it cannot take.",
 )
@@ -157,7 +157,7 @@ class _Flow:
     def _without_load(self) -> Result:
         climb, details = self.climb, self._details
         if climb.is_unexplained:
-            message = f"It worked at first, and failed before any load or fault: {climb.message}."
+            message = f"It worked at first, and failed before any load: {climb.message}."
             return NOT_SURVIVED.unknown(climb.target, message, **details)
         return NOT_SURVIVED.unknown(climb.target, f"No load was sent: {climb.message}.", **details | NOT_CHECKED)
 

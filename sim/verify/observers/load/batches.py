@@ -16,7 +16,7 @@ from sim.history import Outcome
 from sim.verify.checks.load.growth import MIN_BATCHES, trends_of
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.application_load import BatchErrors, Growth
-from sim.verify.observers.load.flows import Balancer, Flow, ServerStatusError, TurnedAwayError
+from sim.verify.observers.load.flows import Balancer, FailedRequestError, Flow, TurnedAwayError
 from sim.verify.observers.load.gauges import Gauges
 
 _MIN_BATCH_S = 0.5
@@ -27,6 +27,8 @@ _MIN_DURATION_S, _MAX_DURATION_S = 4.0, 45.0
 _MAX_READS, _MAX_WRITES = 12_000, 3_000
 _MAX_SOAK_WRITES = 50_000
 _MAX_FAILURES = 3
+_MAX_LOST_S = 1.0
+"""If other work on this machine has cost a request that much, it explains a timeout."""
 
 
 @dataclass(slots=True)
@@ -139,14 +141,16 @@ class Batches:
             is_stopped = self._stop.wait(max(0.0, began_s + (number + 1) / flow.max_rate_per_s - clock.now_s()))
             if is_stopped or failures >= _MAX_FAILURES or clock.now_s() - began_s > _MAX_DURATION_S:
                 return False
+            sent_s = clock.now_s()
             try:
                 flow.send(number)
             except TurnedAwayError:
                 failures += 1
                 flow.log_in_again()
-            except ServerStatusError as error:
+            except FailedRequestError as error:
                 failures += 1
-                self._errors[flow][error.what] += 1
+                if self.platform.lost_s(sent_s) < _MAX_LOST_S:
+                    self._errors[flow][error.what] += 1
             except SimError:
                 failures += 1
             else:

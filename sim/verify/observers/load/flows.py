@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from http import HTTPStatus
 
 from sim.backends.kubernetes.probing.http_pool import HttpPool
-from sim.backends.kubernetes.probing.http_sender import HttpRequest
+from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse
 from sim.backends.kubernetes.resources import PODS
 from sim.errors import RigError, SimError
 from sim.history import Outcome
@@ -34,21 +34,26 @@ REQUEST_TIMEOUT_S = 10.0
 _MAX_NEW_PODS = 20
 _MAX_COOKIES = 10
 _BACKENDS_MAX_AGE_S = 0.2
+_ANSWERED = frozenset({"", "too long"})
 
 
 class TurnedAwayError(RigError):
     """The application works, and wants no more of this user: a rate limit, a quota, or an ended login."""
 
 
-class ServerStatusError(RigError):
-    """The application has answered 500. Another status may only say that it is busy."""
+class FailedRequestError(RigError):
+    """The application has not answered, or with a server error other than 503, which may only say that it is busy."""
 
 
-def _failure(what: str, status: int) -> RigError:
-    if status == HTTPStatus.INTERNAL_SERVER_ERROR:
-        return ServerStatusError(what)
-    is_deliberate = HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.INTERNAL_SERVER_ERROR
-    return TurnedAwayError(what) if is_deliberate else RigError(what)
+def error_of(what: str, response: HttpResponse | None) -> RigError:
+    """Tells a failure from a refusal. Without a ``response``, nothing was sent."""
+    if response is None or response.status == HTTPStatus.SERVICE_UNAVAILABLE:
+        return RigError(what)
+    if HTTPStatus.MULTIPLE_CHOICES <= response.status < HTTPStatus.INTERNAL_SERVER_ERROR:
+        return TurnedAwayError(what)
+    if response.failure not in _ANSWERED or response.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+        return FailedRequestError(what)
+    return RigError(what)
 
 
 class Balancer:
@@ -134,8 +139,8 @@ class PathFlow(Flow):
             name = header.partition("=")[0]
             if name in self._cookies or len(self._cookies) < _MAX_COOKIES:
                 self._cookies[name] = header.partition(";")[0]
-        if response.failure not in {"", "too long"} or response.status >= HTTPStatus.BAD_REQUEST:
-            raise _failure(f"GET {route.path}: {response.failure or response.status}", response.status)
+        if response.failure not in _ANSWERED or response.status >= HTTPStatus.BAD_REQUEST:
+            raise error_of(f"GET {route.path}: {response.failure or response.status}", response)
         return self.label
 
 
@@ -178,7 +183,8 @@ class JourneyFlow(Flow):
         session = self._writer.session.fork(self._site, with_cookies=self.is_serial or not self._has_state)
         result = session.write(entry_id)
         if result.outcome is not Outcome.OK:
-            raise _failure(result.message, session.last_failure_status)
+            answer = session.last_failure_answer
+            raise error_of(result.message, answer.response if answer else None)
         self.arrivals.acknowledged.append(entry_id)
         return self.label
 

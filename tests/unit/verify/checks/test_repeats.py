@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from sim.actions.faults.table import DRILL_FAULTS, kind_of
 from sim.facts import Facts
 from sim.result import Rule, Severity, Step
 from sim.verify.checks.judge import Evidence
@@ -81,3 +82,9 @@ def test_what_was_not_measured_or_has_passed_has_none():
 
 def test_the_table_names_drills_that_exist():
     assert {each for options in DRILLS_OF.values() for each in options} <= {each.option for each in DRILLS}
+
+
+def test_each_drill_but_the_upgrade_is_a_fault_of_a_stack():
+    options = {drill.option for drill in DRILLS} - {"upgrade"}
+    assert DRILL_FAULTS.keys() <= options
+    assert all(kind_of(option).summary for option in options)

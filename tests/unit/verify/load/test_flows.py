@@ -1,0 +1,63 @@
+"""Which answers under load are failures, and which requests are repeated."""
+
+import threading
+from contextlib import closing
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from types import SimpleNamespace
+
+import pytest
+
+from sim.backends.kubernetes.probing.http_pool import HttpPool
+from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse
+from sim.errors import RigError
+from sim.servers.endpoint import Endpoint
+from sim.verify.observers.load.flows import FailedRequestError, TurnedAwayError, error_of
+
+
+@pytest.mark.parametrize(
+    ("response", "kind"),
+    [
+        (HttpResponse(status=500), FailedRequestError),
+        (HttpResponse(status=502), FailedRequestError),
+        (HttpResponse(failure="timeout"), FailedRequestError),
+        (HttpResponse(status=200, failure="cut"), FailedRequestError),
+        (HttpResponse(status=429), TurnedAwayError),
+        (HttpResponse(status=503), RigError),
+        (HttpResponse(status=200, failure="too long"), RigError),
+        (None, RigError),
+    ],
+)
+def test_a_refusal_or_a_limit_of_sim_is_no_failure(response, kind):
+    assert type(error_of("", response)) is kind
+
+
+class _AnswersOnce(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    has_answered = False
+
+    def do_GET(self):
+        self.close_connection = self.has_answered or self.path == "/never"
+        if not self.close_connection:
+            self.has_answered = True
+            self.send_response_only(204)
+            self.end_headers()
+
+    def do_POST(self):
+        self.do_GET()
+
+
+@pytest.mark.parametrize(
+    ("method", "target", "failure"), [("GET", "/", ""), ("GET", "/never", "cut"), ("POST", "/", "cut")]
+)
+def test_only_a_read_is_repeated_when_a_kept_connection_closes(monkeypatch, method, target, failure):
+    pool = HttpPool(SimpleNamespace(endpoint=Endpoint), relay=None)
+    close_unneeded = pool.close_unneeded
+    monkeypatch.setattr(pool, "close_unneeded", lambda idle_s=600: close_unneeded(idle_s))  # also on a busy machine
+    with ThreadingHTTPServer(("127.0.0.1", 0), _AnswersOnce) as server, closing(pool):
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        to_server = {"address": "127.0.0.1", "port": server.server_port, "headers": {}}
+        first = pool.send(HttpRequest(method="GET", target="/", **to_server))
+        second = pool.send(HttpRequest(method=method, target=target, **to_server))
+        server.shutdown()
+
+    assert (first.status, second.failure) == (204, failure)
