@@ -11,7 +11,7 @@ from sim.checks.alerted import AFTER, BEFORE, DURING, FIRING, INACTIVE, RESOLVED
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.monitoring_protocol import MetricsServer
+from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.support.waiting import poll
 from sim.topology.model import Topology
 

@@ -10,7 +10,7 @@ from sim.checks import operations as ops
 from sim.checks.alerted import FIRING
 from sim.checks.facts import ask
 from sim.scenario import ScenarioContext
-from sim.servers.monitoring_protocol import MetricsServer
+from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
 from sim.support.waiting import poll
 

@@ -21,7 +21,7 @@ from sim.services.alert_sink.restarts import METRIC as RESTARTS
 from sim.topology.plan.model import ServerSpec
 
 from ..alerting import Cause
-from ..failover.broker_drills import wait
+from ..failover.broker.broker_drills import wait
 from ..failover.serving import serves
 
 _BACKLOG_MESSAGES = 1500

@@ -8,7 +8,7 @@ from contextlib import closing
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import Capability, ScenarioContext
-from sim.servers.messaging_protocol import ConsumerMode
+from sim.servers.protocols.messaging_protocol import ConsumerMode
 from sim.support.waiting import poll
 
 from ..broker_cleanup import SELF_REMOVAL, deleting_queues

@@ -12,7 +12,7 @@ from sim.checks.findings import Findings
 from sim.checks.tables import prometheuses
 from sim.history import Outcome, only
 from sim.scenario import Evidence, ScenarioContext
-from sim.servers.monitoring_protocol import MetricsServer
+from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.topology.metrics import nobody_gives, spelled, target_of
 from sim.topology.model import AlertRule, Topology
 from sim.topology.plan.model import ServerSpec

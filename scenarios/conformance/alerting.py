@@ -9,7 +9,7 @@ from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import Fact, ask, equals, every, observe_state, running, until
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.servers.monitoring_protocol import AlertServer, Delivery
+from sim.servers.protocols.monitoring_protocol import AlertServer, Delivery
 from sim.topology.plan.model import ServerKind, ServerSpec
 
 _SECTION = "9"

@@ -20,7 +20,7 @@ from sim.checks.facts import (
 )
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.exposition import samples
-from sim.servers.messaging_protocol import BrokerCluster
+from sim.servers.protocols.messaging_protocol import BrokerCluster
 from sim.topology.plan.model import ServerSpec
 
 _SECTION = "6"

@@ -15,7 +15,7 @@ from sim.checks.facts import (
     refused,
 )
 from sim.scenario import ScenarioContext
-from sim.servers.messaging_protocol import BrokerCluster
+from sim.servers.protocols.messaging_protocol import BrokerCluster
 from sim.topology.plan.model import ServerSpec
 
 from .broker import broker_scenario, each_node

@@ -18,7 +18,7 @@ from sim.checks.facts import (
 )
 from sim.errors import Unreachable
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.servers.messaging_protocol import BrokerCluster
+from sim.servers.protocols.messaging_protocol import BrokerCluster
 from sim.topology.plan.model import ServerSpec
 
 from .broker import broker_scenario, each_node, not_documented

@@ -11,7 +11,7 @@ from sim.checks import tables
 from sim.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running, until
 from sim.record import KUBERNETES
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.servers.monitoring_protocol import MetricsServer, ScrapeTarget
+from sim.servers.protocols.monitoring_protocol import MetricsServer, ScrapeTarget
 from sim.topology.plan.model import ServerKind, ServerSpec
 
 from .alert_series import and_can_fire, observe_series

@@ -11,7 +11,7 @@ from sim.checks.facts import until
 from sim.errors import Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.messaging_protocol import BrokerCluster, Publisher
+from sim.servers.protocols.messaging_protocol import BrokerCluster, Publisher
 from sim.services.contract.queues import BindingSpec, QueueSpec, dead_letter_queue, service_queues
 
 from ..broker_cleanup import PROBE_HEADER, deleting_queues

@@ -11,7 +11,7 @@ from sim.checks import operations as ops
 from sim.checks.facts import ask, observe_state, until
 from sim.errors import Refused, RigError, Unreachable
 from sim.scenario import Capability, Scenario, ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.services.contract.message import METHOD, PATH, REQUEST
 from sim.services.contract.queues import dead_letter_queue
 from sim.topology.plan.model import ServerKind, ServerSpec

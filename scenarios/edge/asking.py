@@ -10,8 +10,8 @@ from sim.checks import operations as ops
 from sim.errors import Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.http_protocol import HttpReply
-from sim.servers.ingress_protocol import Handshake, IngressServer, Visitor
+from sim.servers.protocols.http_protocol import HttpReply
+from sim.servers.protocols.ingress_protocol import Handshake, IngressServer, Visitor
 from sim.servers.traefik.answers import NOBODY, answered_by
 from sim.support.waiting import poll
 

@@ -21,7 +21,7 @@ from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.fail2ban.protocol import BanServer
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.servers.traefik.answers import GATEWAY, NOBODY, RATE_LIMIT, answered_by
 from sim.topology.cluster import Ban
 from sim.topology.policy.objects import Pod

@@ -13,7 +13,7 @@ from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.acme_server.plan import VALID_S
-from sim.servers.ingress_protocol import Handshake, IngressServer
+from sim.servers.protocols.ingress_protocol import Handshake, IngressServer
 from sim.servers.traefik.answers import GATEWAY, answered_by
 from sim.support.waiting import poll
 from sim.topology.plan.model import ServerSpec

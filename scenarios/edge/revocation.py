@@ -14,7 +14,7 @@ from sim.scenario import ScenarioContext
 from sim.servers.certificate_monitor.exporter import LOOKUP_SUCCESS, WINDOW_END
 from sim.servers.certificate_monitor.plan import MONITOR
 from sim.servers.exposition import samples
-from sim.servers.ingress_protocol import IngressServer
+from sim.servers.protocols.ingress_protocol import IngressServer
 from sim.support.waiting import poll
 
 from ..alerting import Cause, see_alerts

@@ -18,7 +18,7 @@ from sim.scenario import ScenarioContext
 from sim.servers.ledger_store import LedgerStore
 from sim.topology.model import Database
 
-from .broker_drills import wait, wait_for_confirms, wait_under_load
+from .broker.broker_drills import wait, wait_for_confirms, wait_under_load
 
 STEADY_S = 2.0
 OUTAGE_S = 2.0

@@ -11,7 +11,7 @@ from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 
-from .broker_drills import wait
+from .broker.broker_drills import wait
 from .checks.monitoring import BEFORE, DURING, SEVERITY, judge_missed_alerts
 from .serving import serves
 

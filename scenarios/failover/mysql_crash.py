@@ -11,9 +11,9 @@ from sim.checks.durability import CONTROL_MARK, DurabilityPromise, judge_durabil
 from sim.errors import RigError
 from sim.history import Outcome, only
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.mysql.tuning import FLUSH
+from sim.servers.mysql.discovered.tuning import FLUSH
 
-from .broker_drills import wait_under_load
+from .broker.broker_drills import wait_under_load
 from .durability import (
     OUTAGE_S,
     STEADY_S,

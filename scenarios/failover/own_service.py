@@ -17,13 +17,13 @@ from sim.actions.load.probing import Question, probing
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.topology.model import Service, Topology
 from sim.topology.program import ENTRY_ID, ServiceDrill
 from sim.topology.requirements import Requirement, broker_nodes
 from sim.verdict import Subject
 
-from .broker_drills import MEMBERS_DEADLINE_S, OUTAGE_S, fully_online_queue, wait, wait_under_load
+from .broker.broker_drills import MEMBERS_DEADLINE_S, OUTAGE_S, fully_online_queue, wait, wait_under_load
 from .checks.own_service import CONTROL, LEADER, READ, SETTLE_S, STEADY_WRITES, WRITE, judge_own_service
 from .restoring import with_restore
 from .serving import serves

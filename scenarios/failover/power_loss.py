@@ -10,14 +10,22 @@ from sim.actions.load.writing import Entries, writing
 from sim.checks import operations as ops
 from sim.checks.durability import DurabilityPromise, judge_durability
 from sim.scenario import Capability, Scenario, ScenarioContext
-from sim.servers.mysql.tuning import FLUSH
+from sim.servers.mysql.discovered.tuning import FLUSH
 
-from .broker_drills import ASYNC, Drill, broker_drill, no_trouble, run_broker_drill, wait_for_confirms, wait_under_load
+from .broker.broker_drills import (
+    ASYNC,
+    Drill,
+    broker_drill,
+    no_trouble,
+    run_broker_drill,
+    wait_for_confirms,
+    wait_under_load,
+)
+from .broker.partition_observations import record_members
 from .checks.broker_drills import Promise
 from .checks.partitions import cluster_is_complete, with_checks
 from .durability import STEADY_S, clear, mysql_storage, recover, running_databases, take_inventory
 from .mysql_crash import take_control_inventory
-from .partition_observations import record_members
 
 _RATE_PER_S, _WRITERS = 100.0, 4
 _CONFIRMS_BEFORE = 10

@@ -9,7 +9,7 @@ from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 
-from .broker_drills import wait
+from .broker.broker_drills import wait
 from .checks.restoring import CLUSTER, QUEUES, SERVERS, check_restored
 
 _DEADLINE_S = 60.0

@@ -14,14 +14,14 @@ from sim.checks.blast_radius import BlastLimits, dependent_services, judge_blast
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.errors import RigError, SimError
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.support.waiting import poll
 from sim.topology.plan.model import ServerKind
 
 from ..platform.buying import buying
 from ..platform.selling import Sale
 from ..platform.shoppers import Shopper, enrol
-from .broker_drills import wait
+from .broker.broker_drills import wait
 
 _SHOPPERS = 3
 _STOCK = 20_000

@@ -7,26 +7,20 @@ from dataclasses import replace
 from sim.scenario import Capability, Scenario
 
 from ..declaring import needing
-from . import (
-    alerted,
+from . import alerted, cache_and_store_crash, monitoring, mysql_crash, power_loss, shop_drills, zones
+from .broker import (
     broker_leader,
     broker_nodes,
-    cache_and_store_crash,
     consumers,
     dead_letters,
-    game_day,
-    monitoring,
-    mysql_crash,
     partitions,
     poison,
-    power_loss,
     restarts,
-    shop_drills,
     slow_nodes,
     unroutable,
-    zones,
 )
 from .durations import DURATIONS_S
+from .game_days import game_day
 from .restoring import with_restore
 
 

@@ -13,7 +13,7 @@ from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.topology.plan.zones import zones
 from sim.verdict import Verdict
 
-from .broker_drills import MIXED, Drill, broker_drill, wait
+from .broker.broker_drills import MIXED, Drill, broker_drill, wait
 from .checks.broker_drills import Promise
 from .checks.partitions import with_checks
 from .checks.zones import budgets_kept, check_blast_radius

@@ -11,7 +11,6 @@ from sim.checks import operations as ops
 from sim.checks.facts import Fact, ask
 from sim.errors import Refused
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.servers.access_protocol import StoreAccess
 from sim.servers.object_store.permission_probes import (
     NEW,
     NOT_THERE,
@@ -22,6 +21,7 @@ from sim.servers.object_store.permission_probes import (
     StoreAttempt,
 )
 from sim.servers.object_store.policies import allowing
+from sim.servers.protocols.access_protocol import StoreAccess
 from sim.topology.model import Bucket
 from sim.topology.plan.access import BucketUser, bucket_users
 from sim.verdict import Verdict

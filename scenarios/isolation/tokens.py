@@ -11,7 +11,7 @@ from sim.checks.journey import judge_journey
 from sim.errors import Refused, Unreachable
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.services.contract.access import ADMINISTRATOR, CUSTOMER, ROLES
 from sim.services.contract.route import Route
 from sim.topology.plan.model import ServerKind

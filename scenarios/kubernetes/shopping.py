@@ -14,7 +14,7 @@ from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.gateway.client import UrlGateway
-from sim.servers.http_protocol import HttpGateway
+from sim.servers.protocols.http_protocol import HttpGateway
 from sim.support.waiting import wait_until
 from sim.topology.plan.model import LOOPBACK
 from sim.topology.plan.pod_labels import APP

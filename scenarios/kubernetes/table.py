@@ -6,8 +6,8 @@ from functools import partial
 
 from sim.scenario import Scenario
 from sim.topology.model import Topology
-from sim.topology.references import OTHERS
 from sim.topology.requirements import Requirement, persistent_volumes, services
+from sim.topology.validation.references import OTHERS
 
 from . import (
     access,

@@ -16,7 +16,7 @@ from sim.checks.blast_radius import KINDS
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.monitoring_protocol import MetricsServer
+from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.support.waiting import poll
 from sim.topology.boards.asking import is_bad, questions, series_name
 from sim.topology.boards.grafana import board_documents

@@ -13,7 +13,7 @@ from sim.checks.facts import ask
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.monitoring_protocol import MetricsServer
+from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.support.waiting import poll
 from sim.topology.boards.asking import choice, questions, values_of
 from sim.topology.boards.grafana import board_documents

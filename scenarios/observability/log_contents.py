@@ -9,7 +9,7 @@ from typing import Final
 
 from sim.checks import operations as ops
 from sim.scenario import ScenarioContext
-from sim.servers.log_protocol import LogEntry, LogStore
+from sim.servers.protocols.log_protocol import LogEntry, LogStore
 from sim.topology.plan.model import ServerSpec
 
 from ..platform.shoppers import address, new_trace

@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.log_protocol import LogEntry, LogStore
+from sim.servers.protocols.log_protocol import LogEntry, LogStore
 from sim.support.waiting import poll
 
 _T = TypeVar("_T")

@@ -15,7 +15,7 @@ from sim.checks.facts import ask
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.monitoring_protocol import MetricsServer
+from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.support.waiting import poll
 from sim.topology.plan.model import ServerKind, ServerSpec
 from sim.topology.plan.replicas import pods_of, with_replicas

@@ -12,8 +12,8 @@ from sim.checks.blast_radius import KINDS
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import Capability, Scenario, ScenarioContext
-from sim.servers.http_protocol import HttpReply
-from sim.servers.trace_protocol import Trace, TraceServer, orphans
+from sim.servers.protocols.http_protocol import HttpReply
+from sim.servers.protocols.trace_protocol import Trace, TraceServer, orphans
 from sim.support.waiting import poll
 
 from ..platform.selling import Sale, done, until

@@ -13,7 +13,7 @@ from sim.checks import operations as ops
 from sim.checks.journey import Step, judge_journey
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 
 from ..forged_tokens import forgeries
 from .buying_steps import ADMIN, CUSTOMER, WITHDRAW, product_steps

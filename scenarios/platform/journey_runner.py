@@ -11,7 +11,7 @@ from sim.checks import operations as ops
 from sim.checks.journey import ANONYMOUS, Step, differences, filled, found
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 
 from .shoppers import ADMIN, LOGIN, REGISTER, address, administrator, new_login
 

@@ -13,7 +13,7 @@ from sim.checks.sales import AFTER, BEFORE
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.support.waiting import poll
 
 from .shoppers import Shopper, administrator, patiently, sign_in

@@ -9,7 +9,7 @@ from sim.actions.faults.kill import Kill
 from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.topology.names import cache_of
 
 from .checks.service_trouble import DURING, HEALED, Expected, judge_trouble

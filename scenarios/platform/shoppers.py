@@ -11,7 +11,7 @@ from typing import Any
 from sim.actions.repeating import repeat
 from sim.errors import Refused, Unreachable
 from sim.scenario import ScenarioContext
-from sim.servers.http_protocol import HttpGateway, HttpReply
+from sim.servers.protocols.http_protocol import HttpGateway, HttpReply
 
 ADMIN = "admin"
 REGISTER, LOGIN = "/api/auth/register", "/api/auth/login"

@@ -15,7 +15,7 @@ from sim.checks.facts import Fact, ask, equals, every, refused, setting
 from sim.errors import BadInput
 from sim.history import Outcome
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.servers.dump_protocol import DumpClient
+from sim.servers.protocols.dump_protocol import DumpClient
 
 from ..conformance.mysql import each_database
 from .backups import Backups, choose_tables, own_backups

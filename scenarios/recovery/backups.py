@@ -16,8 +16,8 @@ from sim.checks import operations as ops
 from sim.errors import BadInput, Refused, RigError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.dump_protocol import DumpClient
 from sim.servers.ledger_store import LedgerStore
+from sim.servers.protocols.dump_protocol import DumpClient
 
 from ..failover.durability import running_databases
 

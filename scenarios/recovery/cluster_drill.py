@@ -12,7 +12,7 @@ from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 
-from ..failover.broker_drills import wait, wait_for_confirms, wait_under_load
+from ..failover.broker.broker_drills import wait, wait_for_confirms, wait_under_load
 from ..failover.durability import Load, StorageServer, recover, take_inventory
 from .checks.cluster_drill import AFTER, BEFORE, LEAST_WRITES, ClusterPromise, Writes
 

@@ -20,7 +20,7 @@ from sim.scenario import Scenario, ScenarioContext
 from sim.servers.mysql_cluster.plan import NODE_KIND, ROUTER_KIND
 from sim.servers.mysql_cluster.protocol import SqlCluster
 
-from ..failover.broker_drills import wait, wait_for_confirms
+from ..failover.broker.broker_drills import wait, wait_for_confirms
 from ..failover.durability import Load, StorageServer, take_inventory
 from .checks import mysql_cluster as checks
 from .checks.cluster_drill import BEFORE, Check, ClusterPromise, judge_cluster

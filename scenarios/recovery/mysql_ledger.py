@@ -16,7 +16,7 @@ from sim.servers.mysql_cluster.plan import ROUTER_KIND
 from sim.servers.mysql_cluster.protocol import SqlCluster
 from sim.support.waiting import poll
 
-from ..failover.broker_drills import wait
+from ..failover.broker.broker_drills import wait
 from ..failover.durability import StorageServer, clear, take_inventory
 
 CATCH_UP_DEADLINE_S = 60.0

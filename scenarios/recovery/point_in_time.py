@@ -16,9 +16,9 @@ from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.ledger_store import LedgerStore
-from sim.servers.messaging_protocol import OperationResult
+from sim.servers.protocols.messaging_protocol import OperationResult
 
-from ..failover.broker_drills import wait_for_confirms, wait_under_load
+from ..failover.broker.broker_drills import wait_for_confirms, wait_under_load
 from .backups import LedgerTable, choose_tables, own_backups, record_server_time
 from .checks.point_in_time import (
     judge_backup_in_use,

@@ -24,7 +24,7 @@ from sim.servers.redis_cluster.membership import Shard, slot_of
 from sim.servers.redis_cluster.plan import KIND, NODE_TIMEOUT_S
 from sim.servers.redis_cluster.protocol import CacheCluster
 
-from ..failover.broker_drills import wait
+from ..failover.broker.broker_drills import wait
 from ..failover.durability import Load, StorageServer, clear, take_inventory
 from .checks.cluster_drill import Check, ClusterPromise, Writes, judge_cluster
 from .checks.redis_cluster import check_promotion, check_replacement, check_retries_sufficed, note_loss_without_wait

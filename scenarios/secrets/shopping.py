@@ -11,7 +11,7 @@ from sim.checks import operations as ops
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 
 from ..platform.buying import Crowd, buying
 from ..platform.selling import Sale, done, until

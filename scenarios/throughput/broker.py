@@ -9,7 +9,7 @@ from sim.checks import operations as ops
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.messaging_protocol import BrokerCluster
+from sim.servers.protocols.messaging_protocol import BrokerCluster
 from sim.support.waiting import poll
 
 from ..broker_cleanup import SELF_REMOVAL

@@ -14,7 +14,7 @@ from sim.checks.statistics.load_history import CONTROL
 from sim.errors import RigError, Unreachable
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.messaging_protocol import BrokerCluster, Consumer, Publisher
+from sim.servers.protocols.messaging_protocol import BrokerCluster, Consumer, Publisher
 from sim.support.waiting import poll
 
 from ..broker_cleanup import SELF_REMOVAL

@@ -17,7 +17,7 @@ from sim.actions.load.timed_actions import TimedAction
 from sim.checks.statistics.load_history import WARM_UP
 from sim.errors import SimError, Unreachable
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.messaging_protocol import BrokerCluster
+from sim.servers.protocols.messaging_protocol import BrokerCluster
 from sim.services.contract.queues import requests_queue
 
 from .checks.broker_loss import KNEE_SHARE, LOADED, RECOVERY_BOUND_S, STEADY, judge_broker_loss

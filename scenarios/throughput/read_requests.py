@@ -13,7 +13,7 @@ from sim.actions.seeding.gateway_adapter import GatewayAdapter
 from sim.actions.seeding.generate import generate
 from sim.errors import Unreachable
 from sim.scenario import ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.services.contract.route import PUBLIC, SIGNED_IN, Route
 from sim.services.gateway.published import own_routes
 

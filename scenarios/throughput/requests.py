@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.topology.plan.model import ServerKind, ServerSpec
 
 from .checks.requests import ALONE, TOGETHER, judge_requests

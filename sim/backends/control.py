@@ -16,7 +16,7 @@ from sim.backends.probing.network import PodNetwork
 from sim.backends.undo import ActiveFault
 from sim.errors import RigError
 from sim.released_names import CONTROL
-from sim.servers.dump_protocol import DumpClient
+from sim.servers.protocols.dump_protocol import DumpClient
 from sim.topology.plan.model import FileSpec
 from sim.topology.policy.objects import Pod
 

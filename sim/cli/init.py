@@ -22,7 +22,7 @@ from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.workloads import read_workloads
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.units.finding import Unit, chosen, find_units, has_manifests
-from sim.support import project
+from sim.support.settings import project
 from sim.support.wrapping import wrapped
 from sim.topology.load import parse_topology
 

@@ -13,7 +13,7 @@ import click
 from sim.backends.images import server_versions
 from sim.errors import BadInput
 from sim.support.hints import for_stack
-from sim.support.project import STACK_VARIABLE, default_stack, find_project
+from sim.support.settings.project import STACK_VARIABLE, default_stack, find_project
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 _NAMED_STACK = "sim.stack"

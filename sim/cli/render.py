@@ -24,7 +24,7 @@ from sim.manifests.render.documented import documented_images
 from sim.manifests.render.policies import policy_files
 from sim.manifests.render.prometheus import render_prometheus
 from sim.report.scenario_table import render_scenarios
-from sim.support import project
+from sim.support.settings import project
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import Plan

@@ -17,8 +17,8 @@ from sim.manifest_stack.workloads import Workloads
 from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.model import Server
 from sim.servers.data_parts import Part, RecordedContents
-from sim.servers.developing import OwnServer, developing_of
-from sim.servers.login import Login
+from sim.servers.discovered.developing import OwnServer, developing_of
+from sim.servers.discovered.login import Login
 from sim.support.waiting import poll
 
 _RECORDING_TIMEOUT_S = 15.0

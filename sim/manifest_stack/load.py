@@ -17,7 +17,7 @@ from sim.errors import BadInput, RigError
 from sim.history import Outcome
 from sim.manifest_stack.attaching import attached
 from sim.manifest_stack.stack import ManifestStack
-from sim.support.project import Project
+from sim.support.settings.project import Project
 from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.http.http_requests import ask_services, outcome_of_answer
 from sim.verify.observers.http.request_paths import host_in_cluster, routes_of

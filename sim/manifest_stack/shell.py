@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from sim.backends.kubernetes.resources import name_of, namespace_of
 from sim.errors import BadInput, Unreachable
 from sim.manifest_stack.stack import ManifestStack
-from sim.servers.developing import as_administrator, developing_of
+from sim.servers.discovered.developing import as_administrator, developing_of
 from sim.topology.plan.resolver import server_called
 
 # kubectl cannot pass variables, and arguments show in the process list. So they wait in the pod's memory.

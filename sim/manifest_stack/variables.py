@@ -13,7 +13,7 @@ from sim.manifests.discover.connections.addresses import plain_addresses, port_o
 from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.connections.hosts import by_name, hosts_in, resolve
 from sim.manifests.discover.model import Server, Service, Workload
-from sim.servers.developing import developing_of
+from sim.servers.discovered.developing import developing_of
 from sim.servers.endpoint import Endpoint
 from sim.topology.plan.model import LOOPBACK
 from sim.verify.checks.accepted.accounts import client_accounts

@@ -12,7 +12,7 @@ from sim.servers.endpoint import EndpointLookup, Exec, ExecStream, LocalSocket
 from sim.servers.exporters import connect as metrics
 from sim.servers.kinds import KINDS
 from sim.servers.live import live_of
-from sim.servers.mysql.dumping import MySqlDumpClient
+from sim.servers.mysql.backup.dumping import MySqlDumpClient
 from sim.servers.mysql_cluster.dumping import ClusterDumpClient
 from sim.servers.mysql_cluster.plan import APP as MYSQL_CLUSTER
 from sim.servers.mysql_cluster.plan import ROUTER as MYSQL_ROUTER

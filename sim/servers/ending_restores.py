@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 from sim.errors import SimError
-from sim.servers.dump_protocol import DumpClient, RestoreEnd
+from sim.servers.protocols.dump_protocol import DumpClient, RestoreEnd
 
 _AT_ONCE = 4
 

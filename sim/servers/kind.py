@@ -11,7 +11,7 @@ from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
-from sim.servers.store import ImageRecipe, Store
+from sim.servers.discovered.store import ImageRecipe, Store
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.draft import Draft
 from sim.topology.plan.model import ServerKind, ServerSpec
@@ -91,4 +91,4 @@ class Kind:
     logs_requests: bool = False
     """Its log lines name the request that they are about."""
     stores_traces: bool = False
-    """Its client is a :class:`sim.servers.trace_protocol.TraceServer`."""
+    """Its client is a :class:`sim.servers.protocols.trace_protocol.TraceServer`."""

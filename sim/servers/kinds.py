@@ -8,6 +8,8 @@ from sim.servers.acme_server.kind import ACME_SERVER
 from sim.servers.alert_sink.kind import ALERT_SINK
 from sim.servers.alertmanager.kind import ALERTMANAGER
 from sim.servers.certificate_monitor.kind import CERTIFICATE_MONITOR
+from sim.servers.discovered.store import Store
+from sim.servers.discovered.undrilled import UNDRILLED
 from sim.servers.exporters.kind import MYSQL_EXPORTER, NODE_EXPORTER
 from sim.servers.fail2ban.kind import FAIL2BAN
 from sim.servers.gateway.kind import GATEWAY
@@ -27,9 +29,7 @@ from sim.servers.rabbitmq.kind import RABBITMQ
 from sim.servers.redis.kind import REDIS
 from sim.servers.redis_cluster.kind import REDIS_CLUSTER
 from sim.servers.service.kind import SERVICE
-from sim.servers.store import Store
 from sim.servers.traefik.kind import TRAEFIK
-from sim.servers.undrilled import UNDRILLED
 from sim.servers.vault.kind import VAULT
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan, ServerKind, ServerSpec

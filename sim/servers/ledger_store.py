@@ -12,12 +12,12 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from sim.errors import Refused
-from sim.servers.clustering import Monitor, MonitorState
-from sim.servers.login import Login
-from sim.servers.messaging_protocol import OperationResult
-from sim.servers.persistence import UNEXPECTED, Persistence, RunningPod
-from sim.servers.tuning import SettingValues
-from sim.servers.usage_access import UsageAccess
+from sim.servers.discovered.clustering import Monitor, MonitorState
+from sim.servers.discovered.login import Login
+from sim.servers.discovered.persistence import UNEXPECTED, Persistence, RunningPod
+from sim.servers.discovered.tuning import SettingValues
+from sim.servers.discovered.usage_access import UsageAccess
+from sim.servers.protocols.messaging_protocol import OperationResult
 
 SCRATCH = "sim_verify"
 """How the names of sim's schemas, tables, queues and keys on a user's server begin."""

@@ -10,14 +10,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from sim.servers.access_protocol import BrokerAccess, CacheAccess, SqlAccess, StoreAccess
 from sim.servers.answers import Answer as Answer  # noqa: PLC0414 - part of this protocol
-from sim.servers.dump_protocol import DumpClient
-from sim.servers.http_protocol import HttpGateway, ServiceEndpoint
-from sim.servers.ingress_protocol import IngressServer
 from sim.servers.ledger_store import LedgerStore
-from sim.servers.messaging_protocol import BrokerCluster
-from sim.servers.monitoring_protocol import AlertServer, AlertSink, ExporterServer, MetricsServer
+from sim.servers.protocols.access_protocol import BrokerAccess, CacheAccess, SqlAccess, StoreAccess
+from sim.servers.protocols.dump_protocol import DumpClient
+from sim.servers.protocols.http_protocol import HttpGateway, ServiceEndpoint
+from sim.servers.protocols.ingress_protocol import IngressServer
+from sim.servers.protocols.messaging_protocol import BrokerCluster
+from sim.servers.protocols.monitoring_protocol import AlertServer, AlertSink, ExporterServer, MetricsServer
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,7 @@ from sim.errors import BadInput, RigError
 from sim.manifest_stack.opening import open_manifests
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.starting import started_stack
-from sim.support.project import find_project
+from sim.support.settings.project import find_project
 from sim.testing.platform import Platform, Service
 from sim.testing.resetting import reset_contents
 from sim.topology.plan.model import ServerKind

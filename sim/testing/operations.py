@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 from sim.backends.preparing import Say
 from sim.errors import RigError, SimError
-from sim.support.project import find_project, other_manifests
 from sim.support.redaction import redact
+from sim.support.settings.project import find_project, other_manifests
 from sim.testing import shared
 from sim.testing.faults import ActiveFault
 from sim.testing.keeper import OwnManifests, Request

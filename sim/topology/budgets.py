@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sim.topology.cluster import Autoscaler, DisruptionBudget
 from sim.topology.model import Environment, Topology
-from sim.topology.references import OTHERS
+from sim.topology.validation.references import OTHERS
 
 _GATEWAY = "gateway"
 

@@ -13,11 +13,11 @@ from sim.topology.extending import BASES, EXTENDS, extended, merged
 from sim.topology.marked_yaml import MarkedDocument, Plain, plain_yaml, read_marked
 from sim.topology.model import Topology
 from sim.topology.plain import at, entries
-from sim.topology.problems import Mark, Problem, refuse, spell_path
 from sim.topology.programs import GATEWAY_KEY, programs
-from sim.topology.references import reference_findings
-from sim.topology.remarks import remarks
-from sim.topology.shape import fit_model
+from sim.topology.validation.problems import Mark, Problem, refuse, spell_path
+from sim.topology.validation.references import reference_findings
+from sim.topology.validation.remarks import remarks
+from sim.topology.validation.shape import fit_model
 
 PACKAGED = "ecommerce.yaml"
 MAX_FILE_BYTES = 2**20

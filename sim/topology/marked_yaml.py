@@ -15,7 +15,7 @@ from functools import lru_cache
 import yaml
 from yaml import events
 
-from sim.topology.problems import ODD_SPACES, Mark, Path, Problem, shown
+from sim.topology.validation.problems import ODD_SPACES, Mark, Path, Problem, shown
 
 Plain = str | int | float | bool | None | list["Plain"] | dict[str, "Plain"]
 

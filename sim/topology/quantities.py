@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping
 from typing import NoReturn
 
-from sim.topology.spellings import advice
+from sim.topology.validation.spellings import advice
 
 _MEMORY_UNITS = {
     "": 1,

@@ -17,10 +17,10 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.first_topology.compose import compose_files, read_compose
 from sim.manifests.read.placeholders import MADE_UP
 from sim.manifests.read.repository import Repository
-from sim.servers.container import Container, parse_image
+from sim.servers.discovered.container import Container, parse_image
 from sim.servers.kinds import STORES
-from sim.support.image_build import Build
-from sim.topology.problems import near
+from sim.support.settings.image_build import Build
+from sim.topology.validation.problems import near
 
 _SERVERS = frozenset(name for store in STORES.values() for name in store.images)
 _PUBLISHERS = _SERVERS | {"bitnami", "bitnamilegacy", "apache", "confluentinc", "timescale", "eqalpha"}

@@ -14,12 +14,12 @@ from sim.backends.kubernetes.drilled import (
     Activity,
     Capabilities,
 )
-from sim.support.journeys import Journey
-from sim.support.load_settings import LoadSettings
-from sim.support.objectives import Objective
-from sim.support.project import Project
+from sim.support.settings.journeys import Journey
+from sim.support.settings.load_settings import LoadSettings
+from sim.support.settings.objectives import Objective
+from sim.support.settings.project import Project
+from sim.support.settings.supply_settings import SupplySettings
 from sim.support.shard_choice import ShardChoice
-from sim.support.supply_settings import SupplySettings
 from sim.topology.object_id import ObjectId
 from sim.verify.images import ImageOptions
 

@@ -13,9 +13,9 @@ from sim.result import Place, Result, Step, StepRun
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.checks.survives.data.durability import WRITES_LOST
+from sim.verify.report.formats.terminal import View
 from sim.verify.report.model import Report
 from sim.verify.report.rows import ServerRow
-from sim.verify.report.terminal import View
 from sim.verify.report.write import PAGE_FILE, write_report
 from tests.bench.measuring import Figure, keep
 

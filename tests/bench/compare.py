@@ -39,9 +39,9 @@ _HANDLER = "return _encoded(handler(call), call.route)"
 _RECIPE = """FROM {base}
 LABEL {label}={stack}
 USER root
-RUN sed -i 's/{handler}/{more}; {handler}/' /srv/sim/services/framework/requests.py \\
- && grep -qF '{more}' /srv/sim/services/framework/requests.py \\
- && rm -f /srv/sim/services/framework/__pycache__/requests.*
+RUN sed -i 's/{handler}/{more}; {handler}/' /srv/sim/services/framework/broker/requests.py \\
+ && grep -qF '{more}' /srv/sim/services/framework/broker/requests.py \\
+ && rm -f /srv/sim/services/framework/broker/__pycache__/requests.*
 """
 
 

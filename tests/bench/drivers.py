@@ -18,7 +18,7 @@ import docker
 import uvloop
 
 from sim.backends.containers.stack import open_stack
-from sim.services.framework.amqp import Channel, Properties, connect
+from sim.services.framework.broker.amqp import Channel, Properties, connect
 from sim.services.framework.settings import BrokerSettings
 from tests.bench.bare_amqp import EXCHANGE, QUEUE, Broker, declare_echo, open_channel
 from tests.bench.gateway import _process_cpu_s

@@ -24,7 +24,7 @@ from pathlib import Path
 import docker
 
 from sim.backends.containers.stack import LiveStack, open_stack
-from sim.servers.rabbitmq.management import Management
+from sim.servers.rabbitmq.administration.management import Management
 from sim.servers.rabbitmq.names import server_name
 from tests.bench.bare_amqp import Broker, declare_echo, echoing
 from tests.bench.http_load import Target, http_rate

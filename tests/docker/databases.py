@@ -18,7 +18,7 @@ from sim.actions.backup.places import FolderPlace
 from sim.backends.containers.stack import LiveStack
 from sim.cli.data.backup_places import backup_key
 from sim.clock import SystemClock
-from sim.servers.mysql.session import backticked, root_session
+from sim.servers.mysql.backup.session import backticked, root_session
 from sim.support.waiting import poll
 from tests.docker.kept import SIM
 

@@ -24,7 +24,7 @@ from sim.backends.containers.stack import LiveStack, open_stack
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.servers.object_store.policies import public_read
-from sim.servers.object_store.s3_connection import s3_client
+from sim.servers.object_store.s3.s3_connection import s3_client
 from sim.servers.web import http_request
 from sim.support.waiting import poll
 from sim.testing import resetting

@@ -11,7 +11,7 @@ from sim.backends.images.ensure import ensure_images
 from sim.backends.images.leftovers import task_labels
 from sim.backends.images.own_build import build_image
 from sim.backends.images.resolution import ImageUnavailableError
-from sim.support.image_build import Build
+from sim.support.settings.image_build import Build
 
 _DOCKERFILE = """# syntax=example.invalid/frontend:1
 ARG BASE

@@ -9,8 +9,9 @@ from functools import partial
 import pytest
 
 from scenarios import SCENARIOS
-from scenarios.failover import broker_drills, cache_and_store_crash, durability, mysql_crash
-from scenarios.failover.broker_drills import OUTAGE_S, Drill, broker_drill
+from scenarios.failover import cache_and_store_crash, durability, mysql_crash
+from scenarios.failover.broker import broker_drills
+from scenarios.failover.broker.broker_drills import OUTAGE_S, Drill, broker_drill
 from scenarios.failover.checks.broker_drills import Promise
 from sim.actions.faults.kill import Kill
 from sim.actions.load.consuming import ConsumerSpec

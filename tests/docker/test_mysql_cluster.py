@@ -18,8 +18,8 @@ from sim.backends.containers.stack import LiveStack
 from sim.clock import SystemClock
 from sim.errors import SimError
 from sim.services.contract.problem import Problem
-from sim.services.framework.database import Database
 from sim.services.framework.settings import DatabaseSettings
+from sim.services.framework.sql.database import Database
 from sim.services.framework.workers import Workers
 from sim.support.waiting import poll
 from tests.docker.kept import SIM, kept_stack

@@ -10,10 +10,10 @@ import pytest
 from sim.clock import SystemClock
 from sim.errors import Refused
 from sim.history import Outcome
-from sim.servers.container import Container, Value
+from sim.servers.discovered.container import Container, Value
+from sim.servers.discovered.login import Login
 from sim.servers.endpoint import Endpoint
 from sim.servers.kinds import STORES
-from sim.servers.login import Login
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_official_images import _answer, _ended, _started, _user_of_server

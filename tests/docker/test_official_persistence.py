@@ -10,11 +10,11 @@ import pytest
 from sim.clock import SystemClock
 from sim.errors import Refused, SimError, Unreachable
 from sim.history import Outcome
-from sim.servers.container import Container, Value
+from sim.servers.discovered.container import Container, Value
+from sim.servers.discovered.login import Credentials, Login
+from sim.servers.discovered.persistence import RunningPod
 from sim.servers.endpoint import Endpoint
 from sim.servers.kinds import STORES
-from sim.servers.login import Credentials, Login
-from sim.servers.persistence import RunningPod
 from sim.servers.web import http_request
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S

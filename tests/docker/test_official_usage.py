@@ -13,15 +13,15 @@ from dataclasses import replace
 import pytest
 
 from sim.errors import Refused
-from sim.servers.container import Value
+from sim.servers.discovered.container import Value
+from sim.servers.discovered.login import Credentials
+from sim.servers.discovered.usage import IdSearch, Location, Role
+from sim.servers.discovered.usage_access import LogLine, PodAccess, Rejections, Waits
 from sim.servers.kinds import STORES
-from sim.servers.login import Credentials
 from sim.servers.object_store.ledger import s3_server
 from sim.servers.postgresql.ledger import open_session as postgresql_session
-from sim.servers.rabbitmq.amqp import AmqpLogin, dial
-from sim.servers.redis.connection import Connection
-from sim.servers.usage import IdSearch, Location, Role
-from sim.servers.usage_access import LogLine, PodAccess, Rejections, Waits
+from sim.servers.rabbitmq.messaging.amqp import AmqpLogin, dial
+from sim.servers.redis.discovered.connection import Connection
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_official_images import _answer, _started
 from tests.docker.test_official_ledgers import _ledger

@@ -12,7 +12,8 @@ from functools import partial
 
 import pytest
 
-from scenarios.failover import broker_drills, cache_and_store_crash, mysql_crash, shop_drills
+from scenarios.failover import cache_and_store_crash, mysql_crash, shop_drills
+from scenarios.failover.broker import broker_drills
 from sim.actions.faults.by_hand import context_on
 from sim.actions.load.probing import Question, probing
 from sim.actions.load.publishing import PublishSpec, pipelining

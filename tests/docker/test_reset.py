@@ -20,7 +20,7 @@ from sim.backends.containers.stack import LiveStack, open_stack
 from sim.errors import EXIT_BAD_INPUT, EXIT_PASS, EXIT_UNKNOWN, Unreachable
 from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.mysql.settings import MySqlSettings
-from sim.servers.object_store.s3_connection import list_buckets
+from sim.servers.object_store.s3.s3_connection import list_buckets
 from sim.servers.object_store.setup import public_read
 from sim.servers.rabbitmq.settings import RabbitSettings
 from sim.topology.load import load_topology

@@ -14,7 +14,7 @@ import pytest
 from sim.backends.containers.stack import LiveStack
 from sim.backends.images.ensure import ensure_images
 from sim.clock import SystemClock
-from sim.servers.object_store.s3_connection import REGION
+from sim.servers.object_store.s3.s3_connection import REGION
 from sim.servers.object_store_cluster.plan import KIND
 from sim.services.contract.problem import Problem
 from sim.services.framework.bucket import S3Bucket

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from sim.verify.report.page import render_page
+from sim.verify.report.formats.page import render_page
 from tests.docker.platform.browser import ENTER, TAB, Browser, headless_chromium
 from tests.unit.samples.verify_page_sample import MARKUP, Shop
 

@@ -15,7 +15,7 @@ from sim.history import Outcome
 from sim.record import ScenarioResult
 from sim.verdict import Fidelity, Status
 from tests.fake.conformance_rehearsal import BY_NAME, NAMES, FakePlatformRun, with_image
-from tests.fake.conformance_sabotages import SABOTAGES
+from tests.fake.sabotages.conformance_sabotages import SABOTAGES
 
 _every_scenario = pytest.mark.parametrize("name", NAMES)
 

@@ -20,13 +20,13 @@ from sim.cli.runs.drill_view import DrillState
 from sim.history import Outcome
 from sim.run.selection import lasting
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.messaging_protocol import RaftLog
+from sim.servers.protocols.messaging_protocol import RaftLog
 from sim.servers.rabbitmq.fake.cluster import FakeBrokerCluster
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
-from tests.fake.failover_fault_sabotages import FAULT_SABOTAGES, PREPARATIONS
-from tests.fake.failover_sabotages import FAILOVER_SABOTAGES
 from tests.fake.platform_rehearsal import has_orders
+from tests.fake.sabotages.failover_fault_sabotages import FAULT_SABOTAGES, PREPARATIONS
+from tests.fake.sabotages.failover_sabotages import FAILOVER_SABOTAGES
 
 SCENARIOS = (*failover.SCENARIOS, *alerts.SCENARIOS, *board_faults.SCENARIOS)
 _GAME_DAY_MINUTES = 0.35

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.failover import game_day, game_day_long
 from scenarios.failover.durability import redis_storage
-from scenarios.failover.game_day_clusters import CLUSTER_KINDS
-from scenarios.failover.game_day_round import Targets
+from scenarios.failover.game_days import game_day, game_day_long
+from scenarios.failover.game_days.game_day_clusters import CLUSTER_KINDS
+from scenarios.failover.game_days.game_day_round import Targets
 from scenarios.recovery.cluster_drill import wait_until_complete
 from sim.actions.faults.by_hand import context_on
 from sim.backends.memory.platform import FakePlatform
@@ -26,9 +26,9 @@ from sim.history import History, Observation, only, read_history
 from sim.run.scenario_runner import ScenarioRunner
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import judged, topology
-from tests.fake.mysql_cluster_sabotages import asynchronous_secondaries
 from tests.fake.platform_rehearsal import has_orders
-from tests.fake.recovery_sabotages import half_a_transaction_in_dumps
+from tests.fake.sabotages.mysql_cluster_sabotages import asynchronous_secondaries
+from tests.fake.sabotages.recovery_sabotages import half_a_transaction_in_dumps
 
 (_GAME,) = game_day.SCENARIOS
 _INSTANT = 0.001

@@ -17,7 +17,7 @@ from sim.history import Outcome
 from sim.scenario import Scenario
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
-from tests.fake.isolation_sabotages import SABOTAGES
+from tests.fake.sabotages.isolation_sabotages import SABOTAGES
 
 BY_NAME: Mapping[str, Scenario] = {scenario.name: scenario for scenario in DATA}
 NAMES = tuple(BY_NAME)

@@ -15,7 +15,7 @@ from sim.checks import operations as ops
 from sim.scenario import Scenario
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
-from tests.fake.network_sabotages import SABOTAGES, no_policies
+from tests.fake.sabotages.network_sabotages import SABOTAGES, no_policies
 
 BY_NAME: Mapping[str, Scenario] = {scenario.name: scenario for scenario in NETWORK}
 NAMES = tuple(BY_NAME)

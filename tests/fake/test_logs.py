@@ -11,7 +11,7 @@ import pytest
 
 from scenarios.observability.logs import SCENARIOS
 from sim.backends.memory.platform import FakePlatform
-from sim.servers.log_protocol import LogEntry
+from sim.servers.protocols.log_protocol import LogEntry
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, Sabotage
 

@@ -20,7 +20,7 @@ from sim.scenario import Scenario
 from sim.topology.model import EnvironmentName
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, Sabotage, has_orders
-from tests.fake.platform_sabotages import CONTRACT_SABOTAGES, MORE_SABOTAGES, PLATFORM_SABOTAGES
+from tests.fake.sabotages.platform_sabotages import CONTRACT_SABOTAGES, MORE_SABOTAGES, PLATFORM_SABOTAGES
 
 # The same scenarios with fewer requests, because a model is not under load.
 _SMALLER = (last_items(30, 10), bad_messages(300), orders_killed_at_commit(4))

@@ -19,7 +19,7 @@ from sim.history import only
 from sim.scenario import ScenarioContext
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
-from tests.fake.recovery_sabotages import RECOVERY_SABOTAGES
+from tests.fake.sabotages.recovery_sabotages import RECOVERY_SABOTAGES
 
 _BY_NAME = {scenario.name: scenario for scenario in SCENARIOS}
 _every_scenario = pytest.mark.parametrize("name", tuple(_BY_NAME))

@@ -21,7 +21,7 @@ from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, has_orders, topology
-from tests.fake.throughput_sabotages import SABOTAGES
+from tests.fake.sabotages.throughput_sabotages import SABOTAGES
 
 _TESTED_ELSEWHERE = ("throughput/broker",)
 # Fewer steps than in a real run, because a model is not under load.

@@ -14,7 +14,7 @@ from sim.checks.operations import SPANS
 from sim.errors import Unreachable
 from sim.history import Outcome
 from sim.servers.jaeger.fake import FakeJaeger
-from sim.servers.trace_protocol import Trace
+from sim.servers.protocols.trace_protocol import Trace
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, Sabotage
 

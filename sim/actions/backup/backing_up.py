@@ -20,7 +20,7 @@ from sim.actions.backup.places import Place
 from sim.actions.backup.progress import Progress, Step, counted, unreported
 from sim.clock import Clock
 from sim.errors import BadInput, RigError, SimError
-from sim.servers.dump_protocol import DumpClient
+from sim.servers.protocols.dump_protocol import DumpClient
 from sim.support.waiting import poll
 
 _CLOCK_DEADLINE_S = 10.0

@@ -12,7 +12,7 @@ from sim.actions.backup.keys import BackupKey
 from sim.actions.backup.manifest import Manifest, ServerBackup, WrongKeyError, backup_ids, read_manifest
 from sim.actions.backup.places import Place
 from sim.errors import BadInput
-from sim.servers.dump_protocol import LogPosition
+from sim.servers.protocols.dump_protocol import LogPosition
 
 _READERS = 8
 _MORE_LOGS = "sim backup --logs, if the server still runs; or --at latest"

@@ -14,7 +14,7 @@ from sim.actions.backup.content import Content
 from sim.actions.backup.keys import BackupKey
 from sim.actions.backup.places import Place
 from sim.errors import BadInput
-from sim.servers.dump_protocol import LogPosition
+from sim.servers.protocols.dump_protocol import LogPosition
 
 _FORMAT = "sim-backup"
 _SCHEMA = 1

@@ -13,8 +13,8 @@ from sim.actions.backup.parallel import at_once, until_stopped
 from sim.actions.backup.places import Place
 from sim.actions.backup.progress import Progress, Step, counted, unreported
 from sim.errors import EXIT_INTERRUPTED, BadInput, RigError, SimError
-from sim.servers.dump_protocol import DumpClient, RestoreEnd
 from sim.servers.ending_restores import end_restores
+from sim.servers.protocols.dump_protocol import DumpClient, RestoreEnd
 
 Ends = Mapping[str, RestoreEnd | SimError]
 

@@ -12,7 +12,7 @@ from sim.actions.backup.manifest import Manifest
 from sim.actions.backup.places import Place
 from sim.clock import Clock
 from sim.errors import BadInput, SimError
-from sim.servers.dump_protocol import DumpClient
+from sim.servers.protocols.dump_protocol import DumpClient
 
 Find = Callable[[], tuple[Sequence[DumpClient], Place]]
 """Finds the servers and the place again for each backup: either may have been restarted or emptied meanwhile."""

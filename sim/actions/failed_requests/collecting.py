@@ -18,7 +18,7 @@ from sim.errors import SimError
 from sim.history import History
 from sim.servers.exposition import samples
 from sim.servers.kinds import TRACED_KINDS, trace_stores
-from sim.servers.trace_protocol import Trace, TraceServer
+from sim.servers.protocols.trace_protocol import Trace, TraceServer
 from sim.services.contract.signals import ERRORS_LABEL, GATEWAY_SIGNALS, TRAFFIC
 from sim.support.redaction import redact_value
 from sim.support.waiting import poll

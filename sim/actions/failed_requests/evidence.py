@@ -15,7 +15,7 @@ from pydantic import TypeAdapter
 from sim.checks.operations import FAILED_REQUESTS, SIGNALS
 from sim.history import Observation, Outcome
 from sim.record import plain
-from sim.servers.trace_protocol import Trace, in_tree_order, operation
+from sim.servers.protocols.trace_protocol import Trace, in_tree_order, operation
 from sim.topology.boards.time_series import TimeSeries
 
 

@@ -26,7 +26,7 @@ from sim.checks.operations import FAILED_REQUESTS
 from sim.clock import Clock
 from sim.errors import SimError
 from sim.history import History
-from sim.servers.monitoring_protocol import Courses, MetricsServer
+from sim.servers.protocols.monitoring_protocol import Courses, MetricsServer
 from sim.topology.boards.asking import choice, is_bad, limit_of, values_of
 from sim.topology.boards.grafana import board_documents
 from sim.topology.boards.shop import FAILED_REQUESTS as FAILED_REQUESTS_PANEL

@@ -19,7 +19,7 @@ from sim.checks.operations import CONSUMER, FAULT
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.messaging_protocol import Consumer, ConsumerMode, ReceivedMessage
+from sim.servers.protocols.messaging_protocol import Consumer, ConsumerMode, ReceivedMessage
 
 _WAIT_S = 0.05
 _STOP_TIMEOUT_S = 20.0

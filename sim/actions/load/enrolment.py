@@ -19,7 +19,7 @@ from sim.servers.gateway.shop_answers import (
     Expected,
     read_answer,
 )
-from sim.servers.http_protocol import HttpGateway, HttpReply
+from sim.servers.protocols.http_protocol import HttpGateway, HttpReply
 from sim.support.waiting import poll
 
 _RETRY_FOR_S = 30.0

@@ -17,7 +17,7 @@ from sim.actions.load.people import People, client_address
 from sim.actions.load.samples import ABANDONED, LoadReport, Sample, merge_reports, summarise
 from sim.actions.load.timed_actions import TimedAction, interleaved
 from sim.clock import Clock
-from sim.servers.http_protocol import HttpGateway, HttpReply
+from sim.servers.protocols.http_protocol import HttpGateway, HttpReply
 
 
 class InMemoryShop:

@@ -15,7 +15,7 @@ from sim.checks.operations import CALL, LOAD
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 
 _LONGEST_SLEEP_S = 0.05
 _STOP_TIMEOUT_S = 30.0

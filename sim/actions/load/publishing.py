@@ -13,7 +13,7 @@ from sim.checks.operations import LOAD
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.messaging_protocol import OperationResult, Pipeline, Publisher
+from sim.servers.protocols.messaging_protocol import OperationResult, Pipeline, Publisher
 
 _LONGEST_SLEEP_S = 0.05
 _CONFIRM_POLL_S = 0.001

@@ -14,7 +14,7 @@ import requests
 from sim.clock import Clock
 from sim.errors import BadInput, Refused, Unreachable
 from sim.servers.gateway.shop_answers import PRODUCTS, SIGNED_IN, Expected, read_answer, understood
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 
 Form = TypeVar("Form")
 _CONNECT_TIMEOUT_S: Final = 3.0

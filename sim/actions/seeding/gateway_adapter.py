@@ -11,7 +11,7 @@ import requests
 
 from sim.actions.seeding.client import Answer, ShopClient
 from sim.clock import Clock
-from sim.servers.http_protocol import HttpGateway
+from sim.servers.protocols.http_protocol import HttpGateway
 
 
 class GatewayAdapter(ShopClient):

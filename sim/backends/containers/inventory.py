@@ -14,7 +14,7 @@ from sim.backends.containers import labels
 from sim.backends.containers.engine import no_answer
 from sim.backends.containers.saved import cluster_state, state
 from sim.errors import BadInput, NeedsDocumentedPlatform, RigError
-from sim.support.project import default_stack
+from sim.support.settings.project import default_stack
 from sim.topology.plan.model import Plan
 
 if TYPE_CHECKING:

@@ -13,7 +13,7 @@ from sim.backends.images.reference import REFERENCE, repository_of, tag_of
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
 from sim.topology.marked_yaml import MarkedDocument, read_marked
-from sim.topology.problems import Problem, refuse, suggest
+from sim.topology.validation.problems import Problem, refuse, suggest
 from sim.verdict import Fidelity
 
 LOCK_FILE = Path(__file__).with_name("lock.yaml")

@@ -23,7 +23,7 @@ from sim.backends.images.registry import Registries
 from sim.backends.images.resolution import ImageUnavailableError
 from sim.backends.images.toolchain.buildkit import build_with_buildkit, find_buildx, needs_buildkit
 from sim.errors import BadInput, RigError
-from sim.support.image_build import Build
+from sim.support.settings.image_build import Build
 from sim.topology.model import Gateway, Service
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity

@@ -9,7 +9,7 @@ from sim.topology.marked_yaml import MarkedDocument
 from sim.topology.policy.fields import Field
 from sim.topology.policy.manifests import read_policy
 from sim.topology.policy.objects import EVERYTHING, Direction, Namespace, NetworkPolicy, Pod, PodPort, Protocol
-from sim.topology.problems import spell_path
+from sim.topology.validation.problems import spell_path
 
 
 def policy_of(found: Object) -> tuple[NetworkPolicy, str]:

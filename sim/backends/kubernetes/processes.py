@@ -15,7 +15,7 @@ from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.backends.kubernetes.streams import execute
 from sim.errors import RigError
-from sim.servers.inspection import Process
+from sim.servers.discovered.inspection import Process
 
 MAX_FILE_BYTES = 256 * 1024
 _LINK = re.compile(r"(?:^|[ /])(exe|cwd|\d+) -> (.*)$", re.MULTILINE)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sim.backends.probing.calls import Called, Series, Target
 from sim.clock import Clock
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.servers.traefik.fake import FakeRequest
 
 Call = Callable[[str, Target, Sequence[Series]], tuple[tuple[Called, ...], ...]]

@@ -16,19 +16,13 @@ from sim.backends.reset_report import Reset
 from sim.clock import Clock
 from sim.errors import RigError, Unreachable
 from sim.released_names import SERVERS, also_called
-from sim.servers.access_protocol import BrokerAccess, CacheAccess, SqlAccess, StoreAccess
 from sim.servers.alertmanager import fake as fake_alerting
 from sim.servers.certificate_monitor.exporter import WINDOW_END
-from sim.servers.dump_protocol import DumpClient
 from sim.servers.exporters.fake import FakeExporterServer, FakeHost
 from sim.servers.fake.model import model_of
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.fake.scrape import Scrape
-from sim.servers.http_protocol import SILENCE, HttpGateway, HttpReply, ServiceEndpoint
-from sim.servers.ingress_protocol import IngressServer
 from sim.servers.kinds import KINDS
-from sim.servers.messaging_protocol import BrokerCluster
-from sim.servers.monitoring_protocol import AlertServer, AlertSink, ExporterServer, MetricsServer
 from sim.servers.mysql import fake as fake_mysql
 from sim.servers.mysql.fake_access import FakeSqlAccess
 from sim.servers.mysql.fake_dumping import FakeDumpClient
@@ -37,6 +31,12 @@ from sim.servers.object_store.fake_access import FakeStoreAccess
 from sim.servers.prometheus import fake as fake_prometheus
 from sim.servers.prometheus.fake_rules import FakeRules
 from sim.servers.protocol import CacheServer, ObjectStore, Servers, SqlServer
+from sim.servers.protocols.access_protocol import BrokerAccess, CacheAccess, SqlAccess, StoreAccess
+from sim.servers.protocols.dump_protocol import DumpClient
+from sim.servers.protocols.http_protocol import SILENCE, HttpGateway, HttpReply, ServiceEndpoint
+from sim.servers.protocols.ingress_protocol import IngressServer
+from sim.servers.protocols.messaging_protocol import BrokerCluster
+from sim.servers.protocols.monitoring_protocol import AlertServer, AlertSink, ExporterServer, MetricsServer
 from sim.servers.rabbitmq.fake.access import FakeBrokerAccess
 from sim.servers.rabbitmq.fake.cluster import FakeBrokerCluster
 from sim.servers.rabbitmq.fake.queues import FakeBroker

@@ -12,8 +12,8 @@ from sim.backends.containers.stack import LiveStack
 from sim.report.printable import printable
 from sim.report.run.failed_requests import readable, traced_view
 from sim.servers.kinds import TRACED_KINDS, trace_stores
-from sim.servers.log_protocol import LEVELS, at_least, level_of, trace_of
-from sim.servers.trace_protocol import TraceServer
+from sim.servers.protocols.log_protocol import LEVELS, at_least, level_of, trace_of
+from sim.servers.protocols.trace_protocol import TraceServer
 from sim.topology.plan.resolver import pods_called
 
 _SHOWN_LINES = 200

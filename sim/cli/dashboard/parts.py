@@ -21,7 +21,7 @@ from sim.record import ServerRow
 from sim.report.run.failed_requests import traced_view
 from sim.report.summary import FIDELITY_MARKS, FIDELITY_WORDS
 from sim.servers.kinds import KINDS
-from sim.servers.log_protocol import LEVELS
+from sim.servers.protocols.log_protocol import LEVELS
 from sim.servers.rabbitmq.client import RabbitCluster
 from sim.topology.boards.grafana import board_documents
 from sim.topology.model import Topology

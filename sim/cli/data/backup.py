@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from sim.actions.backup.places import Place
     from sim.actions.backup.schedule import Find
     from sim.backends.containers.stack import LiveStack
-    from sim.servers.dump_protocol import DumpClient
+    from sim.servers.protocols.dump_protocol import DumpClient
 
 _MIB = 2**20
 _LOGS_EVERY = "5m"

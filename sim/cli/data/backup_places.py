@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from sim.actions.backup.keys import BackupKey
     from sim.actions.backup.places import BucketPlace, FolderPlace
     from sim.backends.containers.stack import LiveStack
-    from sim.servers.dump_protocol import DumpClient
+    from sim.servers.protocols.dump_protocol import DumpClient
     from sim.topology.cluster import Backups
     from sim.topology.model import Topology
     from sim.topology.plan.model import Plan, ServerSpec

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from sim.actions.backup.places import Place
     from sim.actions.backup.progress import Progress
     from sim.backends.containers.stack import LiveStack
-    from sim.servers.dump_protocol import DumpClient
+    from sim.servers.protocols.dump_protocol import DumpClient
 
 _LATEST = "latest"
 

@@ -42,9 +42,9 @@ from sim.verify.drills.table import DRILLS
 from sim.verify.options import LiveOptions
 from sim.verify.pipeline import Request, verify
 from sim.verify.report import write
+from sim.verify.report.formats.runbook import as_operation, drill_runbook
 from sim.verify.report.model import Report
 from sim.verify.report.repeat_command import Command
-from sim.verify.report.runbook import as_operation, drill_runbook
 from sim.verify.sources import Sources
 
 _DRILLS = {drill.option: drill for drill in DRILLS if drill.option != "upgrade"}

@@ -15,7 +15,7 @@ from sim.errors import BadInput
 from sim.manifest_stack.load import flows_of, send_mix
 from sim.manifest_stack.opening import open_manifests
 from sim.report.printable import printable
-from sim.support.project import find_project
+from sim.support.settings.project import find_project
 from sim.verify.redaction import Redactor
 
 

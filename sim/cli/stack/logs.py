@@ -10,12 +10,12 @@ import click
 from sim.cli import options
 from sim.errors import BadInput
 from sim.servers.kinds import TRACED_KINDS
-from sim.servers.log_protocol import LEVELS, at_least, in_order, level_of
+from sim.servers.protocols.log_protocol import LEVELS, at_least, in_order, level_of
 
 if TYPE_CHECKING:
     from sim.backends.containers.output.log_streams import LogLine
     from sim.backends.containers.stack import LiveStack
-    from sim.servers.log_protocol import LogEntry, LogStore
+    from sim.servers.protocols.log_protocol import LogEntry, LogStore
     from sim.topology.plan.model import Plan
 
 _COLOURS = ("cyan", "yellow", "green", "magenta", "blue", "bright_cyan", "bright_yellow", "bright_green")

@@ -14,7 +14,7 @@ from sim.errors import BadInput
 
 if TYPE_CHECKING:
     from sim.backends.containers.stack import LiveStack
-    from sim.servers.trace_protocol import Trace, TraceServer
+    from sim.servers.protocols.trace_protocol import Trace, TraceServer
 
 _TRACE_ID: Final = re.compile(r"(?:[0-9a-f]{2}-)?([0-9a-f]{32})(?:-[0-9a-f]{16}-[0-9a-f]{2})?")
 _ARRIVAL_S: Final = 3.0
@@ -38,7 +38,7 @@ def trace(*, trace_id: str | None, stack: str | None, as_json: bool) -> None:
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.clock import SystemClock  # noqa: PLC0415 - drivers are imported only when needed
     from sim.servers.kinds import trace_stores  # noqa: PLC0415
-    from sim.servers.trace_protocol import orphans  # noqa: PLC0415
+    from sim.servers.protocols.trace_protocol import orphans  # noqa: PLC0415
     from sim.support.waiting import poll  # noqa: PLC0415
 
     wanted = None if trace_id is None else _parse_trace_id(trace_id)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from sim.report.summary import duration_text
-from sim.servers.trace_protocol import Trace, in_tree_order, operation, orphans
+from sim.servers.protocols.trace_protocol import Trace, in_tree_order, operation, orphans
 
 WIDTH: Final = 80
 _SERVICE: Final = 24

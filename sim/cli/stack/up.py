@@ -26,7 +26,7 @@ from sim.run.policy_options import check_policies, given_policies
 from sim.servers.kinds import KINDS
 from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
 from sim.servers.rabbitmq.balanced import balancer_ports
-from sim.support.project import Project, find_project, other_manifests
+from sim.support.settings.project import Project, find_project, other_manifests
 from sim.support.waiting import poll
 from sim.topology.load import describe_same_servers
 from sim.topology.model import EnvironmentName

@@ -10,7 +10,7 @@ from pathlib import Path
 from sim.errors import BadInput
 from sim.report.write import find_run
 from sim.verify.report import write
-from sim.verify.report.document import stored_steps
+from sim.verify.report.formats.document import stored_steps
 from sim.verify.sources import Sources, sources_at_revision
 from sim.verify.upgrade.baseline import Baseline
 

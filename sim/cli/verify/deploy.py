@@ -19,7 +19,7 @@ from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli.verify.options import VerifyOptions
 from sim.manifests.discover.inventory import Inventory
 from sim.report.printable import one_line
-from sim.support.project import find_project
+from sim.support.settings.project import find_project
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.confinement import Confinement, confine, namespaces_for, use_loaded_images
 from sim.verify.deployment.requested_claims import requested_claims

@@ -14,8 +14,8 @@ from sim.cli.verify.options import VerifyOptions
 from sim.errors import BadInput, SimError
 from sim.manifests.discover.inventory import Inventory
 from sim.report.printable import one_line
-from sim.support.image_build import Build
-from sim.support.project import Project
+from sim.support.settings.image_build import Build
+from sim.support.settings.project import Project
 from sim.verify.images import ImageOptions, can_be_pulled, images_of, needs_no_consent, paired_builds
 
 _LISTED = 12

@@ -20,10 +20,10 @@ from sim.result import Step, has_live_step
 from sim.support.waiting_text import without_time_left
 from sim.support.wrapping import wrapped
 from sim.verify.report.causes import causes_of
-from sim.verify.report.causes_text import News
+from sim.verify.report.formats.causes_text import News
+from sim.verify.report.formats.terminal import View
 from sim.verify.report.model import Report
 from sim.verify.report.rows import unit_rows
-from sim.verify.report.terminal import View
 
 _LISTED_UNITS = 25
 _WITH_PODS = frozenset({"Deployment", "StatefulSet", "DaemonSet", "Job", "Pod"})

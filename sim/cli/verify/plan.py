@@ -23,7 +23,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
 from sim.result import Step, has_live_step
 from sim.support.decoding import UndecodableError, decode_text
-from sim.support.project import Project, find_project
+from sim.support.settings.project import Project, find_project
 from sim.support.shard_choice import ShardChoice
 from sim.verify.checks import acceptance
 from sim.verify.images import notes_on_unmatched, with_repositories

@@ -13,7 +13,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.pods import may_lead_to_pods
 from sim.result import Step
 from sim.topology.object_id import ObjectId
-from sim.topology.problems import suggest
+from sim.topology.validation.problems import suggest
 from sim.verify.checks.repeats import names_of, shortest_name
 from sim.verify.options import NO_DRILLS
 

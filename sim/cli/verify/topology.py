@@ -15,7 +15,7 @@ from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.render.kustomize.layout import Layout
 from sim.manifests.units.finding import Unit
 from sim.result import Step
-from sim.support.project import find_project
+from sim.support.settings.project import find_project
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
 from sim.verify.checks.documented.resemblance import has_most_services, resembles

@@ -13,7 +13,7 @@ from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import entries, mapping
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
-from sim.topology.problems import spell_path
+from sim.topology.validation.problems import spell_path
 
 
 class Asked(StrEnum):

@@ -17,11 +17,11 @@ from sim.manifests.read.chart_values import document_in
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import FieldPath, ManifestSet
 from sim.manifests.read.values import entries, labels, mapping, selector
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.objects import LabelSelector, Namespace
-from sim.topology.problems import near
+from sim.topology.validation.problems import near
 
 Data = Mapping[str, Plain]
 

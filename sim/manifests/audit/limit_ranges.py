@@ -11,7 +11,7 @@ from sim.manifests.audit.remark import Remark
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import amount, mapping
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 from sim.topology.marked_yaml import Plain
 
 

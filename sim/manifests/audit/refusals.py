@@ -12,7 +12,7 @@ from sim.manifests.audit.rules.pod_security import POD_REFUSED
 from sim.manifests.audit.rules.quotas import QUOTA_EXCEEDED
 from sim.manifests.audit.rules.reading import REFUSED, SERVER_WARNING
 from sim.manifests.audit.rules.versions import NOT_SERVED
-from sim.topology.problems import spell_path
+from sim.topology.validation.problems import spell_path
 
 
 def with_answers(

@@ -8,7 +8,7 @@ from pathlib import PurePosixPath
 from sim.manifests.audit.scaling_advice import RECREATE, is_updated_by_surge
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.scaling import is_declared_cache
-from sim.servers.container import Mount
+from sim.servers.discovered.container import Mount
 from sim.servers.kinds import OPERANDS
 from sim.support.wording import some
 

@@ -9,14 +9,14 @@ from dataclasses import dataclass
 from sim.facts import Facts, Problem
 from sim.manifests.audit.remark import Remark
 from sim.manifests.read.manifest_set import Manifest, ManifestSet
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
 from sim.topology.policy.kinds import NAMESPACE, POLICY, POLICY_GROUPS, meant
 from sim.topology.policy.manifests import read_policy
 from sim.topology.policy.objects import NetworkPolicy
 from sim.topology.policy.workloads import WORKLOADS, read_namespace_object, read_workload
-from sim.topology.problems import shown, spell_path
+from sim.topology.validation.problems import shown, spell_path
 
 _OTHER_KINDS = {
     "": "ConfigMap Secret Service ServiceAccount PersistentVolume PersistentVolumeClaim Endpoints LimitRange"

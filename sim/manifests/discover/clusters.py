@@ -9,8 +9,8 @@ from dataclasses import dataclass, replace
 from sim.manifests.discover.connections.hosts import resolve
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Server, Service, ServicePort, Workload
-from sim.servers.clustering import Monitor
-from sim.servers.container import Container, parse_image, text_of
+from sim.servers.discovered.clustering import Monitor
+from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.kinds import OPERANDS
 from sim.topology.object_id import ObjectId
 
@@ -31,7 +31,7 @@ class Watcher:
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """``followers``: the other workloads that replicate ``server``. ``text``: see :mod:`sim.servers.clustering`.
+    """``followers``: the other workloads that replicate ``server``. ``text``: see :mod:`sim.servers.discovered.clustering`.
 
     ``has_own_replicas``: some pods of its own workload replicate another.
     """

@@ -10,8 +10,8 @@ from sim.manifests.discover.model import Server, Service, Workload
 from sim.manifests.discover.operated import operator_of
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import labels, mapping
-from sim.servers.container import FieldPath, Value
-from sim.servers.login import Credentials
+from sim.servers.discovered.container import FieldPath, Value
+from sim.servers.discovered.login import Credentials
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 

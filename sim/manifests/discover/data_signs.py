@@ -17,7 +17,7 @@ from sim.manifests.discover.model import Service, Workload
 from sim.manifests.discover.recognition import COMPANIONS
 from sim.manifests.discover.settings import Setting, settings_of
 from sim.manifests.read.values import entries, mapping
-from sim.servers.container import Container, Mount, parse_image
+from sim.servers.discovered.container import Container, Mount, parse_image
 from sim.servers.kinds import STORES
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at

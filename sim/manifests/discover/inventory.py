@@ -25,7 +25,7 @@ from sim.manifests.read.manifest_set import Beyond
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries
 from sim.result import NOWHERE, Place
-from sim.servers.container import Container, FieldPath
+from sim.servers.discovered.container import Container, FieldPath
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 

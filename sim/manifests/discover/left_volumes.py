@@ -13,7 +13,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.successors import DataPlace, place_on
 from sim.manifests.read.values import entries
-from sim.servers.container import Container, Mount, parse_image, text_of
+from sim.servers.discovered.container import Container, Mount, parse_image, text_of
 
 _FOR_TRANSIENT_FILES = re.compile(r"(?<![a-z])(?:caches?|te?mp|scratch|logs?)(?![a-z])")
 

@@ -6,10 +6,10 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from sim.servers.container import Container, FieldPath, Mount
+from sim.servers.discovered.container import Container, FieldPath, Mount
+from sim.servers.discovered.login import Credentials
+from sim.servers.discovered.store import Durability, RefusedMount, Store
 from sim.servers.kinds import STORES
-from sim.servers.login import Credentials
-from sim.servers.store import Durability, RefusedMount, Store
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at, entries

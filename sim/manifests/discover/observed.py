@@ -10,11 +10,11 @@ from sim.manifests.discover.model import Server, Service, Workload
 from sim.manifests.discover.recognition import Recognition
 from sim.manifests.discover.servers import keeps_hostname, server_in, services_leading_to
 from sim.manifests.read.objects import Objects
-from sim.servers.container import Value
+from sim.servers.discovered.container import Value
+from sim.servers.discovered.login import Credentials
+from sim.servers.discovered.store import Pod
+from sim.servers.discovered.tuning import SettingValues
 from sim.servers.kinds import STORES
-from sim.servers.login import Credentials
-from sim.servers.store import Pod
-from sim.servers.tuning import SettingValues
 from sim.topology.object_id import ObjectId
 
 

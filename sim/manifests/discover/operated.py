@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import mapping
-from sim.servers.container import Container, FieldPath, Mount
+from sim.servers.discovered.container import Container, FieldPath, Mount
+from sim.servers.discovered.login import Credentials
+from sim.servers.discovered.operator import Operator
+from sim.servers.discovered.store import Durability, Store
 from sim.servers.kinds import STORES
-from sim.servers.login import Credentials
-from sim.servers.operator import Operator
-from sim.servers.store import Durability, Store
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 

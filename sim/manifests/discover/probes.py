@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sim.manifests.discover.containers import at
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 
 LIVENESS, READINESS = "livenessProbe", "readinessProbe"
 _DEFAULTS = {"initialDelaySeconds": 0, "periodSeconds": 10, "timeoutSeconds": 1, "failureThreshold": 3}

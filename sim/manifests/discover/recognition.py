@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
-from sim.servers.container import Container, parse_image, text_of
+from sim.servers.discovered.container import Container, parse_image, text_of
+from sim.servers.discovered.store import Store
 from sim.servers.kinds import STORES
-from sim.servers.store import Store
 
 # Programs that are named after a server, and often listen on its port, without being one.
 COMPANIONS = frozenset(

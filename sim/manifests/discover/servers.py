@@ -9,8 +9,8 @@ from pathlib import PurePosixPath
 
 from sim.manifests.discover.model import Server, Service, Workload
 from sim.manifests.discover.recognition import Recognition, recognize
-from sim.servers.container import Container, Mount, parse_image, text_of
-from sim.servers.store import DataDirectory, Listener, Pod, Store
+from sim.servers.discovered.container import Container, Mount, parse_image, text_of
+from sim.servers.discovered.store import DataDirectory, Listener, Pod, Store
 from sim.topology.plain import at
 
 

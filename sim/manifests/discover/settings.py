@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from itertools import pairwise
 
 from sim.manifests.discover.embedded import base64_texts, leaves
-from sim.servers.container import Container, Value, text_of
+from sim.servers.discovered.container import Container, Value, text_of
 
 _CAMEL_CASE = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
 _COMMENT = re.compile(r"^[ \t]*(?:#|;|// ).*|[ \t]# .*", re.MULTILINE)

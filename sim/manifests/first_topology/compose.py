@@ -15,12 +15,12 @@ from sim.errors import BadInput
 from sim.manifests.discover.recognition import recognize
 from sim.manifests.first_topology.part import Part, Variable
 from sim.manifests.read.values import entries, mapping
-from sim.servers.container import Container, Value
-from sim.support.image_build import Build
+from sim.servers.discovered.container import Container, Value
+from sim.support.settings.image_build import Build
 from sim.topology.extending import merged
 from sim.topology.load import topology_text
 from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
-from sim.topology.problems import refuse
+from sim.topology.validation.problems import refuse
 
 FILE_NAMES = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml")
 _SERVICES = re.compile(r"^(?:services|include)\s*:", re.MULTILINE)

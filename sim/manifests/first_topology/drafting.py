@@ -15,14 +15,14 @@ from sim.manifests.first_topology.links import Platform, Program, link_parts, ur
 from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.server_settings import skipped_settings, split_redis_arguments, without_secrets
 from sim.manifests.first_topology.variables import Rewriter, holds_secret, is_secret
-from sim.servers.container import Value, parse_image
+from sim.servers.discovered.container import Value, parse_image
+from sim.servers.discovered.store import Section
 from sim.servers.kinds import STORES
-from sim.servers.store import Section
-from sim.topology.consistency import MIN_LIMIT_BYTES
 from sim.topology.frameworks import FRAMEWORKS
 from sim.topology.load import load_topology
 from sim.topology.names import server_names
 from sim.topology.quantities import format_memory
+from sim.topology.validation.consistency import MIN_LIMIT_BYTES
 
 GUESS = "Guess: "
 _LARAVEL = FRAMEWORKS["laravel"]

@@ -9,8 +9,8 @@ from dataclasses import dataclass, field, replace
 from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.variables import kind_in, named_parts
 from sim.manifests.first_topology.workloads import MIGRATES
-from sim.servers.container import parse_image
-from sim.servers.store import Section
+from sim.servers.discovered.container import parse_image
+from sim.servers.discovered.store import Section
 
 _REPLACED = {
     "sim has its own ingress": "nginx traefik haproxy caddy envoy",

@@ -6,9 +6,9 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from sim.servers.login import Credentials
-from sim.servers.store import Section
-from sim.support.image_build import Build
+from sim.servers.discovered.login import Credentials
+from sim.servers.discovered.store import Section
+from sim.support.settings.image_build import Build
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from sim.manifests.discover.connections.addresses import URL, addresses_in
 from sim.manifests.discover.connections.hosts import hosts_in
 from sim.manifests.first_topology.part import Part, Variable
-from sim.servers.store import Section
+from sim.servers.discovered.store import Section
 from sim.topology.programs import ENDPOINT_HOST
 
 _MYSQL, _RABBITMQ, _REDIS, _STORE = Section.DATABASE, Section.BROKER, Section.CACHE, Section.OBJECT_STORE

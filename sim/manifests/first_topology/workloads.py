@@ -11,9 +11,9 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.first_topology.part import Part, Variable
 from sim.manifests.read.values import entries, mapping
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
+from sim.servers.discovered.login import Credentials
 from sim.servers.kinds import OPERANDS
-from sim.servers.login import Credentials
 from sim.topology.marked_yaml import Plain
 from sim.topology.quantities import parse_memory_bytes
 

@@ -11,7 +11,7 @@ from sim.manifests.read.values import mapping
 from sim.topology.marked_yaml import MarkedDocument, read_marked_documents
 from sim.topology.plain import at, entries
 from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, read_text
-from sim.topology.problems import spell_path
+from sim.topology.validation.problems import spell_path
 
 _NAMED = re.compile(r"(?<=[.\"])[\w-]+")  # .Values.name, or index .Values "name"
 _IN_A_VALUE = re.compile(r"\.Values\.([\w-]+)")  # a value may be a template itself

@@ -15,7 +15,7 @@ from sim.topology.policy.fields import Field
 from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, document_texts
 from sim.topology.policy.merging import KEY, merge_keys
 from sim.topology.policy.scalars import unquoted
-from sim.topology.problems import Problem, spell_path
+from sim.topology.validation.problems import Problem, spell_path
 
 Prepare = Callable[[str], str]
 """Takes what the caller does not need out of a document's text, and keeps its number of lines."""

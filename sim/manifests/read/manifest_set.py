@@ -14,7 +14,7 @@ from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.fields import Field
 from sim.topology.policy.files import DEPLOYED_AS_ONE, ManifestErrors
-from sim.topology.problems import Mark
+from sim.topology.validation.problems import Mark
 
 FieldPath = tuple[str | int, ...]
 """Keys and list indexes from an object's top, such as ``("spec", "ports", 0, "targetPort")``."""

@@ -12,7 +12,7 @@ from pathlib import Path
 from sim.manifests.read.chart_values import document_of, text_of
 from sim.manifests.read.manifest_set import Location
 from sim.manifests.read.repository import CHART_FILE, Repository
-from sim.servers.container import parse_image
+from sim.servers.discovered.container import parse_image
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at, mapping
 

@@ -43,7 +43,7 @@ from sim.manifests.units.roots import grouped_as_deployed
 from sim.manifests.units.target import Scope
 from sim.result import NOWHERE, Place
 from sim.topology.object_id import ObjectId
-from sim.topology.problems import suggest
+from sim.topology.validation.problems import suggest
 
 _NAMED, _LISTED = 4, 20
 

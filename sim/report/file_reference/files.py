@@ -7,7 +7,7 @@ import json
 from sim.report.file_reference.settings import accepted_page, accepted_schema, project_page, project_schema
 from sim.report.file_reference.topology_page import topology_page
 from sim.report.file_reference.topology_schema import topology_schema
-from sim.support.keys import Schema
+from sim.support.settings.keys import Schema
 
 TOPOLOGY, PROJECT, ACCEPTED = (f"{name}.schema.json" for name in ("topology", "sim-toml", "sim-accepted"))
 _DRAFT = "http://json-schema.org/draft-07/schema#"  # the newest that both editor plugins fully support

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.support.accepted_keys import ENTRY_KEYS
-from sim.support.image_build import BUILD_KEYS
-from sim.support.journeys import COMMAND_KEYS, JOURNEY_KEYS, REQUEST_KEYS
-from sim.support.keys import TEXT, Key, Schema, table_of
-from sim.support.load_settings import LOAD_KEYS
-from sim.support.objectives import OBJECTIVE_KEYS
-from sim.support.project import SETTINGS
-from sim.support.supply_settings import SERVER_KEYS, SUPPLY_KEYS
+from sim.support.settings.accepted_keys import ENTRY_KEYS
+from sim.support.settings.image_build import BUILD_KEYS
+from sim.support.settings.journeys import COMMAND_KEYS, JOURNEY_KEYS, REQUEST_KEYS
+from sim.support.settings.keys import TEXT, Key, Schema, table_of
+from sim.support.settings.load_settings import LOAD_KEYS
+from sim.support.settings.objectives import OBJECTIVE_KEYS
+from sim.support.settings.project import SETTINGS
+from sim.support.settings.supply_settings import SERVER_KEYS, SUPPLY_KEYS
 
 
 def project_page(editor: str) -> str:

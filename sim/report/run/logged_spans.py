@@ -8,7 +8,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from sim.actions.failed_requests.evidence import FailedRequest, Line, Span, spans_of
-from sim.servers.trace_protocol import Trace, TraceSpan
+from sim.servers.protocols.trace_protocol import Trace, TraceSpan
 
 _SERVER_ERROR = 499
 

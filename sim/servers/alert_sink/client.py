@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from sim.servers.endpoint import Endpoint
-from sim.servers.monitoring_protocol import Delivery
+from sim.servers.protocols.monitoring_protocol import Delivery
 from sim.servers.web import http_get
 from sim.services.alert_sink.messages import Format
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from sim.servers.alertmanager.plan import plan_alertmanagers
+from sim.servers.discovered.store import ImageRecipe
 from sim.servers.kind import MIB, HttpReadiness, Kind
-from sim.servers.store import ImageRecipe
 
 ALERTMANAGER = Kind(
     name="alertmanager",

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from sim.errors import Unreachable
 from sim.history import Outcome
 from sim.servers.fake.processes import FakeProcesses
-from sim.servers.messaging_protocol import OperationResult
+from sim.servers.protocols.messaging_protocol import OperationResult
 
 _WORK_S = 0.002
 DAMAGE = "*"

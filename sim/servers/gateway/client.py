@@ -15,7 +15,7 @@ import requests
 
 from sim.errors import SimError
 from sim.servers.endpoint import Endpoint
-from sim.servers.http_protocol import SILENCE, HealthKind, HttpReply
+from sim.servers.protocols.http_protocol import SILENCE, HealthKind, HttpReply
 
 _CONNECT_TIMEOUT_S = 2.0
 _HEALTH_TIMEOUT_S = 5.0

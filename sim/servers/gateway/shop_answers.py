@@ -12,7 +12,7 @@ from typing import Any, Generic, TypeVar
 import msgspec
 
 from sim.errors import Refused
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 
 Answer = TypeVar("Answer")
 Item = TypeVar("Item")

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from sim.errors import Refused
 from sim.servers.endpoint import Endpoint
-from sim.servers.trace_protocol import Trace, TraceSpan
+from sim.servers.protocols.trace_protocol import Trace, TraceSpan
 from sim.servers.web import http_get
 
 _TRACE_ID: Final = re.compile(r"[0-9a-f]{1,32}")
@@ -17,7 +17,7 @@ _FAILED: Final = '{"error":"true"}'
 
 
 class JaegerServer:
-    """Implements :class:`sim.servers.trace_protocol.TraceServer`."""
+    """Implements :class:`sim.servers.protocols.trace_protocol.TraceServer`."""
 
     def __init__(self, name: str, endpoint: Callable[[], Endpoint]) -> None:
         self.name = name

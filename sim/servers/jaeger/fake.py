@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
-from sim.servers.trace_protocol import Trace, TraceSpan
+from sim.servers.protocols.trace_protocol import Trace, TraceSpan
 from sim.topology.plan.model import ServerSpec
 
 _SPAN_S = 0.001

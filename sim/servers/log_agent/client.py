@@ -6,12 +6,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 
 from sim.servers.endpoint import ExecStream
-from sim.servers.log_protocol import LogEntry, StreamSize, in_order
+from sim.servers.protocols.log_protocol import LogEntry, StreamSize, in_order
 from sim.servers.redis.streams import RedisStreams
 
 
 class CollectedLogs:
-    """Implements :class:`sim.servers.log_protocol.LogStore`. ``apps`` are those whose servers the agent reads."""
+    """Implements ``LogStore``. ``apps`` are those whose servers the agent reads."""
 
     def __init__(
         self, name: str, streams: RedisStreams, apps: Sequence[str], most_bytes: int, stream: ExecStream

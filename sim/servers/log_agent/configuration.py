@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.servers.log_protocol import LEVEL_PATTERNS, LEVELS, START_NOTICES, TRACE_PATTERNS
+from sim.servers.protocols.log_protocol import LEVEL_PATTERNS, LEVELS, START_NOTICES, TRACE_PATTERNS
 from sim.topology.model import Cache
 from sim.topology.plan.draft import Draft
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcess, FakeProcesses
-from sim.servers.log_protocol import LogEntry, StreamSize, in_order, level_of, trace_of
+from sim.servers.protocols.log_protocol import LogEntry, StreamSize, in_order, level_of, trace_of
 from sim.topology.plan.model import ServerSpec
 
 _CONTINUED: Final = re.compile(r"\s|\w+(Error|Exception):")

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sim.servers.capacity import DAY_S, KeptLog
-from sim.servers.container import Container
-from sim.servers.mysql.capacity import binary_log
+from sim.servers.discovered.capacity import DAY_S, KeptLog
+from sim.servers.discovered.container import Container
+from sim.servers.mysql.discovered.capacity import binary_log
 
 _OF_THE_PACKAGES_S = 10 * DAY_S
 """The configuration of the official image sets expire_logs_days."""

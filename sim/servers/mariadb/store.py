@@ -6,16 +6,16 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
-from sim.servers.container import Container, parse_image
+from sim.servers.discovered.container import Container, parse_image
+from sim.servers.discovered.operator import Operator
+from sim.servers.discovered.store import DataDirectory, ImageRecipe, Listener, directory_of, listener_at
+from sim.servers.discovered.tuning import SettingValues
 from sim.servers.mariadb import capacity
 from sim.servers.mysql import store as mysql
-from sim.servers.mysql import tuning
-from sim.servers.mysql.inspection import INSPECTION
-from sim.servers.mysql.managed import MANAGED
+from sim.servers.mysql.discovered import tuning
+from sim.servers.mysql.discovered.inspection import INSPECTION
+from sim.servers.mysql.discovered.managed import MANAGED
 from sim.servers.mysql.plan import DATA_PATH
-from sim.servers.operator import Operator
-from sim.servers.store import DataDirectory, ImageRecipe, Listener, directory_of, listener_at
-from sim.servers.tuning import SettingValues
 from sim.topology.resolved_image import ResolvedImage
 
 _OF_MYSQL = Path(mysql.__file__).with_name("official")

@@ -15,7 +15,7 @@ _NO_SUCH_GRANT = "1141"
 
 
 class MySqlAccess:
-    """Implements :class:`sim.servers.access_protocol.SqlAccess`."""
+    """Implements :class:`sim.servers.protocols.access_protocol.SqlAccess`."""
 
     def __init__(
         self,

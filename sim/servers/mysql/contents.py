@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any
 
 from sim.servers.mysql import stored_objects
-from sim.servers.mysql.session import backticked
+from sim.servers.mysql.backup.session import backticked
 from sim.servers.mysql.stored_objects import StoredObjects
 
 _SESSION = (

@@ -7,13 +7,13 @@ from contextlib import closing, contextmanager, suppress
 from typing import Any
 
 from sim.errors import Refused, SimError
-from sim.servers.container import text_of
-from sim.servers.developing import Developing, OwnData, Terminal, as_administrator, sql_variables
-from sim.servers.login import Credentials
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.developing import Developing, OwnData, Terminal, as_administrator, sql_variables
+from sim.servers.discovered.login import Credentials
 from sim.servers.mysql import contents, driver, holders
+from sim.servers.mysql.backup.session import backticked
 from sim.servers.mysql.client import SYSTEM_SCHEMAS
 from sim.servers.mysql.ledger import connect_as_root_if_possible
-from sim.servers.mysql.session import backticked
 
 _CLIENT = ("sh", "-c", 'exec "$(command -v mariadb || echo mysql)" "$@"', "sh", "--default-character-set=utf8mb4")
 

@@ -18,7 +18,7 @@ _ALWAYS_SEEN = ("information_schema", "performance_schema")
 
 
 class FakeSqlAccess:
-    """Implements :class:`sim.servers.access_protocol.SqlAccess`."""
+    """Implements :class:`sim.servers.protocols.access_protocol.SqlAccess`."""
 
     def __init__(self, name: str, state: FakeMySqlState, processes: FakeProcesses) -> None:
         self.name = name

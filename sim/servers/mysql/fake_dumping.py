@@ -6,16 +6,16 @@ import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from sim.errors import Refused, RigError
-from sim.servers.dump_protocol import Dump, LogPosition, RestoreEnd
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.mysql.fake import EPOCH_S, SYSTEM_SCHEMAS, FakeMySqlState, FakeRestore
+from sim.servers.protocols.dump_protocol import Dump, LogPosition, RestoreEnd
 
 _LOAD_S = 1.5
 _LOG_NAME = "binlog.{:06d}"
 
 
 class FakeDumpClient:
-    """Implements :class:`sim.servers.dump_protocol.DumpClient`. ``reach`` raises Unreachable when nothing answers."""
+    """Implements ``DumpClient``. ``reach`` raises Unreachable when nothing answers."""
 
     def __init__(
         self, name: str, state: FakeMySqlState, processes: FakeProcesses, reach: Callable[[], None] = lambda: None

@@ -8,8 +8,8 @@ from typing import Any
 
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
-from sim.servers.messaging_protocol import OperationResult
 from sim.servers.mysql.admin import quoted_identifier
+from sim.servers.protocols.messaging_protocol import OperationResult
 
 HALVES = (1, 2)
 _INTERRUPTED = frozenset({"1053", "1317", "1927"})

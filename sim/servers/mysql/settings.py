@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from sim.errors import SimError
 from sim.servers.mysql.admin import Administrator, quoted_account, quoted_identifier, quoted_text
-from sim.servers.mysql.session import backticked
+from sim.servers.mysql.backup.session import backticked
 from sim.servers.settings import Settings
 
 _SYSTEM = "('mysql', 'sys', 'performance_schema', 'information_schema')"

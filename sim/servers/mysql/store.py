@@ -6,18 +6,10 @@ import re
 from collections.abc import Mapping
 from pathlib import Path
 
-from sim.servers.container import Container, Value, parse_image, text_of
-from sim.servers.ledger_store import SCRATCH
-from sim.servers.login import Credentials
-from sim.servers.mysql import capacity
-from sim.servers.mysql.clustering import CLUSTERING
-from sim.servers.mysql.corrections import CORRECTIONS
-from sim.servers.mysql.inspection import INSPECTION
-from sim.servers.mysql.managed import MANAGED
-from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
-from sim.servers.mysql.tuning import FLUSH, TUNING
-from sim.servers.operator import Operator
-from sim.servers.store import (
+from sim.servers.discovered.container import Container, Value, parse_image, text_of
+from sim.servers.discovered.login import Credentials
+from sim.servers.discovered.operator import Operator
+from sim.servers.discovered.store import (
     DataDirectory,
     Durability,
     ImageRecipe,
@@ -30,7 +22,15 @@ from sim.servers.store import (
     directory_of,
     listener_at,
 )
-from sim.servers.tuning import SettingValues
+from sim.servers.discovered.tuning import SettingValues
+from sim.servers.ledger_store import SCRATCH
+from sim.servers.mysql.discovered import capacity
+from sim.servers.mysql.discovered.clustering import CLUSTERING
+from sim.servers.mysql.discovered.corrections import CORRECTIONS
+from sim.servers.mysql.discovered.inspection import INSPECTION
+from sim.servers.mysql.discovered.managed import MANAGED
+from sim.servers.mysql.discovered.tuning import FLUSH, TUNING
+from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
 from sim.topology.resolved_image import ResolvedImage
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from sim.servers.mysql.session import backticked
+from sim.servers.mysql.backup.session import backticked
 
 Ask = Callable[[str], tuple[tuple[Any, ...], ...]]
 """Statement → its rows, on one connection to the schema."""

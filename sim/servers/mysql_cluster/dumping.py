@@ -7,14 +7,14 @@ from contextlib import suppress
 
 from sim.errors import RigError, Unreachable
 from sim.servers.connector import Connector
-from sim.servers.dump_protocol import LogPosition
 from sim.servers.mysql.admin import LocalAdmin
-from sim.servers.mysql.dumping import MySqlDumpClient, closing, opening
-from sim.servers.mysql.journal import Journal
-from sim.servers.mysql.replaying import statements_before
-from sim.servers.mysql.session import Run
+from sim.servers.mysql.backup.dumping import MySqlDumpClient, closing, opening
+from sim.servers.mysql.backup.journal import Journal
+from sim.servers.mysql.backup.replaying import statements_before
+from sim.servers.mysql.backup.session import Run
 from sim.servers.mysql_cluster.client import MySqlCluster
 from sim.servers.mysql_cluster.plan import APP
+from sim.servers.protocols.dump_protocol import LogPosition
 from sim.support.waiting import poll
 
 _CATCH_UP_DEADLINE_S = 60.0

@@ -8,10 +8,10 @@ from sim.errors import Unreachable
 from sim.history import Outcome
 from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
-from sim.servers.messaging_protocol import OperationResult
 from sim.servers.mysql_cluster.configuration import EXPEL_TIMEOUT, MEMBER, REPLICA
 from sim.servers.mysql_cluster.plan import NODE_KIND
 from sim.servers.mysql_cluster.protocol import READ_ONLY
+from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.topology.plan.model import ServerSpec
 
 _DETECTION_S = 5.0

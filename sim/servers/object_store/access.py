@@ -18,8 +18,8 @@ from sim.servers.endpoint import Endpoint
 from sim.servers.object_store.access_keys import AccessKeys
 from sim.servers.object_store.client import S3Server
 from sim.servers.object_store.permission_probes import S3Key, StoreAttempt
-from sim.servers.object_store.s3_error import s3_error_code
-from sim.servers.object_store.signing import signed_headers, signed_url
+from sim.servers.object_store.s3.s3_error import s3_error_code
+from sim.servers.object_store.s3.signing import signed_headers, signed_url
 from sim.servers.web import HttpAnswer, http_request
 
 

@@ -12,14 +12,14 @@ from sim.errors import Refused, RigError
 from sim.servers.endpoint import Exec
 from sim.servers.object_store.permission_probes import S3Key
 from sim.servers.object_store.plan import S3_CONFIG
-from sim.servers.object_store.s3_connection import mapped_errors
+from sim.servers.object_store.s3.s3_connection import mapped_errors
 
 # The content comes by the environment, because a command line shows in the node's process list.
 _RELOAD = f'printf %s "$CONTENT" > {S3_CONFIG}.new && mv -f {S3_CONFIG}.new {S3_CONFIG} && kill -HUP 1'
 
 
 class AccessKeys(Protocol):
-    """As the methods of these names in :class:`sim.servers.access_protocol.StoreAccess`."""
+    """As the methods of these names in :class:`sim.servers.protocols.access_protocol.StoreAccess`."""
 
     def add_key(self, user: str, key: S3Key) -> None: ...
     def remove_key(self, access_key: str) -> None: ...

@@ -19,11 +19,12 @@ from minio.versioningconfig import VersioningConfig
 from sim.errors import Refused, Unreachable
 from sim.released_names import STORE, also_called
 from sim.servers.endpoint import Endpoint
-from sim.servers.object_store import bulk, restoring
+from sim.servers.object_store import restoring
 from sim.servers.object_store.contents import Objects
 from sim.servers.object_store.ledger_store import ObjectLedgerStore
 from sim.servers.object_store.policies import EXPIRY_RULE
-from sim.servers.object_store.s3_connection import (
+from sim.servers.object_store.s3 import bulk
+from sim.servers.object_store.s3.s3_connection import (
     READ_TIMEOUT_S,
     REGION,
     connection_pool,
@@ -31,7 +32,7 @@ from sim.servers.object_store.s3_connection import (
     mapped_errors,
     s3_client,
 )
-from sim.servers.object_store.s3_error import s3_error_code
+from sim.servers.object_store.s3.s3_error import s3_error_code
 from sim.servers.protocol import ObjectAnswer
 from sim.servers.web import HttpAnswer, http_get, http_request
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from sim.servers.container import text_of
-from sim.servers.developing import Developing, OwnData
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.developing import Developing, OwnData
+from sim.servers.discovered.login import Credentials
 from sim.servers.endpoint import Endpoint
-from sim.servers.login import Credentials
 from sim.servers.object_store.ledger import s3_server
-from sim.servers.object_store.s3_connection import REGION
+from sim.servers.object_store.s3.s3_connection import REGION
 from sim.servers.object_store.store import SCRATCH_BUCKET
 
 

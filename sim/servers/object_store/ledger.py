@@ -7,17 +7,17 @@ from collections.abc import Mapping
 
 from sim.errors import Refused, SimError
 from sim.history import Outcome
-from sim.servers.container import text_of
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.login import Login
+from sim.servers.discovered.persistence import Persistence, RunningPod
 from sim.servers.ledger_store import LedgerAccess
-from sim.servers.login import Login
-from sim.servers.messaging_protocol import OperationResult
 from sim.servers.object_store.client import S3Server
+from sim.servers.object_store.discovered.persistence import persistence_of
+from sim.servers.object_store.discovered.usage import USAGE
 from sim.servers.object_store.ledger_store import ObjectLedgerStore
-from sim.servers.object_store.persistence import persistence_of
-from sim.servers.object_store.s3_connection import mapped_errors
+from sim.servers.object_store.s3.s3_connection import mapped_errors
 from sim.servers.object_store.store import SCRATCH_BUCKET
-from sim.servers.object_store.usage import USAGE
-from sim.servers.persistence import Persistence, RunningPod
+from sim.servers.protocols.messaging_protocol import OperationResult
 
 _OBJECT_BYTES = 1024
 _NO_BUCKET = "NoSuchBucket"

@@ -9,7 +9,7 @@ from typing import Any
 
 from sim.errors import SimError
 from sim.history import Outcome
-from sim.servers.messaging_protocol import OperationResult
+from sim.servers.protocols.messaging_protocol import OperationResult
 
 OBJECT_BYTES = 16 * 1024
 PART_BYTES = 5 * 1024 * 1024

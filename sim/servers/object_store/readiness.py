@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sim.servers.endpoint import PortLookup, Probe
-from sim.servers.object_store.s3_connection import list_buckets
+from sim.servers.object_store.s3.s3_connection import list_buckets
 from sim.servers.readiness import HTTP_HELLO, greeting, is_http, staged
 from sim.topology.plan.model import ServerSpec
 

@@ -11,8 +11,9 @@ from minio import Minio
 from minio.commonconfig import Tags
 from minio.error import S3Error
 
-from sim.servers.object_store import bulk, contents
+from sim.servers.object_store import contents
 from sim.servers.object_store.contents import Objects, StoredObject
+from sim.servers.object_store.s3 import bulk
 
 _NO_BUCKET = "NoSuchBucket"
 _NO_UPLOAD = "NoSuchUpload"

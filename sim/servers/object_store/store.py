@@ -5,13 +5,10 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from sim.servers.container import Container, Value, text_of
-from sim.servers.login import Credentials
-from sim.servers.object_store import seaweedfs
-from sim.servers.object_store.inspection import INSPECTION
-from sim.servers.object_store.plan import DATA_PATH
-from sim.servers.operator import Operator
-from sim.servers.store import (
+from sim.servers.discovered.container import Container, Value, text_of
+from sim.servers.discovered.login import Credentials
+from sim.servers.discovered.operator import Operator
+from sim.servers.discovered.store import (
     ONLY_TLS,
     DataDirectory,
     ImageRecipe,
@@ -22,7 +19,10 @@ from sim.servers.store import (
     directory_of,
     listener_at,
 )
-from sim.servers.tuning import Tuning, Unsynced
+from sim.servers.discovered.tuning import Tuning, Unsynced
+from sim.servers.object_store.discovered import seaweedfs
+from sim.servers.object_store.discovered.inspection import INSPECTION
+from sim.servers.object_store.plan import DATA_PATH
 
 SCRATCH_BUCKET = "sim-verify"
 _PORT = 9000

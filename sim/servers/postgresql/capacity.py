@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 
-from sim.servers.capacity import GIB, MIB, ConnectionLimit, KeptLog, number_of, size_text
-from sim.servers.container import Container, Value, text_of
+from sim.servers.discovered.capacity import GIB, MIB, ConnectionLimit, KeptLog, number_of, size_text
+from sim.servers.discovered.container import Container, Value, text_of
 
 _CONNECTIONS, _RESERVED = 100, 3
 _SEGMENT_BYTES = 16 * MIB

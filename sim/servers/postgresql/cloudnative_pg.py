@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from sim.servers.operator import Operator, SecretAccount
+from sim.servers.discovered.operator import Operator, SecretAccount
 from sim.servers.postgresql.inspection import SUPERUSER
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at, entries

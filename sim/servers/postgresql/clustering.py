@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.servers.clustering import Clustering
+from sim.servers.discovered.clustering import Clustering
 
 CLUSTERING = Clustering(
     follows=(

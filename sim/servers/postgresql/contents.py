@@ -11,7 +11,7 @@ from contextlib import contextmanager
 # ruff: noqa: S608 - the server has quoted every name
 from typing import Any, TypedDict
 
-from sim.servers.tables import Fetch
+from sim.servers.discovered.tables import Fetch
 
 OWN_SCHEMAS = "SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$)'"
 _OF_EXTENSIONS = "SELECT objid FROM pg_depend WHERE deptype = 'e'"

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from sim.servers.container import Container, text_of
-from sim.servers.corrections import Concern, Correction, Corrections
+from sim.servers.discovered.container import Container, text_of
+from sim.servers.discovered.corrections import Concern, Correction, Corrections
+from sim.servers.discovered.tuning import is_off
 from sim.servers.postgresql.capacity import parameter
-from sim.servers.tuning import is_off
 
 
 def _flush(container: Container, _amount: int) -> list[Correction]:

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 
 from sim.errors import RigError
-from sim.servers.login import Login
-from sim.servers.tables import Fetch
+from sim.servers.discovered.login import Login
+from sim.servers.discovered.tables import Fetch
 from sim.support.waiting import poll
 
 _SETTING = "default_transaction_read_only"

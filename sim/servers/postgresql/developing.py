@@ -8,10 +8,10 @@ from collections.abc import Collection, Sequence
 from pg8000.native import identifier
 
 from sim.errors import Refused, RigError
-from sim.servers.container import text_of
-from sim.servers.developing import Developing, OwnData, Terminal, as_administrator, sql_variables
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.developing import Developing, OwnData, Terminal, as_administrator, sql_variables
+from sim.servers.discovered.login import Credentials
 from sim.servers.endpoint import Endpoint
-from sim.servers.login import Credentials
 from sim.servers.postgresql.contents import OWN_SCHEMAS, Database
 from sim.servers.postgresql.ledger import open_session
 from sim.topology.plan.model import LOOPBACK

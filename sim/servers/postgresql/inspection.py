@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from sim.servers.container import Container, Value
-from sim.servers.inspection import Inspection
-from sim.servers.login import Credentials
+from sim.servers.discovered.container import Container, Value
+from sim.servers.discovered.inspection import Inspection
+from sim.servers.discovered.login import Credentials
 
 SUPERUSER = "postgres"
 

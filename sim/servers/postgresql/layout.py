@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 
-from sim.servers.container import Container, Mount, parse_image, text_of
-from sim.servers.store import DataDirectory, RefusedMount
+from sim.servers.discovered.container import Container, Mount, parse_image, text_of
+from sim.servers.discovered.store import DataDirectory, RefusedMount
 from sim.topology.plain import at, entries
 
 HOME = "/var/lib/postgresql"

@@ -13,17 +13,17 @@ from pg8000.native import Connection, identifier
 
 from sim.errors import Refused, SimError, Unreachable
 from sim.history import Outcome
-from sim.servers.container import Value, text_of
+from sim.servers.discovered.container import Value, text_of
+from sim.servers.discovered.login import Login
+from sim.servers.discovered.persistence import Persistence, RunningPod
+from sim.servers.discovered.tables import Fetch
+from sim.servers.discovered.tuning import SettingValues
 from sim.servers.ledger_store import SCRATCH, LedgerAccess
-from sim.servers.login import Login
-from sim.servers.messaging_protocol import OperationResult
-from sim.servers.persistence import Persistence, RunningPod
 from sim.servers.postgresql.demotion import demoted_sessions
 from sim.servers.postgresql.persistence import read_persistence
 from sim.servers.postgresql.tuning import REPORTED
 from sim.servers.postgresql.usage import usage_over
-from sim.servers.tables import Fetch
-from sim.servers.tuning import SettingValues
+from sim.servers.protocols.messaging_protocol import OperationResult
 
 _TIMEOUT_S = 5.0
 _NO_TABLE, _NO_HOST_ENTRY = "42P01", "28000"

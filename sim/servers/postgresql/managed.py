@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 
-from sim.servers.managed import (
+from sim.servers.discovered.managed import (
     ADMINISTRATOR,
     CERTIFICATE_FILE,
     INIT_SCRIPTS,

@@ -6,9 +6,9 @@ import posixpath
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from sim.servers.container import text_of
-from sim.servers.persistence import Persistence, Risk, RunningPod
-from sim.servers.tuning import is_off
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.persistence import Persistence, Risk, RunningPod
+from sim.servers.discovered.tuning import is_off
 
 Query = Callable[[str, str], Sequence[Sequence[Any]]]
 """Returns the rows of a statement in a database; in the account's own, if that name is empty."""

@@ -6,19 +6,10 @@ import re
 from collections.abc import Mapping
 from pathlib import Path
 
-from sim.servers.container import Container, Value, text_of
-from sim.servers.ledger_store import SCRATCH
-from sim.servers.login import Credentials
-from sim.servers.operator import Operator
-from sim.servers.postgresql import capacity, cloudnative_pg
-from sim.servers.postgresql.capacity import parameter
-from sim.servers.postgresql.clustering import CLUSTERING
-from sim.servers.postgresql.corrections import CORRECTIONS
-from sim.servers.postgresql.inspection import INSPECTION, SUPERUSER
-from sim.servers.postgresql.layout import HOME, major_version, official_directory, refused_mount
-from sim.servers.postgresql.managed import MANAGED
-from sim.servers.postgresql.tuning import TUNING
-from sim.servers.store import (
+from sim.servers.discovered.container import Container, Value, text_of
+from sim.servers.discovered.login import Credentials
+from sim.servers.discovered.operator import Operator
+from sim.servers.discovered.store import (
     DataDirectory,
     Durability,
     ImageRecipe,
@@ -30,7 +21,16 @@ from sim.servers.store import (
     directory_of,
     listener_at,
 )
-from sim.servers.tuning import SettingValues, is_off
+from sim.servers.discovered.tuning import SettingValues, is_off
+from sim.servers.ledger_store import SCRATCH
+from sim.servers.postgresql import capacity, cloudnative_pg
+from sim.servers.postgresql.capacity import parameter
+from sim.servers.postgresql.clustering import CLUSTERING
+from sim.servers.postgresql.corrections import CORRECTIONS
+from sim.servers.postgresql.inspection import INSPECTION, SUPERUSER
+from sim.servers.postgresql.layout import HOME, major_version, official_directory, refused_mount
+from sim.servers.postgresql.managed import MANAGED
+from sim.servers.postgresql.tuning import TUNING
 from sim.topology.resolved_image import ResolvedImage
 
 

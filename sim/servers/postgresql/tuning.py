@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 
-from sim.servers.container import Container, text_of
+from sim.servers.discovered.container import Container, text_of
+from sim.servers.discovered.tuning import SettingValues, Tuning, Unsynced, is_off, with_all_flags
 from sim.servers.postgresql.capacity import parameter
-from sim.servers.tuning import SettingValues, Tuning, Unsynced, is_off, with_all_flags
 
 REPORTED = ("fsync", "synchronous_commit", "wal_writer_delay", "full_page_writes", "max_connections")
 """The parameters that are read from the running server, as they apply to the application's user and database."""

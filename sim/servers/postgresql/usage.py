@@ -7,12 +7,12 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 
+from sim.servers.discovered.login import Login
+from sim.servers.discovered.searching import Searching
+from sim.servers.discovered.tables import STATEMENT_TIMEOUT_S, Fetch, Table, contents_of, count_rows, search_tables
+from sim.servers.discovered.usage import IdSearch, SearchResult
+from sim.servers.discovered.usage_access import Contents, PodAccess, Rejection, Rejections, Session, UsageAccess, Waits
 from sim.servers.ledger_store import SCRATCH
-from sim.servers.login import Login
-from sim.servers.searching import Searching
-from sim.servers.tables import STATEMENT_TIMEOUT_S, Fetch, Table, contents_of, count_rows, search_tables
-from sim.servers.usage import IdSearch, SearchResult
-from sim.servers.usage_access import Contents, PodAccess, Rejection, Rejections, Session, UsageAccess, Waits
 
 _Connect = Callable[[Login, str], AbstractContextManager[Fetch]]
 """A session in that database; in the account's own, if the name is empty."""

@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 from sim.errors import Refused
 from sim.servers.durations import parse_duration_s
 from sim.servers.endpoint import Endpoint
-from sim.servers.monitoring_protocol import Courses, ScrapeTarget
+from sim.servers.protocols.monitoring_protocol import Courses, ScrapeTarget
 from sim.servers.web import http_get
 
 

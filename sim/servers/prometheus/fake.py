@@ -12,8 +12,8 @@ from sim.servers.fake.documents import read_yaml
 from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.fake.scrape import Scrape, process_page
-from sim.servers.monitoring_protocol import Courses, ScrapeTarget
 from sim.servers.prometheus.fake_promql import Evaluator
+from sim.servers.protocols.monitoring_protocol import Courses, ScrapeTarget
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
 from sim.topology.plan.model import ServerSpec
 from sim.topology.quantities import parse_duration_s

@@ -7,8 +7,8 @@ from typing import Any
 
 from sim.servers.alertmanager.fake import FakeAlertmanagerState, FakeOutbox
 from sim.servers.fake.processes import FakeProcesses
-from sim.servers.monitoring_protocol import Delivery
 from sim.servers.prometheus.fake import MOST_RESTARTS
+from sim.servers.protocols.monitoring_protocol import Delivery
 from sim.servers.rabbitmq.fake.queues import FakeBroker
 from sim.topology.plan.model import Plan
 

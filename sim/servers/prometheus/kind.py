@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from sim.servers.discovered.store import ImageRecipe
 from sim.servers.kind import MIB, HttpReadiness, Kind
 from sim.servers.prometheus.plan import plan_prometheuses
-from sim.servers.store import ImageRecipe
 
 PROMETHEUS = Kind(
     name="prometheus",

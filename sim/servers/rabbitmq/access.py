@@ -10,7 +10,7 @@ from urllib.parse import quote
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.answers import YES, Answer
 from sim.servers.endpoint import EndpointLookup
-from sim.servers.rabbitmq.amqp import AmqpLink, AmqpLogin, dial
+from sim.servers.rabbitmq.messaging.amqp import AmqpLink, AmqpLogin, dial
 from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
 from sim.servers.web import HttpAnswer, http_get, http_request
 
@@ -23,7 +23,7 @@ _INVALID = "sim-probe"
 
 
 class RabbitAccess:
-    """Implements :class:`sim.servers.access_protocol.BrokerAccess`, using the first node that answers."""
+    """Implements :class:`sim.servers.protocols.access_protocol.BrokerAccess`, using the first node that answers."""
 
     def __init__(self, nodes: tuple[str, ...], endpoint: EndpointLookup, administrator: tuple[str, str]) -> None:
         self._nodes = nodes

@@ -9,21 +9,22 @@ from typing import Any, TypeVar
 from sim.clock import Clock
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.endpoint import EndpointLookup, Exec
-from sim.servers.messaging_protocol import ConsumerMode, RaftLog, Tuning
 from sim.servers.protocol import Answer
-from sim.servers.rabbitmq import contents, holders
-from sim.servers.rabbitmq.amqp import AmqpLink, AmqpLogin, dial
-from sim.servers.rabbitmq.consumer import Drain, get_one, take_marked
+from sim.servers.protocols.messaging_protocol import ConsumerMode, RaftLog, Tuning
+from sim.servers.rabbitmq import contents
+from sim.servers.rabbitmq.administration import holders
+from sim.servers.rabbitmq.administration.management import Management
+from sim.servers.rabbitmq.administration.net_tick import set_net_tick
+from sim.servers.rabbitmq.administration.quorum_queues import QuorumQueues
+from sim.servers.rabbitmq.administration.raft import read_raft_log
 from sim.servers.rabbitmq.contents import Definitions
-from sim.servers.rabbitmq.counting import count_each, count_ready
-from sim.servers.rabbitmq.management import Management
+from sim.servers.rabbitmq.messaging.amqp import AmqpLink, AmqpLogin, dial
+from sim.servers.rabbitmq.messaging.consumer import Drain, get_one, take_marked
+from sim.servers.rabbitmq.messaging.counting import count_each, count_ready
+from sim.servers.rabbitmq.messaging.pipeline import PipelinedPublisher
+from sim.servers.rabbitmq.messaging.publisher import ConfirmedPublisher
+from sim.servers.rabbitmq.messaging.reader import ReconnectingConsumer
 from sim.servers.rabbitmq.names import rabbit_environment, server_name
-from sim.servers.rabbitmq.net_tick import set_net_tick
-from sim.servers.rabbitmq.pipeline import PipelinedPublisher
-from sim.servers.rabbitmq.publisher import ConfirmedPublisher
-from sim.servers.rabbitmq.quorum_queues import QuorumQueues
-from sim.servers.rabbitmq.raft import read_raft_log
-from sim.servers.rabbitmq.reader import ReconnectingConsumer
 from sim.servers.rabbitmq.settings import RabbitSettings
 from sim.servers.web import http_get
 from sim.support.waiting import poll

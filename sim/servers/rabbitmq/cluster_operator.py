@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from sim.servers.operand import Operand
+from sim.servers.discovered.operand import Operand
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at, entries, labels, mapping
 

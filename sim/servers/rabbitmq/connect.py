@@ -5,11 +5,11 @@ from __future__ import annotations
 from sim.servers.connector import Connector
 from sim.servers.live import Live
 from sim.servers.rabbitmq.access import RabbitAccess
-from sim.servers.rabbitmq.amqp import AmqpLogin
+from sim.servers.rabbitmq.administration.rotation import RabbitRotator
 from sim.servers.rabbitmq.client import RabbitCluster
 from sim.servers.rabbitmq.data import BrokerPart
+from sim.servers.rabbitmq.messaging.amqp import AmqpLogin
 from sim.servers.rabbitmq.readiness import login_probe, wait_for_cluster
-from sim.servers.rabbitmq.rotation import RabbitRotator
 from sim.servers.rabbitmq.settings import RabbitSettings
 from sim.topology.plan.model import ServerSpec
 

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sim.errors import Refused
-from sim.servers.rabbitmq.management import Management
+from sim.servers.rabbitmq.administration.management import Management
 
 Definitions = Mapping[str, Any]
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from sim.servers.container import text_of
-from sim.servers.developing import Developing, OwnData, url_of
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.developing import Developing, OwnData, url_of
+from sim.servers.discovered.login import Credentials
 from sim.servers.endpoint import Endpoint
 from sim.servers.ledger_store import SCRATCH
-from sim.servers.login import Credentials
-from sim.servers.rabbitmq.holders import closing_expression
-from sim.servers.rabbitmq.inspecting import value_of
-from sim.servers.rabbitmq.usage import QUEUE_ROWS
+from sim.servers.rabbitmq.administration.holders import closing_expression
+from sim.servers.rabbitmq.discovered.inspecting import value_of
+from sim.servers.rabbitmq.discovered.usage import QUEUE_ROWS
 from sim.support.waiting import poll
 
 _PURGE = f"""

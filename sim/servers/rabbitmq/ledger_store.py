@@ -10,9 +10,9 @@ from contextlib import closing, contextmanager
 from sim.clock import Clock
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
-from sim.servers.messaging_protocol import OperationResult
-from sim.servers.rabbitmq.amqp import AmqpLink
-from sim.servers.rabbitmq.publisher import ConfirmedPublisher
+from sim.servers.protocols.messaging_protocol import OperationResult
+from sim.servers.rabbitmq.messaging.amqp import AmqpLink
+from sim.servers.rabbitmq.messaging.publisher import ConfirmedPublisher
 
 _CALL_TIMEOUT_S = 15.0
 _READ_TIMEOUT_S = 30.0

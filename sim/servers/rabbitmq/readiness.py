@@ -8,9 +8,9 @@ from typing import Protocol
 from sim.clock import Clock
 from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import PortLookup, Probe
-from sim.servers.messaging_protocol import BrokerCluster
-from sim.servers.rabbitmq.amqp import AmqpLogin, dial
+from sim.servers.protocols.messaging_protocol import BrokerCluster
 from sim.servers.rabbitmq.client import RabbitCluster
+from sim.servers.rabbitmq.messaging.amqp import AmqpLogin, dial
 from sim.servers.rabbitmq.plan import imported_queues
 from sim.servers.readiness import HTTP_HELLO, greeting, is_http, reason_of, staged
 from sim.support.stalls import wait_while_advancing

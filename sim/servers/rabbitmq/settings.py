@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from sim.errors import SimError
 from sim.servers.endpoint import Exec
-from sim.servers.rabbitmq.erlang import evaluate
+from sim.servers.rabbitmq.administration.erlang import evaluate
 from sim.servers.rabbitmq.names import server_name
 from sim.servers.settings import Settings
 

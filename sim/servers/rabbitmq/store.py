@@ -8,16 +8,9 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
-from sim.servers.container import Container, Value, parse_image, text_of
-from sim.servers.ledger_store import SCRATCH
-from sim.servers.login import Credentials
-from sim.servers.rabbitmq import capacity
-from sim.servers.rabbitmq.cluster_operator import OPERAND
-from sim.servers.rabbitmq.clustering import CLUSTERING
-from sim.servers.rabbitmq.corrections import CORRECTIONS
-from sim.servers.rabbitmq.inspection import INSPECTION
-from sim.servers.rabbitmq.managed import MANAGED
-from sim.servers.store import (
+from sim.servers.discovered.container import Container, Value, parse_image, text_of
+from sim.servers.discovered.login import Credentials
+from sim.servers.discovered.store import (
     ONLY_TLS,
     DataDirectory,
     Durability,
@@ -31,6 +24,13 @@ from sim.servers.store import (
     directory_of,
     listener_at,
 )
+from sim.servers.ledger_store import SCRATCH
+from sim.servers.rabbitmq.cluster_operator import OPERAND
+from sim.servers.rabbitmq.discovered import capacity
+from sim.servers.rabbitmq.discovered.clustering import CLUSTERING
+from sim.servers.rabbitmq.discovered.corrections import CORRECTIONS
+from sim.servers.rabbitmq.discovered.inspection import INSPECTION
+from sim.servers.rabbitmq.discovered.managed import MANAGED
 from sim.topology.resolved_image import ResolvedImage
 
 DATA_PATH = "/var/lib/rabbitmq/mnesia"

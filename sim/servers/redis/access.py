@@ -18,7 +18,7 @@ _ONE_TOO_MANY = "without any password configured"
 
 
 class RedisAccess:
-    """Implements :class:`sim.servers.access_protocol.CacheAccess`."""
+    """Implements :class:`sim.servers.protocols.access_protocol.CacheAccess`."""
 
     def __init__(self, name: str, endpoint: Callable[[], Endpoint], *, password: str) -> None:
         self.name = name

@@ -8,14 +8,14 @@ from dataclasses import replace
 from operator import methodcaller
 
 from sim.errors import Refused, RigError
-from sim.servers.container import text_of
-from sim.servers.developing import Developing, OwnData, Terminal, url_of
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.developing import Developing, OwnData, Terminal, url_of
+from sim.servers.discovered.login import Credentials
 from sim.servers.endpoint import Endpoint
 from sim.servers.ledger_store import SCRATCH
-from sim.servers.login import Credentials
 from sim.servers.redis import holders
-from sim.servers.redis.connection import Connection
-from sim.servers.redis.inspection import DEFAULT_USER
+from sim.servers.redis.discovered.connection import Connection
+from sim.servers.redis.discovered.inspection import DEFAULT_USER
 
 
 def _variables(endpoint: Endpoint, account: Credentials) -> dict[str, str]:

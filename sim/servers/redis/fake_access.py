@@ -25,7 +25,7 @@ _OWN = ("PING", "HELLO", "SELECT", "MULTI", "EXEC")
 
 
 class FakeCacheAccess:
-    """Implements :class:`sim.servers.access_protocol.CacheAccess`."""
+    """Implements :class:`sim.servers.protocols.access_protocol.CacheAccess`."""
 
     def __init__(self, name: str, state: FakeRedisState, processes: FakeProcesses) -> None:
         self.name = name

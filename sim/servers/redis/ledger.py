@@ -8,17 +8,17 @@ from operator import methodcaller
 
 from sim.errors import Refused, SimError
 from sim.history import Outcome
+from sim.servers.discovered.login import Login
+from sim.servers.discovered.persistence import UNEXPECTED, Persistence, RunningPod
+from sim.servers.discovered.tuning import SettingValues
 from sim.servers.ledger_store import SCRATCH, Fullness, LedgerAccess, LedgerStore
-from sim.servers.login import Login
-from sim.servers.messaging_protocol import OperationResult
-from sim.servers.persistence import UNEXPECTED, Persistence, RunningPod
-from sim.servers.redis import persistence
-from sim.servers.redis.connection import Connection
+from sim.servers.protocols.messaging_protocol import OperationResult
+from sim.servers.redis.discovered import persistence
+from sim.servers.redis.discovered.connection import Connection
+from sim.servers.redis.discovered.sentinel import ask_sentinel
+from sim.servers.redis.discovered.sharded_ledger import ShardedLedger
+from sim.servers.redis.discovered.usage import USAGE
 from sim.servers.redis.ledger_store import RedisLedgerStore
-from sim.servers.redis.sentinel import ask_sentinel
-from sim.servers.redis.sharded_ledger import ShardedLedger
-from sim.servers.redis.usage import USAGE
-from sim.servers.tuning import SettingValues
 
 _DENIED = frozenset({"DISABLED", "NOPERM"})
 _IN_INFO = {"maxmemory": "maxmemory", "maxmemory-policy": "maxmemory_policy"}

@@ -7,7 +7,7 @@ from typing import Any
 
 from sim.errors import Refused, SimError
 from sim.history import Outcome
-from sim.servers.messaging_protocol import OperationResult
+from sim.servers.protocols.messaging_protocol import OperationResult
 
 
 def value_of(entry: str) -> str:

@@ -6,18 +6,10 @@ import re
 from dataclasses import replace
 from pathlib import Path
 
-from sim.servers.container import Container, parse_image, text_of
-from sim.servers.ledger_store import SCRATCH
-from sim.servers.login import Credentials
-from sim.servers.operator import Operator
-from sim.servers.redis import capacity
-from sim.servers.redis.clustering import CLUSTERING, PORT, SENTINEL_PORT, is_sentinel
-from sim.servers.redis.corrections import CORRECTIONS
-from sim.servers.redis.directives import APPEND_ONLY_FIX, directives_of, is_official
-from sim.servers.redis.inspection import INSPECTION, reported_durability
-from sim.servers.redis.managed import MANAGED
-from sim.servers.redis.tuning import TUNING
-from sim.servers.store import (
+from sim.servers.discovered.container import Container, parse_image, text_of
+from sim.servers.discovered.login import Credentials
+from sim.servers.discovered.operator import Operator
+from sim.servers.discovered.store import (
     ONLY_TLS,
     DataDirectory,
     Durability,
@@ -31,7 +23,15 @@ from sim.servers.store import (
     directory_of,
     listener_at,
 )
-from sim.servers.tuning import with_all_flags
+from sim.servers.discovered.tuning import with_all_flags
+from sim.servers.ledger_store import SCRATCH
+from sim.servers.redis.discovered import capacity
+from sim.servers.redis.discovered.clustering import CLUSTERING, PORT, SENTINEL_PORT, is_sentinel
+from sim.servers.redis.discovered.corrections import CORRECTIONS
+from sim.servers.redis.discovered.directives import APPEND_ONLY_FIX, directives_of, is_official
+from sim.servers.redis.discovered.inspection import INSPECTION, reported_durability
+from sim.servers.redis.discovered.managed import MANAGED
+from sim.servers.redis.discovered.tuning import TUNING
 
 DATA_PATH = "/data"
 EVERYSEC_LOSS_S = 2.0

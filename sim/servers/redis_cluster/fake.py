@@ -9,7 +9,7 @@ from sim.errors import Refused
 from sim.history import Outcome
 from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
-from sim.servers.messaging_protocol import OperationResult
+from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.servers.redis_cluster.ledger_store import WriteMode
 from sim.servers.redis_cluster.membership import Shard, slot_of, slot_ranges
 from sim.servers.redis_cluster.plan import NODE_TIMEOUT_S

@@ -10,7 +10,7 @@ from typing import Any
 from sim.clock import Clock
 from sim.errors import Refused, SimError, Unreachable
 from sim.history import Outcome
-from sim.servers.messaging_protocol import OperationResult
+from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.servers.redis.client import map_driver_errors
 from sim.servers.redis_cluster.membership import Shard, slot_of
 from sim.support.waiting import poll

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from base64 import b64decode
 
-from sim.servers.ingress_protocol import StoredCertificate
+from sim.servers.protocols.ingress_protocol import StoredCertificate
 from sim.servers.traefik.acme import RESOLVER
 
 

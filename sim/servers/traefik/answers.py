@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 
 GATEWAY, NOBODY = "the gateway", "nobody"
 REDIRECT, NO_ROUTE = "the redirect", "no route"

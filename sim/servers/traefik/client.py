@@ -13,8 +13,8 @@ from urllib.parse import urlsplit
 from sim.errors import SimError, Unreachable
 from sim.servers.endpoint import Endpoint
 from sim.servers.exposition import samples
-from sim.servers.http_protocol import SILENCE, HttpReply
-from sim.servers.ingress_protocol import Handshake, StoredCertificate
+from sim.servers.protocols.http_protocol import SILENCE, HttpReply
+from sim.servers.protocols.ingress_protocol import Handshake, StoredCertificate
 from sim.servers.traefik.acme_storage import stored_certificate
 from sim.servers.web import http_get
 

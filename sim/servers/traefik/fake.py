@@ -11,8 +11,8 @@ from sim.errors import Unreachable
 from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.fake.scrape import Scrape, process_page
-from sim.servers.http_protocol import SILENCE, HttpReply
-from sim.servers.ingress_protocol import Handshake, StoredCertificate
+from sim.servers.protocols.http_protocol import SILENCE, HttpReply
+from sim.servers.protocols.ingress_protocol import Handshake, StoredCertificate
 from sim.servers.traefik.answers import (
     BREAKER,
     NO_ROUTE,
@@ -57,7 +57,7 @@ class IngressBugs:
 
 @dataclass(slots=True)
 class FakeIngress:
-    """Implements :class:`sim.servers.ingress_protocol.IngressServer`. ``pods``: host name → the gateway's server.
+    """Implements ``IngressServer``. ``pods``: host name → the gateway's server.
 
     ``sites`` are its further hosts, by name.
     """

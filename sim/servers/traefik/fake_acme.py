@@ -10,8 +10,8 @@ from sim.servers.acme_server.fake import FakeAcmeServer
 from sim.servers.acme_server.plan import VALID_S
 from sim.servers.certificate_monitor.exporter import LOOKUP_SUCCESS, WINDOW_END
 from sim.servers.fake.processes import FakeProcesses
-from sim.servers.http_protocol import SILENCE, HttpReply
-from sim.servers.ingress_protocol import Handshake, IngressServer, StoredCertificate, Visitor
+from sim.servers.protocols.http_protocol import SILENCE, HttpReply
+from sim.servers.protocols.ingress_protocol import Handshake, IngressServer, StoredCertificate, Visitor
 from sim.servers.traefik.acme import ACME_SERVER
 from sim.topology.plan.model import Plan
 
@@ -34,7 +34,7 @@ class AcmeBugs:
 
 @dataclass(slots=True)
 class FakeAcmeSite:
-    """Implements :class:`sim.servers.ingress_protocol.IngressServer` for ``host`` of that ``ingress``.
+    """Implements :class:`sim.servers.protocols.ingress_protocol.IngressServer` for ``host`` of that ``ingress``.
 
     Traefik checks once a minute whether a renewal is due, which for such a short certificate it always is.
     """

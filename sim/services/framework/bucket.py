@@ -15,11 +15,11 @@ from minio.error import MinioException, S3Error
 from urllib3.exceptions import HTTPError
 
 from sim.services.contract.problem import Problem, not_found, unavailable
+from sim.services.framework.broker.link import Log
 from sim.services.framework.dependency import Dependency
-from sim.services.framework.link import Log
 from sim.services.framework.settings import BucketSettings
-from sim.services.framework.span_conventions import s3_call
-from sim.services.framework.spans import SpanKind, operation
+from sim.services.framework.telemetry.span_conventions import s3_call
+from sim.services.framework.telemetry.spans import SpanKind, operation
 
 _CONNECT_TIMEOUT_S: Final = 1.0
 _READ_TIMEOUT_S: Final = 3.0

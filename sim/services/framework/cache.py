@@ -14,13 +14,13 @@ from redis.backoff import NoBackoff
 from redis.exceptions import ClusterError, RedisClusterException
 from redis.retry import Retry
 
+from sim.services.framework.broker.link import Log
 from sim.services.framework.cache_cluster import ClusterConnection
 from sim.services.framework.dependency import Dependency
-from sim.services.framework.link import Log
 from sim.services.framework.service import CacheGone
 from sim.services.framework.settings import CacheSettings
-from sim.services.framework.span_conventions import redis_command
-from sim.services.framework.spans import SpanKind, operation
+from sim.services.framework.telemetry.span_conventions import redis_command
+from sim.services.framework.telemetry.spans import SpanKind, operation
 
 _TIMEOUT_S: Final = 0.5
 _DOWN: Final = (

@@ -17,13 +17,13 @@ import msgspec
 from sim.services.contract.access import Identity
 from sim.services.contract.problem import Problem, unavailable
 from sim.services.contract.route import Route
-from sim.services.framework.caller import Caller, TimedOut, Unavailable, Unsure
-from sim.services.framework.logs import Logs
-from sim.services.framework.metrics import Metrics
+from sim.services.framework.broker.caller import Caller, TimedOut, Unavailable, Unsure
+from sim.services.framework.broker.wire import problem_of
 from sim.services.framework.service import Bucket, Cache, Messaging, Transaction
-from sim.services.framework.tracing import background_trace, current_trace
-from sim.services.framework.transaction import Claim, transaction
-from sim.services.framework.wire import problem_of
+from sim.services.framework.sql.transaction import Claim, transaction
+from sim.services.framework.telemetry.logs import Logs
+from sim.services.framework.telemetry.metrics import Metrics
+from sim.services.framework.telemetry.tracing import background_trace, current_trace
 
 _GRACE_S: Final = 1.0
 _Value = TypeVar("_Value")

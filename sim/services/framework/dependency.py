@@ -13,7 +13,7 @@ from random import Random
 from typing import Final
 
 from sim.services.framework.backoff import Backoff
-from sim.services.framework.link import Log
+from sim.services.framework.broker.link import Log
 from sim.services.framework.workers import Workers
 
 _FRESH_S: Final = 2.0

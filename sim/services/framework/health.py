@@ -9,9 +9,9 @@ from typing import Any
 
 import msgspec
 
+from sim.services.framework.broker.link import Link
 from sim.services.framework.dependency import Dependency
 from sim.services.framework.http import Answer, App, pages
-from sim.services.framework.link import Link
 
 _encode = msgspec.json.Encoder().encode
 

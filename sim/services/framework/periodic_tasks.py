@@ -14,7 +14,7 @@ from sim.services.contract.problem import Problem
 from sim.services.framework.context import CallContext, Resources
 from sim.services.framework.outcomes import Contention
 from sim.services.framework.service import PeriodicTask
-from sim.services.framework.tracing import background_trace, tracing
+from sim.services.framework.telemetry.tracing import background_trace, tracing
 from sim.services.framework.workers import Workers
 
 _JITTER: Final = 0.1

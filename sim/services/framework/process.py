@@ -9,29 +9,29 @@ from random import Random
 from typing import Any, Final
 
 from sim.services.contract.problem import Problem
-from sim.services.framework import inbox
 from sim.services.framework.absent import AbsentBucket, AbsentCache
 from sim.services.framework.backoff import Backoff
-from sim.services.framework.caller import Caller
-from sim.services.framework.confirms import ConfirmedPublisher
+from sim.services.framework.broker.caller import Caller
+from sim.services.framework.broker.confirms import ConfirmedPublisher
+from sim.services.framework.broker.events import EventConsumer
+from sim.services.framework.broker.link import Link
+from sim.services.framework.broker.messaging import BrokerMessaging
+from sim.services.framework.broker.requests import RequestServer
 from sim.services.framework.context import CallContext, Resources
-from sim.services.framework.database import Database
 from sim.services.framework.dependency import Dependency
-from sim.services.framework.events import EventConsumer
 from sim.services.framework.health import Health
-from sim.services.framework.link import Link
-from sim.services.framework.logs import Logs
-from sim.services.framework.messaging import BrokerMessaging
-from sim.services.framework.metrics import Metrics
-from sim.services.framework.migrations import MigrationRefused
-from sim.services.framework.outbox import OutboxPublisher
 from sim.services.framework.outcomes import Contention
 from sim.services.framework.periodic_tasks import run_periodically
 from sim.services.framework.ping import with_ping
-from sim.services.framework.requests import RequestServer
-from sim.services.framework.schema import Schema
 from sim.services.framework.service import Context, PeriodicTask, Service
 from sim.services.framework.settings import Reader, Settings
+from sim.services.framework.sql import inbox
+from sim.services.framework.sql.database import Database
+from sim.services.framework.sql.migrations import MigrationRefused
+from sim.services.framework.sql.outbox import OutboxPublisher
+from sim.services.framework.sql.schema import Schema
+from sim.services.framework.telemetry.logs import Logs
+from sim.services.framework.telemetry.metrics import Metrics
 from sim.services.framework.workers import Workers
 
 _HOLD_BACK_S: Final = 5.0

@@ -17,11 +17,11 @@ import uvloop
 from sim.services.contract.environment import WITH_BUCKET, WITH_CACHE
 from sim.services.contract.events import EVENTS
 from sim.services.framework.http import listening, pages
-from sim.services.framework.logs import Logs
 from sim.services.framework.process import Process
 from sim.services.framework.service import Service
 from sim.services.framework.settings import Settings, SettingsInvalid, read_settings
-from sim.services.framework.span_export import exporting_spans
+from sim.services.framework.telemetry.logs import Logs
+from sim.services.framework.telemetry.span_export import exporting_spans
 
 DRAIN_S: Final = 8.0
 INVALID: Final = 2

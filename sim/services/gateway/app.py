@@ -14,10 +14,10 @@ from functools import lru_cache
 from typing import Any, Final, TypeAlias
 
 from sim.services.contract.problem import Problem
-from sim.services.framework.logs import Logs
-from sim.services.framework.span_conventions import http_request
-from sim.services.framework.spans import SpanKind, is_recorded, record
-from sim.services.framework.tracing import tracing
+from sim.services.framework.telemetry.logs import Logs
+from sim.services.framework.telemetry.span_conventions import http_request
+from sim.services.framework.telemetry.spans import SpanKind, is_recorded, record
+from sim.services.framework.telemetry.tracing import tracing
 from sim.services.gateway.answers import SECURITY_HEADERS, Answer, problem_answer
 from sim.services.gateway.bodies import ClientGone
 from sim.services.gateway.exchange import Exchange, begin

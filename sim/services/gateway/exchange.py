@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from secrets import token_hex
 from typing import Any, Final
 
-from sim.services.framework.spans import entering
-from sim.services.framework.tracing import Trace, continue_trace
+from sim.services.framework.telemetry.spans import entering
+from sim.services.framework.telemetry.tracing import Trace, continue_trace
 from sim.services.gateway.metrics import UNROUTED
 from sim.services.gateway.refusals import Header
 

@@ -8,9 +8,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from sim.services.framework.caller import Caller, RawReply, TimedOut, Unavailable, Unsure
-from sim.services.framework.tracing import Trace
-from sim.services.gateway.circuits import Circuit, CircuitPermit, State
+from sim.services.framework.broker.caller import Caller, RawReply, TimedOut, Unavailable, Unsure
+from sim.services.framework.telemetry.tracing import Trace
+from sim.services.gateway.admission.circuits import Circuit, CircuitPermit, State
 from sim.services.gateway.refusals import Refusal
 
 _BROKER_RETRY_S: Final = 1.0

@@ -10,7 +10,19 @@ from typing import Final
 from uuid import uuid4
 
 from sim.services.contract.route import PUBLIC, SIGNED_IN, Route
-from sim.services.framework.caller import RawReply
+from sim.services.framework.broker.caller import RawReply
+from sim.services.gateway.admission.clients import Clients, network_of
+from sim.services.gateway.admission.rates import RateLimit
+from sim.services.gateway.admission.revocations import Revocations
+from sim.services.gateway.admission.tokens import (
+    InvalidToken,
+    Verified,
+    Verifier,
+    bearer_token,
+    lacks,
+    sign_in_first,
+    token_refusal,
+)
 from sim.services.gateway.answers import (
     API_POLICY,
     JSON_TYPE,
@@ -22,26 +34,14 @@ from sim.services.gateway.answers import (
 )
 from sim.services.gateway.bodies import Receive, check_is_json, read_body
 from sim.services.gateway.client_disconnect import while_connected
-from sim.services.gateway.clients import Clients, network_of
 from sim.services.gateway.exchange import Exchange
 from sim.services.gateway.fieldsets import narrowed, offered_fields, split_fields
 from sim.services.gateway.forwarding import Forwarder, ServiceRequest
 from sim.services.gateway.idempotency import checked_key, message_id
 from sim.services.gateway.proxying import Proxy
-from sim.services.gateway.rates import RateLimit
 from sim.services.gateway.refusals import Refusal
-from sim.services.gateway.revocations import Revocations
 from sim.services.gateway.routing import API_PREFIX, Match, Miss, Router
 from sim.services.gateway.targets import canonical_path, checked_query
-from sim.services.gateway.tokens import (
-    InvalidToken,
-    Verified,
-    Verifier,
-    bearer_token,
-    lacks,
-    sign_in_first,
-    token_refusal,
-)
 
 _CONTENT_TYPE = re.compile(r"[\w.+-]{1,80}/[\w.+-]{1,80}(;[\w .=\"+-]{1,80})?", re.ASCII)
 _BODILESS: Final = frozenset({204, 205, 304})

@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-from sim.services.framework.caller import Caller
-from sim.services.framework.link import Link
+from sim.services.framework.broker.caller import Caller
+from sim.services.framework.broker.link import Link
+from sim.services.gateway.admission.broadcasts import Broadcasts
+from sim.services.gateway.admission.revocations import Revocations
 from sim.services.gateway.answers import NO_STORE, Answer, json_answer
-from sim.services.gateway.broadcasts import Broadcasts
 from sim.services.gateway.forwarding import Forwarder
-from sim.services.gateway.revocations import Revocations
 
 
 @dataclass(slots=True)

@@ -6,8 +6,8 @@ from typing import Final
 
 from prometheus_client import Counter, Gauge, Histogram
 
-from sim.services.framework.metrics import Metrics
-from sim.services.gateway.circuits import State
+from sim.services.framework.telemetry.metrics import Metrics
+from sim.services.gateway.admission.circuits import State
 
 _BUCKETS_S: Final = (0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 UNROUTED: Final = "none"

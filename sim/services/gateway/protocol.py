@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from uvicorn.protocols.http.httptools_impl import STATUS_LINE, HttpToolsProtocol
 
-from sim.services.framework.tracing import continue_trace
+from sim.services.framework.telemetry.tracing import continue_trace
 from sim.services.gateway.answers import SECURITY_HEADERS, problem_answer
 from sim.services.gateway.refusals import Refusal
 from sim.services.gateway.write_buffering import BufferedTransport

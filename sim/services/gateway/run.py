@@ -17,18 +17,21 @@ import uvloop
 
 from sim.services.contract.message import GATEWAY
 from sim.services.contract.route import Route
-from sim.services.framework.caller import Caller
+from sim.services.framework.broker.caller import Caller
+from sim.services.framework.broker.link import Link
 from sim.services.framework.http import listening, pages
-from sim.services.framework.link import Link
-from sim.services.framework.logs import Logs
-from sim.services.framework.metrics import Metrics
 from sim.services.framework.settings import SettingsInvalid
-from sim.services.framework.span_export import exporting_spans
+from sim.services.framework.telemetry.logs import Logs
+from sim.services.framework.telemetry.metrics import Metrics
+from sim.services.framework.telemetry.span_export import exporting_spans
+from sim.services.gateway.admission.broadcasts import Broadcasts
+from sim.services.gateway.admission.circuits import Circuit, CircuitPolicy, State
+from sim.services.gateway.admission.clients import Clients
+from sim.services.gateway.admission.rates import RateLimit
+from sim.services.gateway.admission.revocations import Revocations
+from sim.services.gateway.admission.tokens import Verifier
 from sim.services.gateway.answers import json_answer
 from sim.services.gateway.app import App, Page
-from sim.services.gateway.broadcasts import Broadcasts
-from sim.services.gateway.circuits import Circuit, CircuitPolicy, State
-from sim.services.gateway.clients import Clients
 from sim.services.gateway.forwarding import Destination, Forwarder
 from sim.services.gateway.handling import Api, RequestAuthenticator
 from sim.services.gateway.health import Health
@@ -38,10 +41,7 @@ from sim.services.gateway.pages import DOCS_PATH, OPENAPI_PATH, docs, index, ser
 from sim.services.gateway.protocol import BoundedProtocol
 from sim.services.gateway.proxying import Proxy
 from sim.services.gateway.published import published_routes
-from sim.services.gateway.rates import RateLimit
-from sim.services.gateway.revocations import Revocations
 from sim.services.gateway.settings import GatewaySettings, read_gateway_settings
-from sim.services.gateway.tokens import Verifier
 
 API_VERSION: Final = "1.0.0"
 _DRAIN_S: Final = 8.0

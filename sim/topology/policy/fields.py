@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sim.topology.marked_yaml import MarkedDocument, Plain
 from sim.topology.policy.scalars import unquoted
-from sim.topology.problems import Path, Problem, shown, suggest
+from sim.topology.validation.problems import Path, Problem, shown, suggest
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
-from sim.topology.problems import Mark, Problem, spell_path
+from sim.topology.validation.problems import Mark, Problem, spell_path
 
 SUFFIXES = (".yaml", ".yml", ".json")
 MAX_FILE_BYTES = 64 * 2**20

@@ -21,7 +21,7 @@ from sim.topology.policy.fields import Field
 from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, found_files, holds_deciding_kind, read_text
 from sim.topology.policy.kustomize import build_yourself
 from sim.topology.policy.merging import KEY, merge_keys
-from sim.topology.problems import Problem, shown
+from sim.topology.validation.problems import Problem, shown
 
 NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _RESOURCES = ("resources", "bases", "components")

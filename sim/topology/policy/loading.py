@@ -20,8 +20,8 @@ from sim.topology.policy.manifests import read_policy
 from sim.topology.policy.name_resolution import notes_on_names
 from sim.topology.policy.objects import Cluster, Namespace, NetworkPolicy, Pod
 from sim.topology.policy.workloads import MAX_REPLICAS, WORKLOADS, Workload, read_namespace_object, read_workload
-from sim.topology.problems import Mark, shown, spell_path
-from sim.topology.problems import Path as ProblemPath
+from sim.topology.validation.problems import Mark, shown, spell_path
+from sim.topology.validation.problems import Path as ProblemPath
 
 POD_NETWORK = "10.244.0.0/16"  # for pods without an address in the manifests
 NODE_ADDRESS = "192.168.0.10"  # the single node, also the address of pods with hostNetwork

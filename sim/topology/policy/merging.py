@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sim.topology.marked_yaml import MarkedDocument, Plain
-from sim.topology.problems import Path, Problem
+from sim.topology.validation.problems import Path, Problem
 
 KEY = "<<"
 

@@ -10,7 +10,7 @@ from fnmatch import fnmatchcase
 
 from sim.errors import BadInput
 from sim.result import Result
-from sim.support.accepted_keys import DATE_PATTERN, ENTRY_KEYS
+from sim.support.settings.accepted_keys import DATE_PATTERN, ENTRY_KEYS
 from sim.topology.marked_yaml import read_marked_documents
 from sim.topology.policy.fields import Field
 from sim.verdict import Status

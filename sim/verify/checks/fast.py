@@ -15,7 +15,7 @@ from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import replica_obstacle
 from sim.manifests.read.values import mapping
 from sim.result import Details, Origin, Result, Rule, Severity, Step
-from sim.support.objectives import Objective
+from sim.support.settings.objectives import Objective
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.subjects import FOR_A_STAND_IN, NOT_CHECKED, Subjects
 from sim.verify.events.application_load import Climb

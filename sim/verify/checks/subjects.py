@@ -10,7 +10,7 @@ from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.result import NOWHERE, Details, Origin, Place
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 from sim.support.wording import listed
 from sim.topology.policy.kinds import decides_elsewhere
 from sim.verdict import Fidelity

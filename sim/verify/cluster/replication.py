@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 from sim.clock import Clock
 from sim.errors import SimError
 from sim.manifests.discover.model import Server
+from sim.servers.discovered.login import Login
+from sim.servers.discovered.persistence import expecting_known_answers
 from sim.servers.endpoint import Endpoint
-from sim.servers.login import Login
-from sim.servers.persistence import expecting_known_answers
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.view import Backend, View
 

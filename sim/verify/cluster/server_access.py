@@ -10,8 +10,8 @@ from sim.backends.kubernetes.resources import name_of
 from sim.backends.kubernetes.shared.consent import NEVER, label_of
 from sim.errors import Unreachable
 from sim.manifests.discover.model import Server, Service, ServicePort
+from sim.servers.discovered.login import Login, Route
 from sim.servers.endpoint import Endpoint
-from sim.servers.login import Login, Route
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import Backend, controller_of

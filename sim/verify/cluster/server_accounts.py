@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.manifests.discover.embedded import names_a_secret, passwords_in, secrets_inside
-from sim.servers.container import Container, Value, text_of
-from sim.servers.login import Credentials
+from sim.servers.discovered.container import Container, Value, text_of
+from sim.servers.discovered.login import Credentials
 from sim.verify.cluster.server_processes import RunningServer
 
 MatchFiles = Callable[[Sequence[str]], Mapping[str, str]]

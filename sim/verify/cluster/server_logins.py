@@ -9,11 +9,11 @@ from itertools import islice
 
 from sim.errors import Refused, SimError, Unreachable
 from sim.manifests.discover.observed import Observed
-from sim.servers.container import text_of
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.login import Credentials, Login
+from sim.servers.discovered.persistence import UNEXPECTED, expecting_known_answers
+from sim.servers.discovered.tuning import SettingValues
 from sim.servers.ledger_store import LedgerAccess
-from sim.servers.login import Credentials, Login
-from sim.servers.persistence import UNEXPECTED, expecting_known_answers
-from sim.servers.tuning import SettingValues
 from sim.verify.cluster.server_processes import RunningServer
 
 LoginAt = Callable[[int, Credentials], Login]

@@ -11,10 +11,10 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.recognition import Recognition
 from sim.manifests.discover.servers import server_in
-from sim.servers.container import Container
-from sim.servers.inspection import Process
+from sim.servers.discovered.container import Container
+from sim.servers.discovered.inspection import Process
+from sim.servers.discovered.store import Store
 from sim.servers.kinds import OPERANDS, STORES
-from sim.servers.store import Store
 from sim.verify.cluster.deployed import Deployed
 
 _PROGRAMS = sorted({name for store in STORES.values() if store.inspection for name in store.inspection.programs})

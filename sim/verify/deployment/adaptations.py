@@ -16,7 +16,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import mounted_pvcs, node_bound_volume
 from sim.manifests.read.objects import GENERATED
 from sim.result import Replacement
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 from sim.servers.kinds import OPERANDS
 from sim.support.wording import listed
 from sim.topology.object_id import ObjectId

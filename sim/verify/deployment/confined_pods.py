@@ -11,7 +11,7 @@ from sim.backends.kubernetes.probing.containers import NOBODY, PYTHON, source_of
 from sim.backends.kubernetes.resources import Object
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
-from sim.servers.container import Container, parse_image
+from sim.servers.discovered.container import Container, parse_image
 from sim.topology.plain import texts
 from sim.verify.deployment.adaptations import mapping_at, mappings_in
 from sim.verify.deployment.allow_list import DOWNWARD_PREFIX, POD_METADATA, VOLUME_SOURCES

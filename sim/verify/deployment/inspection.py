@@ -13,8 +13,8 @@ from sim.errors import SimError, Unreachable
 from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.observed import Observed, with_sources
-from sim.servers.container import text_of
-from sim.servers.login import Credentials, Login
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.login import Credentials, Login
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.accepted.accounts import client_accounts

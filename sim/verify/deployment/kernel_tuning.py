@@ -12,7 +12,7 @@ from sim.manifests.discover.connections.dependencies import with_scripts
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries
-from sim.servers.container import Container, Mount
+from sim.servers.discovered.container import Container, Mount
 
 _KERNEL_SETTING = re.compile(r"\bsysctl\b|/sys/")
 _KERNEL_DIRECTORY = re.compile(r"/(?:sys|proc)(?:/.*)?")

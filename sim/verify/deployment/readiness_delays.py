@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.probes import probe_number
-from sim.servers.container import Container, text_of
+from sim.servers.discovered.container import Container, text_of
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
 from sim.verify.cluster.shortened_delay import DELAY_FIELD, PROBE, Delay

@@ -13,8 +13,8 @@ from sim.backends.kubernetes.resources import name_of
 from sim.errors import SimError
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.servers import keeps_hostname
-from sim.servers.container import Mount
-from sim.servers.persistence import Risk
+from sim.servers.discovered.container import Mount
+from sim.servers.discovered.persistence import Risk
 from sim.verify.events.drill_facts import Loss, Reason
 from sim.verify.observers.servers.persistence import Answer, ServerPod
 

@@ -14,7 +14,7 @@ from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import node_bound_volume
 from sim.manifests.read.values import mapping
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at, entries

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
-from sim.support.objectives import Objective
+from sim.support.settings.objectives import Objective
 from sim.verify.events import operations as ops
 from sim.verify.events.common import Timed
 from sim.verify.events.event import Event, Record
@@ -109,7 +109,7 @@ class Climb(Event):
     is_serial: bool = False
     """Its requests change one user's state, so sim has sent one write at a time."""
     is_unexplained: bool = False
-    """It got no load because it had stopped working, although no drill had run."""
+    """It got no load because it had stopped working, and no drill explains that."""
 
 
 @dataclass(frozen=True, kw_only=True)

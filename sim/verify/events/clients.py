@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from sim.history import Observation
-from sim.servers.usage_access import Waits
+from sim.servers.discovered.usage_access import Waits
 from sim.verify.events import operations as ops
 from sim.verify.events.common import HttpAnswer
 from sim.verify.events.event import Event, Record

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from sim.servers.usage_access import Contents
+from sim.servers.discovered.usage_access import Contents
 from sim.verify.events import operations as ops
 from sim.verify.events.event import Event
 

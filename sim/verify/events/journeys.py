@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
-from sim.servers.usage import Location
+from sim.servers.discovered.usage import Location
 from sim.verify.events import operations as ops
 from sim.verify.events.event import Event, Record
 from sim.verify.events.servers import Write

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from sim.history import Outcome
-from sim.support.objectives import Objective
+from sim.support.settings.objectives import Objective
 from sim.verdict import Fidelity
 from sim.verify.events import operations as ops
 from sim.verify.events.common import Timed

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sim.checks import operations as ledger_ops
-from sim.servers.clustering import Queue
+from sim.servers.discovered.clustering import Queue
 from sim.verify.events import operations as ops
 from sim.verify.events.common import Timed
 from sim.verify.events.event import Event, Record, inline_if

@@ -10,7 +10,7 @@ from typing import Any
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.result import Result
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.topology.object_id import ObjectId
 
 OWN_NAME = "<own name>"

@@ -14,7 +14,7 @@ from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import Location, Manifest
 from sim.manifests.read.ownership import chart_of
 from sim.manifests.units.finding import Unit
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.verify.fixes import templates
 from sim.verify.fixes.change import Edit, NoPatchError, Verb, value_at
 from sim.verify.fixes.source_edits import SourceEdit, cached_data_of, document_at, normalised, path_as_written, uses_own

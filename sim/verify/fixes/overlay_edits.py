@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from sim.manifests.units.finding import Unit
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.topology.policy import kustomizations
 from sim.verify.fixes.change import Edit, NoPatchError, Verb, value_at
 from sim.verify.fixes.manifest_edits import ManifestPlacer, with_namespace_of

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from sim.manifests.read.manifest_set import Location
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.topology.object_id import ObjectId
 from sim.verify.fixes import templates
 from sim.verify.fixes.change import OWN_NAME, OWN_SELECTOR, Edit, NoPatchError, Verb, listed_at, value_at

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.verify.fixes.change import NoPatchError
 from sim.verify.fixes.yaml_editor import written_at
 

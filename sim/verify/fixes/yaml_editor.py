@@ -20,7 +20,7 @@ from ruamel.yaml import YAML
 from ruamel.yaml.error import YAMLError
 from ruamel.yaml.nodes import MappingNode, ScalarNode, SequenceNode
 
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.verify.fixes.change import NoPatchError, Verb, value_at
 
 _NEEDS_NO_QUOTES = re.compile(r"(?:[A-Za-z/]|--?[A-Za-z])[\w./=-]*|\d+(?:[KMGT]i|mb)")

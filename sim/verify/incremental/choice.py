@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.result import Result, Step
-from sim.support.objectives import keys_for
+from sim.support.settings.objectives import keys_for
 from sim.topology.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.fast import SLOW_SERVER

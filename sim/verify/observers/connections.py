@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
-from sim.servers.usage_access import Waits
+from sim.servers.discovered.usage_access import Waits
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from sim.backends.kubernetes.resources import Object, uid_of
 from sim.manifests.discover.model import Server, Workload
-from sim.servers.usage_access import Session, Waits
+from sim.servers.discovered.usage_access import Session, Waits
 from sim.verify.cluster.view import run_of
 from sim.verify.events.clients import Absence
 from sim.verify.observers.polling import MAX_POLL_INTERVAL_S

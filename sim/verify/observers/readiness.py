@@ -15,7 +15,7 @@ from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import ServicePort, Workload
 from sim.manifests.discover.probes import READINESS, may_ask_others, probe_number, tolerated_s
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

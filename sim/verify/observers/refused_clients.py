@@ -15,8 +15,8 @@ from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import likely_dependencies
 from sim.manifests.discover.model import Server, Workload
 from sim.report.printable import printable
-from sim.servers.container import text_of
-from sim.servers.usage_access import Rejection, UsageAccess
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.usage_access import Rejection, UsageAccess
 from sim.verify.checks.telling_lines import error_lines
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

@@ -14,8 +14,8 @@ from typing import TypeVar
 from sim.backends.kubernetes.resources import Object
 from sim.errors import SimError
 from sim.manifests.discover.model import Server, Workload
-from sim.servers.persistence import expecting_known_answers
-from sim.servers.usage_access import PodAccess, Session
+from sim.servers.discovered.persistence import expecting_known_answers
+from sim.servers.discovered.usage_access import PodAccess, Session
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import has_ended, is_ending

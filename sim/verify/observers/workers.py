@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from sim.backends.kubernetes.resources import Object, uid_of
 from sim.history import Outcome
 from sim.manifests.discover.model import Server, Workload
-from sim.servers.usage_access import Waits
+from sim.servers.discovered.usage_access import Waits
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 
 from sim.history import Observation
-from sim.support.toml_text import printable_text, toml_value
+from sim.support.settings.toml_text import printable_text, toml_value
 from sim.verify.events.journey_drafts import TO_FILL_IN, DraftRequest, JourneyDrafted
 
 DRAFTS_FILE = "journeys.toml"

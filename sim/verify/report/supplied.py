@@ -10,7 +10,7 @@ from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.report.groups import short_name
 from sim.servers.kinds import STORES
-from sim.support.toml_text import toml_key, toml_value
+from sim.support.settings.toml_text import toml_key, toml_value
 from sim.support.wording import counted, listed
 from sim.verify.checks.doubts.failure import TLS_ERROR, UNTRUSTED_CERTIFICATE
 from sim.verify.checks.doubts.on_own_cluster import failed_on_guesses

@@ -6,13 +6,13 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from sim.errors import RigError
-from sim.verify.report.document import render_json
+from sim.verify.report.formats.document import render_json
+from sim.verify.report.formats.junit import render_junit
+from sim.verify.report.formats.markdown import render_markdown
+from sim.verify.report.formats.page import render_page
+from sim.verify.report.formats.sarif import render_sarif
 from sim.verify.report.journey_drafts import DRAFTS_FILE
-from sim.verify.report.junit import render_junit
-from sim.verify.report.markdown import render_markdown
 from sim.verify.report.model import Report
-from sim.verify.report.page import render_page
-from sim.verify.report.sarif import render_sarif
 from sim.verify.report.supplied import SUPPLY_FILE
 
 PAGE_FILE = "index.html"

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.result import Place, Result, Step, StepRun
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.topology.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.coverage import Covered

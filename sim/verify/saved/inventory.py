@@ -17,8 +17,8 @@ from sim.manifests.discover.inventory import Inventory, Locator
 from sim.manifests.discover.model import HostReference, Server, Service, Workload
 from sim.manifests.read.values import entries
 from sim.result import NOWHERE, Place
-from sim.servers.container import Container, FieldPath
-from sim.servers.login import Credentials
+from sim.servers.discovered.container import Container, FieldPath
+from sim.servers.discovered.login import Credentials
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.isolated.host_names import similar_service

@@ -15,7 +15,7 @@ from sim.manifests.pods import Pods
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.results import across
 from sim.result import Origin, Result, Step, has_live_step
-from sim.support.supply_settings import SupplySettings
+from sim.support.settings.supply_settings import SupplySettings
 from sim.verify.checks.accepted.accounts import account_results
 from sim.verify.checks.accepted.chart_values import chart_value_results
 from sim.verify.checks.accepted.jobs import job_results

@@ -12,8 +12,8 @@ from functools import partial
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.result import Step
-from sim.support.load_settings import MAX_RATE_PER_S
-from sim.support.objectives import ANY, Objective, objective_of
+from sim.support.settings.load_settings import MAX_RATE_PER_S
+from sim.support.settings.objectives import ANY, Objective, objective_of
 from sim.support.wording import listed
 from sim.verdict import Status
 from sim.verify.checks.load.overload import BATCHES

@@ -19,7 +19,7 @@ from sim.errors import Refused, SimError
 from sim.history import History, Outcome
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.ledger_store import LedgerStore
-from sim.support.objectives import ANY, Objective, keys_for, objective_of
+from sim.support.settings.objectives import ANY, Objective, keys_for, objective_of
 from sim.support.wording import counted, listed
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

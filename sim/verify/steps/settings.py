@@ -12,7 +12,7 @@ from sim.facts import Facts
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
 from sim.result import Place, Result
-from sim.support.project import Project
+from sim.support.settings.project import Project
 from sim.verify.checks.accepted.settings import SETTING_UNUSABLE
 from sim.verify.observers.http.http_load import target_of
 from sim.verify.observers.journeys.path import path_of

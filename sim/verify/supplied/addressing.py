@@ -13,9 +13,9 @@ from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.supplied import MADE_UP_DOMAIN
 from sim.manifests.read.encrypted import generated_password
-from sim.servers.container import Container, parse_image, text_of
-from sim.servers.managed import Account
-from sim.support.supply_settings import ServerSettings
+from sim.servers.discovered.container import Container, parse_image, text_of
+from sim.servers.discovered.managed import Account
+from sim.support.settings.supply_settings import ServerSettings
 from sim.verify.supplied.connections import Connection, ConnectionFinder, mentioned_store
 from sim.verify.supplied.drafts import Draft, Drafts
 from sim.verify.supplied.guessing import MANAGED

@@ -9,11 +9,11 @@ from dataclasses import dataclass, replace
 from sim.manifests.discover.connections.addresses import Address, addresses_in, plain_addresses, port_of
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
-from sim.servers.container import Container, Value, text_of
+from sim.servers.discovered.container import Container, Value, text_of
+from sim.servers.discovered.managed import Account
+from sim.servers.discovered.store import Store
 from sim.servers.kinds import STORES
-from sim.servers.managed import Account
-from sim.servers.store import Store
-from sim.support.supply_settings import ServerSettings
+from sim.support.settings.supply_settings import ServerSettings
 from sim.verify.supplied.guessing import MANAGED, Clues, KindGuess, guess_kind, store_named, stores_for_purpose
 from sim.verify.supplied.names import Role, read_name, words_of
 

@@ -19,7 +19,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.read.encrypted import generated_password
 from sim.manifests.read.objects import GENERATED, Objects, generated_keys
 from sim.manifests.read.values import mapping
-from sim.servers.container import Container, Value, text_of
+from sim.servers.discovered.container import Container, Value, text_of
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.verify.supplied.given import Given

@@ -12,7 +12,7 @@ from dotenv import dotenv_values
 
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
-from sim.support.supply_settings import SupplySettings
+from sim.support.settings.supply_settings import SupplySettings
 from sim.topology.object_id import ObjectId
 
 _MAX_ENV_FILE_BYTES = 2**19

@@ -15,10 +15,10 @@ from sim.manifests.discover.connections.hosts import by_name, host_aliases, is_i
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.placeholders import MADE_UP
+from sim.servers.discovered.managed import Account
+from sim.servers.discovered.store import Store
 from sim.servers.kinds import STORES
-from sim.servers.managed import Account
-from sim.servers.store import Store
-from sim.support.supply_settings import ServerSettings
+from sim.support.settings.supply_settings import ServerSettings
 from sim.verify.supplied.connections import Connection
 from sim.verify.supplied.guessing import MANAGED, Clues, guess_kind
 from sim.verify.supplied.names import words_of

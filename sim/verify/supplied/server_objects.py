@@ -13,8 +13,8 @@ from sim.backends.kubernetes.resources import Object
 from sim.errors import BadInput
 from sim.manifests.discover.supplied import OUTSIDE_NAMES, SUPPLIED_NAMESPACE
 from sim.manifests.read.encrypted import generated_password
-from sim.servers.container import text_of
-from sim.servers.managed import AUTHORITY_FILE, CERTIFICATE_FILE, DUMP_DIRECTORY, KEY_FILE, Order, Setup
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.managed import AUTHORITY_FILE, CERTIFICATE_FILE, DUMP_DIRECTORY, KEY_FILE, Order, Setup
 from sim.topology.object_id import ObjectId
 from sim.verify.supplied.authority import authority_certificate, issue
 from sim.verify.supplied.connections import Connection

@@ -16,8 +16,8 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.discover.supplied import SUPPLIED_NAMESPACE
 from sim.manifests.read.values import entries
 from sim.manifests.units.finding import Unit
-from sim.support.journeys import texts_in
-from sim.support.supply_settings import SupplySettings
+from sim.support.settings.journeys import texts_in
+from sim.support.settings.supply_settings import SupplySettings
 from sim.support.wording import counted, listed
 from sim.topology.object_id import ObjectId
 from sim.verify.events.start import Guess

@@ -11,7 +11,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries
-from sim.servers.container import Container, text_of
+from sim.servers.discovered.container import Container, text_of
 from sim.topology.policy.workloads import WORKLOADS
 from sim.verify.supplied.authority import authority_certificate, java_trust_store
 from sim.verify.supplied.editing import Edits

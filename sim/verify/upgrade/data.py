@@ -13,7 +13,7 @@ from sim.history import Outcome
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.successors import Succession
 from sim.servers.ledger_store import LedgerStore
-from sim.servers.messaging_protocol import OperationResult
+from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.observers.servers.ledgers import open_ledger

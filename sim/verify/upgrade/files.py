@@ -9,8 +9,8 @@ from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.left_volumes import application_successions, data_mounts, left_volumes
 from sim.manifests.discover.model import Workload
-from sim.servers.container import Mount
-from sim.servers.usage import Role
+from sim.servers.discovered.container import Mount
+from sim.servers.discovered.usage import Role
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops

@@ -10,7 +10,7 @@ from sim.errors import Refused, SimError
 from sim.history import Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
-from sim.servers.login import Credentials
+from sim.servers.discovered.login import Credentials
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.accepted.accounts import client_accounts

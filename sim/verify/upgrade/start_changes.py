@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 
 from sim.manifests.discover.model import Workload
-from sim.servers.container import text_of
+from sim.servers.discovered.container import text_of
 from sim.topology.plain import at, entries
 from sim.verify.events.upgrade import StartChange
 

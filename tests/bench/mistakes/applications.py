@@ -17,8 +17,8 @@ import docker
 import yaml
 
 from sim.backends.images.own_build import build_image
-from sim.support.image_build import Build
 from sim.support.programs import program_path
+from sim.support.settings.image_build import Build
 from tests.docker.applications import FOLDER, journey_of, write_build_context
 
 Manifest = dict[str, Any]

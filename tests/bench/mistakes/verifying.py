@@ -13,7 +13,7 @@ from pathlib import Path
 import yaml
 
 from sim.errors import EXIT_INTERRUPTED, EXIT_PLATFORM_FAILED, RigError
-from sim.verify.report.document import stored_steps
+from sim.verify.report.formats.document import stored_steps
 from tests.bench.mistakes.applications import ROOT, accepted_findings, journey
 from tests.bench.mistakes.sample import Candidate
 from tests.bench.mistakes.scoring import Verdict, verdicts_of

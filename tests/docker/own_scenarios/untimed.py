@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from sim.scenarios.failover.broker_drills import MIXED, broker_drill
-from sim.scenarios.failover.broker_nodes import kill_follower
+from sim.scenarios.failover.broker.broker_drills import MIXED, broker_drill
+from sim.scenarios.failover.broker.broker_nodes import kill_follower
 from sim.scenarios.failover.checks.broker_drills import Promise
 
 from sim.history import Outcome

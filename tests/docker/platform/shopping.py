@@ -22,10 +22,10 @@ from sim.backends.containers.pod.pod_containers import filled
 from sim.backends.containers.stack import LiveStack
 from sim.services.contract import message
 from sim.services.contract.route import Route
-from sim.services.framework.database import Database
 from sim.services.framework.service import Event, Transaction
 from sim.services.framework.settings import DatabaseSettings
-from sim.services.framework.transaction import SqlTransaction
+from sim.services.framework.sql.database import Database
+from sim.services.framework.sql.transaction import SqlTransaction
 from tests.docker.deadlines import DEADLINE_S
 
 

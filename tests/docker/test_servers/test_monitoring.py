@@ -16,8 +16,8 @@ from sim.servers.alertmanager.client import AlertmanagerServer
 from sim.servers.alertmanager.plan import SLACK_TEXT
 from sim.servers.endpoint import Endpoint
 from sim.servers.exporters.client import MetricsExporter
-from sim.servers.monitoring_protocol import Delivery
 from sim.servers.prometheus.client import PrometheusServer
+from sim.servers.protocols.monitoring_protocol import Delivery
 from sim.servers.readiness import ready_probe
 from sim.servers.web import http_get, http_request
 from tests.docker.deadlines import DEADLINE_S

@@ -21,10 +21,10 @@ from sim.clock import SystemClock
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
 from sim.servers.endpoint import Endpoint
-from sim.servers.messaging_protocol import Confirm
-from sim.servers.rabbitmq.amqp import AmqpLogin, dial
+from sim.servers.protocols.messaging_protocol import Confirm
 from sim.servers.rabbitmq.client import RabbitCluster
-from sim.servers.rabbitmq.publisher import ConfirmedPublisher
+from sim.servers.rabbitmq.messaging.amqp import AmqpLogin, dial
+from sim.servers.rabbitmq.messaging.publisher import ConfirmedPublisher
 from sim.servers.rabbitmq.readiness import cluster_probe
 from sim.servers.readiness import ready_probe
 from sim.support.waiting import poll

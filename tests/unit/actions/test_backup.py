@@ -25,10 +25,10 @@ from sim.backends.memory.platform import FakePlatform
 from sim.cli.data.backup import backup as backup_command
 from sim.clock import SteppedClock
 from sim.errors import EXIT_INTERRUPTED, BadInput, RigError, SimError
-from sim.servers.dump_protocol import DumpClient
 from sim.servers.ending_restores import end_restores
 from sim.servers.mysql.fake import EPOCH_S
 from sim.servers.planning.pods import build_plan
+from sim.servers.protocols.dump_protocol import DumpClient
 from tests.unit.samples.plan_sample import packaged
 
 _NAMES = ("orders-service-mysql", "deliveries-service-mysql")

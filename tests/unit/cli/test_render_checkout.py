@@ -12,7 +12,7 @@ from sim.services.auth.api import Login, Register
 from sim.services.baskets.api import ItemQuantity
 from sim.services.orders.api import Checkout
 from sim.services.products.api import CategoryDraft, ProductDraft, StockChange
-from sim.support.project import find_project
+from sim.support.settings.project import find_project
 from sim.verify.observers.journeys.path import path_of
 from sim.verify.observers.journeys.templates import encode
 from sim.verify.sources import Sources

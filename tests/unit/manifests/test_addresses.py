@@ -11,7 +11,7 @@ import pytest
 from sim.manifests.discover.connections.addresses import addresses_in
 from sim.manifests.discover.connections.hosts import hosts_in
 from sim.manifests.discover.embedded import passwords_in, secrets_inside
-from sim.servers.managed import Account
+from sim.servers.discovered.managed import Account
 from sim.verify.checks.accepted.accounts import account_results
 from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, outcomes, service
 

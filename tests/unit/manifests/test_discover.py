@@ -8,7 +8,7 @@ import pytest
 
 from sim.manifests.discover.connections.hosts import hosts_in
 from sim.manifests.discover.recognition import recognize
-from sim.servers.container import Container, parse_image
+from sim.servers.discovered.container import Container, parse_image
 from sim.verdict import Status
 from sim.verify.checks.accepted.accounts import account_results
 from sim.verify.checks.accepted.jobs import job_results

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from sim.cli.init import init
 from sim.errors import BadInput
-from sim.support.project import find_project
+from sim.support.settings.project import find_project
 from tests.unit.samples.repositories import IN_GIT, app, application, verified, write
 
 _WEB = "services:\n  web:\n    image: team/web:1\n    ports: ['8080:8080']\n"

@@ -19,10 +19,10 @@ from ruamel.yaml import YAML
 
 from sim.errors import BadInput
 from sim.report.file_reference.files import ACCEPTED, PROJECT, TOPOLOGY, reference_files
-from sim.support.accepted_keys import ENTRY_KEYS
-from sim.support.image_build import BUILD_KEYS
-from sim.support.objectives import OBJECTIVE_KEYS, Objective
-from sim.support.project import SETTINGS, Project, find_project
+from sim.support.settings.accepted_keys import ENTRY_KEYS
+from sim.support.settings.image_build import BUILD_KEYS
+from sim.support.settings.objectives import OBJECTIVE_KEYS, Objective
+from sim.support.settings.project import SETTINGS, Project, find_project
 from sim.topology.load import parse_topology, same_platform, topology_text
 from sim.verify.checks.acceptance import parse_acceptances
 from tests.unit.samples import topology_variants

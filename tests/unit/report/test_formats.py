@@ -22,10 +22,10 @@ from sim.report.run.run_junit import render_junit
 from sim.result import Origin, Place, Rule, Severity, Step, StepRun
 from sim.verdict import Status
 from sim.verify.checks.against import compare_results
-from sim.verify.report import junit, sarif
-from sim.verify.report.markdown import render_markdown
+from sim.verify.report.formats import junit, sarif
+from sim.verify.report.formats.markdown import render_markdown
+from sim.verify.report.formats.terminal import View
 from sim.verify.report.model import Against, Report
-from sim.verify.report.terminal import View
 from tests.unit.samples.report_sample import sample_record, sample_topology
 
 _PINNED = Path(__file__).with_name("pinned_reports")

@@ -8,7 +8,7 @@ import pytest
 
 from scenarios import SCENARIOS
 from scenarios.failover.checks.game_day_rounds import judge_any_game, judge_round
-from scenarios.failover.game_day_clusters import CLUSTER_KINDS
+from scenarios.failover.game_days.game_day_clusters import CLUSTER_KINDS
 from sim.history import Observation, Outcome
 from sim.run.selection import lasting, needed_kinds
 from sim.verdict import Status

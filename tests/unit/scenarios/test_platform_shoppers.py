@@ -6,7 +6,7 @@ import json
 from typing import Any, cast
 
 from scenarios.platform.shoppers import LOGIN, Login, Shopper
-from sim.servers.http_protocol import HttpGateway, HttpReply
+from sim.servers.protocols.http_protocol import HttpGateway, HttpReply
 
 
 class _Gateway:

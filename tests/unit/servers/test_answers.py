@@ -15,7 +15,7 @@ from sim.servers.alertmanager.client import receiver_of
 from sim.servers.durations import parse_duration_s
 from sim.servers.mysql.admin import LocalAdmin, quoted_identifier, quoted_text
 from sim.servers.mysql.driver import SocketAdmin
-from sim.servers.object_store.s3_error import s3_error_code
+from sim.servers.object_store.s3.s3_error import s3_error_code
 from sim.servers.rabbitmq.names import rabbit_environment, server_name
 
 

@@ -13,7 +13,7 @@ import pytest
 from sim.history import Outcome
 from sim.servers.endpoint import Endpoint
 from sim.servers.gateway.client import GatewayClient, ServiceClient
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 
 
 class _EchoServer(BaseHTTPRequestHandler):

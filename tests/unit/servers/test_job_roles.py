@@ -8,10 +8,10 @@ from datetime import UTC, datetime
 import pytest
 
 from sim.clock import SystemClock
-from sim.servers.redis.key_roles import role_of
-from sim.servers.searching import Searching
-from sim.servers.tables import Table, search_tables
-from sim.servers.usage import OTHER_JOBS, IdSearch, Role
+from sim.servers.discovered.searching import Searching
+from sim.servers.discovered.tables import Table, search_tables
+from sim.servers.discovered.usage import OTHER_JOBS, IdSearch, Role
+from sim.servers.redis.discovered.key_roles import role_of
 
 
 @pytest.mark.parametrize(

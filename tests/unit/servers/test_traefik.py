@@ -12,7 +12,7 @@ import yaml
 
 from sim.backends.containers.saved.secrets import stack_secrets
 from sim.errors import BadInput
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.servers.traefik.answers import GATEWAY, NOBODY, OWN_ANSWERS, answered_by
 from sim.servers.traefik.certificate import authority_of, issue
 from sim.topology.model import Topology

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 from pika.adapters.utils.connection_workflow import AMQPConnectorWrongState
 
-from sim.services.framework import amqp
+from sim.services.framework.broker import amqp
 
 
 @pytest.mark.parametrize("complaint", [AMQPConnectorWrongState, AssertionError])

@@ -13,7 +13,7 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTrace
 from sim.errors import Refused
 from sim.servers.endpoint import Endpoint
 from sim.servers.jaeger.client import JaegerServer
-from sim.servers.trace_protocol import orphans
+from sim.servers.protocols.trace_protocol import orphans
 from tests.unit.services.spans_sample import Site, trace_store
 
 PROTOBUF = {"Content-Type": "application/x-protobuf"}

@@ -13,7 +13,6 @@ from sim.errors import BadInput
 from sim.topology import marked_yaml
 from sim.topology.load import load_topology, parse_topology, topology_text
 from sim.topology.model import Topology
-from sim.topology.problems import Mark
 from sim.topology.quantities import (
     format_cpu,
     format_duration,
@@ -22,6 +21,7 @@ from sim.topology.quantities import (
     parse_duration_s,
     parse_memory_bytes,
 )
+from sim.topology.validation.problems import Mark
 
 _PACKAGED = topology_text()
 _LINES = _PACKAGED.splitlines(keepends=True)

@@ -8,7 +8,7 @@ import pytest
 
 from sim.errors import BadInput
 from sim.history import Observation, Outcome
-from sim.support.project import find_project
+from sim.support.settings.project import find_project
 from sim.verdict import Status
 from sim.verify.checks.coverage import coverage_of
 from sim.verify.checks.starts.judge import judge_starts

@@ -12,7 +12,7 @@ from requests.exceptions import RequestException
 from sim.backends.containers.container.exec_stream import stream_command
 from sim.backends.containers.engine import engine_message
 from sim.errors import RigError
-from sim.servers.mysql.session import Run
+from sim.servers.mysql.backup.session import Run
 
 if TYPE_CHECKING:
     import docker

@@ -33,8 +33,8 @@ from sim.backends.containers.saved import active_faults
 from sim.backends.containers.stack import LiveStack, pod_settings
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.errors import BadInput, RigError
-from sim.servers.mysql.dumping import CLONE_FILE
-from sim.servers.rabbitmq.flushing import flush_metadata
+from sim.servers.mysql.backup.dumping import CLONE_FILE
+from sim.servers.rabbitmq.administration.flushing import flush_metadata
 from sim.topology.plan.model import Plan, ServerSpec
 
 if TYPE_CHECKING:

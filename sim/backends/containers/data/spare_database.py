@@ -16,7 +16,7 @@ from sim.backends.containers.data.log_reader import log_reader
 from sim.backends.containers.engine import engine_message
 from sim.clock import SystemClock
 from sim.errors import RigError, SimError
-from sim.servers.mysql.dumping import MySqlDumpClient
+from sim.servers.mysql.backup.dumping import MySqlDumpClient
 from sim.support.waiting import wait_until
 from sim.topology.plan.model import ServerSpec
 

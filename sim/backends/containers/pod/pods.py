@@ -40,7 +40,7 @@ from sim.backends.undo import ActiveFault
 from sim.clock import SystemClock
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.clients import LiveServers
-from sim.servers.mysql.dumping import MySqlDumpClient
+from sim.servers.mysql.backup.dumping import MySqlDumpClient
 from sim.servers.planning.fixed_ports import fixed_ports
 from sim.servers.rabbitmq.balanced import balanced_ports
 from sim.servers.readiness import ready_probe

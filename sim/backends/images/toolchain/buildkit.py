@@ -14,8 +14,8 @@ from sim.backends.images.building import proxy_arguments
 from sim.backends.images.offline import is_offline
 from sim.backends.images.toolchain.tools import run_tool
 from sim.errors import RigError
-from sim.support.image_build import Build
 from sim.support.programs import program_path
+from sim.support.settings.image_build import Build
 
 if TYPE_CHECKING:
     import docker

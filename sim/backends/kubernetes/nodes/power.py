@@ -12,7 +12,7 @@ from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.resources import NODES, Object
 from sim.backends.kubernetes.running import RunningCluster
 from sim.errors import BadInput, RigError
-from sim.topology.problems import suggest
+from sim.topology.validation.problems import suggest
 
 _POWER, _OFF = "sim.local/power", "off"
 """An annotation of a Node that was switched off on purpose: ``sim cluster up`` leaves it so."""

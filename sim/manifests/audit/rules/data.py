@@ -20,9 +20,9 @@ from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import generated_keys
 from sim.manifests.read.placeholders import is_made_up
 from sim.manifests.read.values import mapping
-from sim.servers.container import Mount
+from sim.servers.discovered.container import Mount
+from sim.servers.discovered.store import RefusedMount
 from sim.servers.kinds import STORES
-from sim.servers.store import RefusedMount
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
 

@@ -12,7 +12,7 @@ from sim.manifests.audit.rules.probes import PROBES
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import texts
-from sim.servers.container import Container, parse_image
+from sim.servers.discovered.container import Container, parse_image
 
 _OFFICIAL = re.compile(r"(?:docker\.io/|(?:.*/)?library/)?rabbitmq")
 _CLI = re.compile(r"\brabbitmq(?:ctl|-diagnostics|-queues|-plugins|-upgrade)\b")

@@ -13,7 +13,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import entries, mapping, texts
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 from sim.topology.marked_yaml import Plain
 
 _ENFORCED = "pod-security.kubernetes.io/enforce"

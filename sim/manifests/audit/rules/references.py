@@ -16,7 +16,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.topology.object_id import ObjectId
-from sim.topology.problems import near
+from sim.topology.validation.problems import near
 
 # A GitOps controller is there before what it deploys.
 _BUILT_IN_NAMESPACES = frozenset(

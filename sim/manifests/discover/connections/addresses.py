@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from urllib.parse import unquote, unquote_plus
 
-from sim.servers.managed import Account
+from sim.servers.discovered.managed import Account
 
 _SCHEME = r"[A-Za-z][\w+]{0,30}(?::[a-z][\w+-]{0,20}){0,3}"
 _NEXT_URL = rf"[,;]{_SCHEME}://"

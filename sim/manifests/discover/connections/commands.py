@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from sim.servers.container import Container, Value
+from sim.servers.discovered.container import Container, Value
 from sim.servers.kinds import STORES
 
 _CLIENT = re.compile(

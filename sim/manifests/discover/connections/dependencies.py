@@ -12,7 +12,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.values import texts
-from sim.servers.container import Container, parse_image, text_of
+from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.kinds import STORES
 from sim.topology.object_id import ObjectId
 

@@ -12,7 +12,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.values import entries, labels, mapping, texts
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Server, Workload
-from sim.servers.container import Container, text_of
+from sim.servers.discovered.container import Container, text_of
 
 _SIZE = (
     r"POOL(?:SIZE)?(?:MAX(?:IMUM)?(?:SIZE|CONN(?:ECTION)?S|ACTIVE)?)?|MAX(?:IMUM)?POOL(?:SIZE)?"

@@ -12,7 +12,7 @@ from ipaddress import ip_address
 
 from sim.manifests.discover.embedded import names_a_secret
 from sim.manifests.discover.settings import Setting, settings_of
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 
 STORE_WORDS = (
     "DB|DATABASE|DATASOURCE|SQL|MYSQL|MARIADB|MSSQL|SQLSERVER|ORACLE|PG|POSTGRES(?:QL)?|COCKROACH(?:DB)?|MONGO(?:DB)?"

@@ -13,7 +13,7 @@ from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
 
 
 class FakeBrokerAccess:
-    """Implements :class:`sim.servers.access_protocol.BrokerAccess`."""
+    """Implements :class:`sim.servers.protocols.access_protocol.BrokerAccess`."""
 
     def __init__(self, broker: FakeBroker) -> None:
         self._broker = broker

@@ -8,7 +8,8 @@ from typing import Any
 
 from sim.errors import Refused, Unreachable
 from sim.servers.fake.scrape import Scrape
-from sim.servers.messaging_protocol import (
+from sim.servers.protocol import Answer
+from sim.servers.protocols.messaging_protocol import (
     Consumer,
     ConsumerMode,
     Pipeline,
@@ -16,7 +17,6 @@ from sim.servers.messaging_protocol import (
     RaftLog,
     Tuning,
 )
-from sim.servers.protocol import Answer
 from sim.servers.rabbitmq.fake.bindings import FakeBinding
 from sim.servers.rabbitmq.fake.metrics import metrics_page
 from sim.servers.rabbitmq.fake.publisher import FakePublisher

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from sim.history import Outcome
-from sim.servers.messaging_protocol import (
+from sim.servers.protocols.messaging_protocol import (
     Confirm,
 )
 from sim.servers.rabbitmq.fake.connection import FakeConnection

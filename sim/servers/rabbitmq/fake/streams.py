@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from sim.history import Outcome
-from sim.servers.messaging_protocol import ConsumerMode, OperationResult, ReceivedMessage
+from sim.servers.protocols.messaging_protocol import ConsumerMode, OperationResult, ReceivedMessage
 from sim.servers.rabbitmq.fake.connection import FakeConnection
 from sim.servers.rabbitmq.fake.queues import FakeBroker, FakeMessage, FakeQueue
 

@@ -10,7 +10,7 @@ from typing import Any
 from sim.errors import Unreachable
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.fake.scrape import Scrape, process_page
-from sim.servers.http_protocol import SILENCE, HealthKind, HttpReply
+from sim.servers.protocols.http_protocol import SILENCE, HealthKind, HttpReply
 from sim.servers.service.fake.gateway import Request
 from sim.servers.service.fake.shop import FakeShop
 from sim.services.contract.signals import GATEWAY_SIGNALS, SERVICE_SIGNALS

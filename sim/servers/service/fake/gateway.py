@@ -11,7 +11,7 @@ from urllib.parse import parse_qsl, unquote
 
 import msgspec
 
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from sim.servers.service.fake.accounts import AccountModel
 from sim.servers.service.fake.model import Call, Handler, PlatformData
 from sim.servers.service.fake.tokens import verified

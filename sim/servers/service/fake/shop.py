@@ -9,8 +9,8 @@ from functools import partial
 
 from sim.errors import Unreachable
 from sim.servers.fake.processes import FakeProcesses
-from sim.servers.http_protocol import SILENCE, HttpReply
 from sim.servers.mysql.fake import FakeMySqlState
+from sim.servers.protocols.http_protocol import SILENCE, HttpReply
 from sim.servers.rabbitmq.fake.queues import FakeBroker
 from sim.servers.service.fake import baskets, catalogue, checkout, content, newsletters, plain, shipping, tickets
 from sim.servers.service.fake.accounts import AccountModel

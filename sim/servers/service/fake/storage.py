@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from urllib.parse import parse_qs, urlsplit
 
 from sim.errors import Unreachable
-from sim.servers.http_protocol import SILENCE, HttpReply
 from sim.servers.object_store.fake import FakeObjectStore
+from sim.servers.protocols.http_protocol import SILENCE, HttpReply
 from sim.services.contract.problem import unavailable
 
 _METHOD, _SIGNATURE = "X-Fake-Method", "X-Fake-Signature"

@@ -13,9 +13,9 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Server
 from sim.manifests.read.values import entries, mapping
 from sim.result import Result, Rule, Severity, Step
-from sim.servers.container import Container, Value, text_of
+from sim.servers.discovered.container import Container, Value, text_of
+from sim.servers.discovered.login import Credentials
 from sim.servers.kinds import STORES
-from sim.servers.login import Credentials
 from sim.topology.object_id import ObjectId
 
 _VARIABLE_IN_SCRIPT = re.compile(r"\$\{?(\w+)")

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Rule, Severity, Step
-from sim.servers.container import Container, text_of
+from sim.servers.discovered.container import Container, text_of
 
 CANNOT_FAIL = Rule(
     "job-cannot-fail",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from sim.result import Result
-from sim.servers.container import parse_image
+from sim.servers.discovered.container import parse_image
 from sim.topology.names import deployment_names
 from sim.topology.policy.objects import NetworkPolicy
 from sim.verdict import Status

@@ -10,9 +10,9 @@ from typing import NamedTuple
 
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
-from sim.servers.container import Container, parse_image, text_of
+from sim.servers.discovered.container import Container, parse_image, text_of
+from sim.servers.discovered.store import Section
 from sim.servers.kinds import STORES
-from sim.servers.store import Section
 from sim.topology.object_id import ObjectId
 
 _GENERIC = frozenset({"service", "svc", "app", "server", "deployment", "db", "database", "cluster"}) | {

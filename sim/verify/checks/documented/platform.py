@@ -15,7 +15,7 @@ from sim.manifests.discover.scaling import replica_obstacle
 from sim.manifests.read.budgets import budget_over
 from sim.manifests.read.values import entries, mapping, selector
 from sim.result import Place, Result, Severity
-from sim.servers.container import Container, Value, parse_image, text_of
+from sim.servers.discovered.container import Container, Value, parse_image, text_of
 from sim.support.wording import some
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId

@@ -12,9 +12,9 @@ from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.scaling import Limit, is_declared_cache, replica_obstacle
 from sim.manifests.read.values import amount, entries
 from sim.result import Place, Result, Severity
-from sim.servers.container import Container, FieldPath, Value, parse_image, text_of
+from sim.servers.discovered.container import Container, FieldPath, Value, parse_image, text_of
+from sim.servers.discovered.store import Section
 from sim.servers.kinds import OPERANDS
-from sim.servers.store import Section
 from sim.topology.quantities import format_cpu, format_memory
 from sim.verify.checks.documented import rules
 from sim.verify.checks.documented.pairs import Pair, Part

@@ -12,10 +12,10 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Workload
 from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.placeholders import MADE_UP
-from sim.servers.container import parse_image
-from sim.servers.mirrors import official_image_behind_mirror
+from sim.servers.discovered.container import parse_image
+from sim.servers.discovered.mirrors import official_image_behind_mirror
 from sim.support.redaction import MARK
-from sim.support.toml_text import toml_key
+from sim.support.settings.toml_text import toml_key
 from sim.support.wording import listed
 from sim.verify.checks.doubts.failure import (
     FROM_A_SERVER,

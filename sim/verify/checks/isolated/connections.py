@@ -11,7 +11,7 @@ from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step
-from sim.servers.store import Section
+from sim.servers.discovered.store import Section
 from sim.support.wording import counted, listed
 from sim.topology.model import Topology
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, is_shared

@@ -10,7 +10,7 @@ from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step
-from sim.support.objectives import Objective
+from sim.support.settings.objectives import Objective
 from sim.support.wording import counted
 from sim.verdict import Status
 from sim.verify.checks.contention import shortage_in, undecided_by

@@ -6,7 +6,7 @@ import math
 from collections.abc import Sequence
 
 from sim.checks.recovery import GOOD_WITHIN_S
-from sim.support.objectives import Objective
+from sim.support.settings.objectives import Objective
 from sim.verify.events.application_load import Stage
 
 _MAX_ERROR_SHARE = 0.01

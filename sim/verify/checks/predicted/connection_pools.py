@@ -13,9 +13,9 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.result import Details, Result, Rule, Severity, Step
-from sim.servers.capacity import ConnectionLimit
-from sim.servers.container import text_of
-from sim.servers.tuning import with_all_flags
+from sim.servers.discovered.capacity import ConnectionLimit
+from sim.servers.discovered.container import text_of
+from sim.servers.discovered.tuning import with_all_flags
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.subjects import NOT_CHECKED
 

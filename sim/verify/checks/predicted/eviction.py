@@ -10,7 +10,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries, mapping
 from sim.result import Result, Rule, Severity, Step
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 from sim.support.wording import listed
 
 EVICTED_FIRST = Rule(

@@ -9,7 +9,7 @@ from sim.facts import Facts, Problem
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.result import Details, Result, Rule, Severity, Step
-from sim.servers.tuning import Unsynced
+from sim.servers.discovered.tuning import Unsynced
 
 UNSAFE_FLUSH = Rule(
     "unsafe-flush",

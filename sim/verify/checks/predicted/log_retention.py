@@ -9,8 +9,8 @@ from sim.facts import Facts
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.result import Details, Result, Rule, Severity, Step
-from sim.servers.capacity import DAY_S, KeptLog, size_text
-from sim.servers.tuning import with_all_flags
+from sim.servers.discovered.capacity import DAY_S, KeptLog, size_text
+from sim.servers.discovered.tuning import with_all_flags
 from sim.support.wording import counted
 from sim.verify.checks.subjects import NOT_CHECKED
 

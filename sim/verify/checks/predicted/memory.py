@@ -10,7 +10,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.result import Details, Result, Rule, Severity, Step
-from sim.servers.tuning import MemoryBound
+from sim.servers.discovered.tuning import MemoryBound
 
 OUTGROWS_LIMIT = Rule(
     "cache-outgrows-limit",

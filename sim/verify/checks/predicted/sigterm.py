@@ -9,7 +9,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.result import Result, Rule, Severity, Step
-from sim.servers.container import Container, text_of
+from sim.servers.discovered.container import Container, text_of
 
 IGNORES_SIGTERM = Rule(
     "sigterm-ignored",

@@ -11,7 +11,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.result import Result, Rule, Severity, Step
-from sim.servers.container import Container, text_of
+from sim.servers.discovered.container import Container, text_of
 from sim.support.wording import listed
 from sim.topology.object_id import ObjectId
 

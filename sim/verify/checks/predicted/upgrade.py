@@ -14,7 +14,7 @@ from sim.manifests.discover.successors import Succession, successions
 from sim.manifests.read.updates import immutable_changes
 from sim.manifests.read.values import entries
 from sim.result import Place, Result, Rule, Severity, Step
-from sim.servers.container import Container, Mount, Value, text_of
+from sim.servers.discovered.container import Container, Mount, Value, text_of
 from sim.verify.checks.accepted.accounts import changes_accounts
 
 PREFIX = "upgrade-"

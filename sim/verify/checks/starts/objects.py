@@ -8,7 +8,7 @@ from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.model import Workload
 from sim.result import Details, Origin, Result, Rule, Severity, Step
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines
 from sim.verify.events.start import ApplyRejected, ImageUnavailable, NotOperated

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from sim.facts import Facts
 from sim.manifests.discover.model import Workload
 from sim.result import Details, Result, Rule, Severity, Step
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_behind
 from sim.verify.checks.doubts.failure import Failure

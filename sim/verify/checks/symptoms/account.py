@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from sim.facts import Facts
 from sim.history import Observation
 from sim.result import Details, Result, Rule, Severity
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.support.wording import counted, some
 from sim.verdict import Status
 from sim.verify.checks.starts.running import Running

@@ -11,7 +11,7 @@ from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.probes import LIVENESS, may_ask_others, probe_number, tolerated_s
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import is_running

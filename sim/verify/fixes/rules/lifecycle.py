@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from sim.manifests.audit.rules.probes import PROBES
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 from sim.verify.fixes.change import NO_RISK, Change, Edit, Finding, NoPatchError, Verb, value_at
 
 _ACTIONS = ("httpGet", "tcpSocket", "grpc", "exec")

@@ -9,7 +9,7 @@ from typing import Any
 from sim.manifests.audit.rules.probes import PROBES
 from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.model import Service, Workload
-from sim.servers.container import Container, FieldPath
+from sim.servers.discovered.container import Container, FieldPath
 from sim.verify.checks.starts.service_ports import port_aspect
 from sim.verify.fixes.change import NO_RISK, Change, Edit, Finding, NoPatchError, Verb, listed_at, value_at
 from sim.verify.fixes.yaml_editor import flow

@@ -10,8 +10,8 @@ from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.connections.pools import pools_in
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import is_declared_cache
-from sim.servers.container import Container, FieldPath, text_of
-from sim.servers.corrections import Concern, Correction
+from sim.servers.discovered.container import Container, FieldPath, text_of
+from sim.servers.discovered.corrections import Concern, Correction
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.predicted.memory import memory_limit_bytes
 from sim.verify.fixes.change import NO_RISK, Change, Edit, Finding, NoPatchError, Verb, listed_at, value_at

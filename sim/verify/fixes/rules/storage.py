@@ -8,9 +8,9 @@ from typing import Any
 from sim.facts import Use
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import is_declared_cache
-from sim.servers.container import FieldPath, Mount, parse_image
-from sim.servers.corrections import Concern
-from sim.servers.store import Pod
+from sim.servers.discovered.container import FieldPath, Mount, parse_image
+from sim.servers.discovered.corrections import Concern
+from sim.servers.discovered.store import Pod
 from sim.verify.fixes.change import OWN_NAME, Change, Edit, Finding, NoPatchError, Verb, listed_at, value_at
 from sim.verify.fixes.rules.settings import corrected
 

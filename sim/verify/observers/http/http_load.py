@@ -22,8 +22,8 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort
 from sim.servers.endpoint import Endpoint
 from sim.servers.web import http_request
-from sim.support.objectives import Objective
 from sim.support.pipes import child_environment
+from sim.support.settings.objectives import Objective
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from urllib.parse import quote, unquote, urljoin, urlsplit
 
-from sim.support.journeys import COOKIE, Journey, Request
+from sim.support.settings.journeys import COOKIE, Journey, Request
 from sim.verify.observers.journeys.answers import Answer
 from sim.verify.observers.journeys.confidential import CONFIDENTIAL_NAME, quoted_error
 from sim.verify.observers.journeys.entrances import Approach

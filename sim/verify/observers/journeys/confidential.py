@@ -13,8 +13,8 @@ from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.errors import RigError
 from sim.manifests.discover.containers import Sources
 from sim.manifests.discover.inventory import Inventory
-from sim.support.journeys import PLACEHOLDER, SECRET, Journey, Request, texts_in
 from sim.support.redaction import MARK, redact
+from sim.support.settings.journeys import PLACEHOLDER, SECRET, Journey, Request, texts_in
 from sim.verify.observers.journeys.path import destination_of
 
 CONFIDENTIAL_NAME = re.compile(

@@ -9,8 +9,8 @@ from http import HTTPStatus
 from typing import Protocol
 
 from sim.errors import RigError
-from sim.servers.usage import Role
-from sim.support.journeys import ID, PLACEHOLDER, Request
+from sim.servers.discovered.usage import Role
+from sim.support.settings.journeys import ID, PLACEHOLDER, Request
 from sim.verify.events.journeys import DataPlace
 from sim.verify.observers.journeys.answers import Answer
 from sim.verify.observers.journeys.session import Session

@@ -12,7 +12,7 @@ from sim.history import Outcome
 from sim.manifests.discover.connections.ingress_routes import ingress_routes
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
-from sim.support.journeys import Request
+from sim.support.settings.journeys import Request
 from sim.support.waiting import poll
 from sim.verify.checks.symptoms.rules import PODS_DIFFER
 from sim.verify.checks.telling_lines import error_lines

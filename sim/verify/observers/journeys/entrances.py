@@ -11,7 +11,7 @@ from sim.manifests.discover.connections.ingress_routes import ingress_routes, ro
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
-from sim.support.journeys import Command
+from sim.support.settings.journeys import Command
 from sim.verify.observers.http.http_load import target_of
 
 

@@ -15,7 +15,7 @@ from sim.backends.kubernetes.shared.consent import Consent
 from sim.errors import BadInput, SimError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
-from sim.support.journeys import Journey
+from sim.support.settings.journeys import Journey
 from sim.support.waiting import poll
 from sim.support.wording import counted, listed
 from sim.topology.object_id import ObjectId

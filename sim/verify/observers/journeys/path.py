@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from sim.errors import BadInput
 from sim.manifests.discover.connections.dependencies import is_program, likely_dependencies
 from sim.manifests.discover.inventory import Inventory
-from sim.support.journeys import Journey, Request
+from sim.support.settings.journeys import Journey, Request
 from sim.topology.object_id import ObjectId
 from sim.verify.observers.journeys.entrances import Entrance, Entrances, workload_for
 

@@ -12,8 +12,8 @@ from typing import cast
 from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.errors import RigError, SimError
 from sim.history import Outcome
-from sim.servers.messaging_protocol import OperationResult
-from sim.support.journeys import PLACEHOLDER, Command, Request, texts_in
+from sim.servers.protocols.messaging_protocol import OperationResult
+from sim.support.settings.journeys import PLACEHOLDER, Command, Request, texts_in
 from sim.verify.checks.telling_lines import telling_lines
 from sim.verify.observers.journeys.answers import Acknowledgement, Answer
 from sim.verify.observers.journeys.browser import Browser

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from sim.errors import RigError, SimError
-from sim.servers.usage import Location, Role
+from sim.servers.discovered.usage import Location, Role
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import DataPlace, Tally, Unfinished
 from sim.verify.observers.journeys.counters import Source

@@ -18,8 +18,8 @@ from sim.clock import Clock
 from sim.errors import BadInput, RigError, SimError
 from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.model import Server, Service, ServicePort, Workload
-from sim.servers.usage import Backlog, IdSearch, Location, SearchResult
-from sim.support.journeys import Command, Request
+from sim.servers.discovered.usage import Backlog, IdSearch, Location, SearchResult
+from sim.support.settings.journeys import Command, Request
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to
 from sim.verify.cluster.view import Backend

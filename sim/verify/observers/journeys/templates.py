@@ -11,7 +11,7 @@ from urllib.parse import quote, urlencode, urlsplit
 from urllib3 import encode_multipart_formdata
 
 from sim.errors import RigError
-from sim.support.journeys import COOKIE, PLACEHOLDER, Request
+from sim.support.settings.journeys import COOKIE, PLACEHOLDER, Request
 from sim.verify.observers.journeys.answers import Answer
 
 Values = Mapping[str, object]

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 
 from sim.errors import RigError, SimError
-from sim.servers.usage import OTHER_JOBS, Location, Role
+from sim.servers.discovered.usage import OTHER_JOBS, Location, Role
 from sim.support.wording import counted
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import DataPlace

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from sim.history import Outcome
-from sim.servers.usage import ID_DIGITS
+from sim.servers.discovered.usage import ID_DIGITS
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import JourneyWrite, journey_target
 from sim.verify.observers.journeys.session import Session

@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from sim.errors import SimError
 from sim.history import History, Outcome
-from sim.servers.usage import Role
+from sim.servers.discovered.usage import Role
 from sim.verify.checks.survives.journeys.accounting import TurnBalance, balance_of_one_count
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.application_load import WriteCount

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 
 from sim.history import Outcome
 from sim.support.contention import MOST_ATTEMPTS
-from sim.support.objectives import Objective
+from sim.support.settings.objectives import Objective
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.fast import MIN_ANSWERS
 from sim.verify.checks.load.bottleneck import bottleneck_of

@@ -12,7 +12,7 @@ from sim.backends.kubernetes.nodes.pods import ControlGroup, read_pressures
 from sim.backends.kubernetes.resources import Object
 from sim.errors import SimError
 from sim.manifests.discover.model import Server, Workload
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to

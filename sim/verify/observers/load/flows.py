@@ -19,8 +19,8 @@ from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.connections.ingress_routes import https_hosts, ingress_routes
 from sim.manifests.discover.model import Service, ServicePort, Workload
-from sim.support.load_settings import MAX_RATE_PER_S
-from sim.support.objectives import Objective
+from sim.support.settings.load_settings import MAX_RATE_PER_S
+from sim.support.settings.objectives import Objective
 from sim.support.wording import listed
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed

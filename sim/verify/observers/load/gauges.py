@@ -15,7 +15,7 @@ from sim.manifests.audit.limit_ranges import quantity
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries
-from sim.servers.container import Mount
+from sim.servers.discovered.container import Mount
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.application_load import Gauge, Growth, Holding
 from sim.verify.observers.clients import needs_of

@@ -13,10 +13,10 @@ from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
-from sim.servers.container import Container
+from sim.servers.discovered.container import Container
+from sim.servers.discovered.store import Section
 from sim.servers.object_store.client import S3Server
 from sim.servers.object_store.ledger import s3_server
-from sim.servers.store import Section
 from sim.support.wording import listed
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of

@@ -14,7 +14,7 @@ from sim.backends.kubernetes.resources import Object, name_of
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
-from sim.servers.clustering import Membership
+from sim.servers.discovered.clustering import Membership
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

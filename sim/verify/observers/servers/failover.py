@@ -11,7 +11,7 @@ from sim.clock import Clock
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.clusters import Cluster, Watcher
-from sim.servers.clustering import MonitorState
+from sim.servers.discovered.clustering import MonitorState
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

@@ -16,8 +16,8 @@ from sim.manifests.discover.containers import Sources, read_containers
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.servers import keeps_hostname, servers_of
-from sim.servers.container import Container
-from sim.servers.persistence import Persistence, RunningPod, expecting_known_answers
+from sim.servers.discovered.container import Container
+from sim.servers.discovered.persistence import Persistence, RunningPod, expecting_known_answers
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.mesh import PROXIES

@@ -11,8 +11,8 @@ from sim.backends.kubernetes.streams import execute
 from sim.errors import Refused, SimError, Unreachable
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
-from sim.servers.clustering import Command, Queue, Queues
-from sim.servers.container import text_of
+from sim.servers.discovered.clustering import Command, Queue, Queues
+from sim.servers.discovered.container import text_of
 from sim.servers.web import http_get
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

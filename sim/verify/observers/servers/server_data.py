@@ -12,9 +12,9 @@ from functools import partial
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
 from sim.errors import Refused, RigError, Unreachable
 from sim.manifests.discover.model import Server
-from sim.servers.persistence import expecting_known_answers
-from sim.servers.usage import Backlog, IdSearch, SearchResult
-from sim.servers.usage_access import Contents, LogLine, PodAccess, UsageAccess
+from sim.servers.discovered.persistence import expecting_known_answers
+from sim.servers.discovered.usage import Backlog, IdSearch, SearchResult
+from sim.servers.discovered.usage_access import Contents, LogLine, PodAccess, UsageAccess
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to
 from sim.verify.cluster.view import Backend

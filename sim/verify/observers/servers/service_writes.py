@@ -12,9 +12,9 @@ from sim.errors import SimError
 from sim.history import Outcome, only
 from sim.manifests.discover.clusters import Written, writers_to
 from sim.manifests.discover.model import Server, Workload
+from sim.servers.discovered.login import Login
 from sim.servers.endpoint import Endpoint
-from sim.servers.login import Login
-from sim.servers.messaging_protocol import OperationResult
+from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

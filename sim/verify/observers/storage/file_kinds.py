@@ -9,8 +9,8 @@ from enum import Enum, auto
 from posixpath import basename, dirname, join, splitext
 
 from sim.backends.kubernetes.inspection.written_files import Listing, WrittenFile
-from sim.servers.container import Mount
-from sim.servers.usage import Role
+from sim.servers.discovered.container import Mount
+from sim.servers.discovered.usage import Role
 from sim.verify.observers.storage.pod_files import AppContainer
 
 _SQLITE_HEADER = b"SQLite format 3\0"

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 
 from sim.backends.kubernetes.inspection.written_files import LAYER, Listing
 from sim.errors import RigError
-from sim.servers.usage import Location, Role
+from sim.servers.discovered.usage import Location, Role
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.files import DATABASE, DIRECTORY, DataFiles
 from sim.verify.observers.storage.file_kinds import AppFile, Form, app_files, is_within

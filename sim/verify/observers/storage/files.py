@@ -12,7 +12,7 @@ from posixpath import dirname
 from sim.backends.kubernetes.inspection.written_files import LAYER, NodeContainer
 from sim.errors import RigError
 from sim.manifests.discover.model import Workload
-from sim.servers.usage import IdSearch, Location, Role, SearchResult
+from sim.servers.discovered.usage import IdSearch, Location, Role, SearchResult
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.files import DATABASE, DIRECTORY, FILE
 from sim.verify.observers.storage.file_kinds import AppFile, Form, app_files, is_within, role_of_table

@@ -9,7 +9,7 @@ from functools import partial
 from sim.errors import RigError
 from sim.history import Observation, Outcome
 from sim.manifests.discover.model import Workload
-from sim.servers.usage import Location
+from sim.servers.discovered.usage import Location
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed

@@ -12,7 +12,7 @@ from sim.backends.kubernetes.nodes.pods import container_id
 from sim.backends.kubernetes.resources import Object, name_of, uid_of
 from sim.manifests.discover.containers import Sources, read_containers
 from sim.manifests.discover.model import Workload
-from sim.servers.container import Mount
+from sim.servers.discovered.container import Mount
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import has_ended, is_ending
 

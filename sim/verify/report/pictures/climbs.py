@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sim.history import Observation
-from sim.support.objectives import Objective
+from sim.support.settings.objectives import Objective
 from sim.verify.checks.load.bottleneck import bottleneck_of
 from sim.verify.checks.load.overload import capacity_text
 from sim.verify.events.application_load import AfterLoad, Climb, Stage

@@ -7,9 +7,9 @@ import itertools
 import time
 from typing import Any
 
-from sim.services.framework import outbox
-from sim.services.framework.database import Session
-from sim.services.framework.tracing import Trace
+from sim.services.framework.sql import outbox
+from sim.services.framework.sql.database import Session
+from sim.services.framework.telemetry.tracing import Trace
 
 _LATE_S = 1.0
 _FIRST_LATE_S = 20.0  # far longer than the 3 s between the first sale and the kill

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from sim.services.framework import events, requests
-from sim.services.framework.tracing import Trace, continue_trace
+from sim.services.framework.broker import events, requests
+from sim.services.framework.telemetry.tracing import Trace, continue_trace
 
 
 def _of_its_own(*_context: object) -> Trace:

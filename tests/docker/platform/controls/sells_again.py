@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from sim.services.framework import events, inbox
-from sim.services.framework.database import Session
+from sim.services.framework.broker import events
+from sim.services.framework.sql import inbox
+from sim.services.framework.sql.database import Session
 from sim.services.products import sales, stock
 from sim.services.products.reservations import become, lock, read_lines
 

@@ -16,8 +16,8 @@ from sim.checks.operations import CONSUMER, LOAD
 from sim.clock import SteppedClock
 from sim.history import Outcome, only
 from sim.scenario import ScenarioContext
-from sim.servers.messaging_protocol import ConsumerMode
 from sim.servers.planning.pods import build_plan
+from sim.servers.protocols.messaging_protocol import ConsumerMode
 from tests.unit.samples.contexts import make_context
 from tests.unit.samples.drill_histories import topology
 

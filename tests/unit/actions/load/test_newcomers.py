@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from collections.abc import Iterator
 
-from scenarios.failover.broker_drills import newcomers
+from scenarios.failover.broker.broker_drills import newcomers
 from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 from sim.actions.load.new_connections import PATIENCE_S, new_connections
 from sim.actions.load.pacing import Progress

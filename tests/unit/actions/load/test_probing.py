@@ -11,7 +11,7 @@ from sim.checks.operations import CALL, LOAD
 from sim.clock import SteppedClock
 from sim.history import Outcome, only
 from sim.scenario import ScenarioContext
-from sim.servers.http_protocol import HttpReply
+from sim.servers.protocols.http_protocol import HttpReply
 from tests.unit.samples.contexts import make_context
 
 _NO_ANSWER = 0

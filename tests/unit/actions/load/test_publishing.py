@@ -10,7 +10,7 @@ from sim.checks.operations import LOAD
 from sim.clock import SteppedClock
 from sim.history import Outcome, only
 from sim.scenario import ScenarioContext
-from sim.servers.messaging_protocol import OperationResult
+from sim.servers.protocols.messaging_protocol import OperationResult
 from tests.unit.samples.contexts import make_context
 
 _PUBLISH_SPEC = PublishSpec("publish", "q", "m", rate_per_s=20.0, timeout_s=5.0)

@@ -9,7 +9,7 @@ from sim.cli.app import cli
 from sim.cli.stack.trace_view import WIDTH, summary, trace_document, waterfall
 from sim.errors import BadInput
 from sim.report.summary import duration_text
-from sim.servers.trace_protocol import Trace, TraceSpan, in_tree_order
+from sim.servers.protocols.trace_protocol import Trace, TraceSpan, in_tree_order
 
 _TRACE = Trace(
     "4bf92f3577b34da6a3ce929d0e0e4736",

@@ -13,7 +13,7 @@ from sim.backends.containers import labels
 from sim.backends.containers.pod.pod_names import write_pod_names
 from sim.errors import BadInput
 from sim.manifests.render.compose import render_compose
-from sim.servers.log_protocol import level_of, trace_of
+from sim.servers.protocols.log_protocol import level_of, trace_of
 from tests.unit.samples.plan_sample import file, packaged, plan
 from tests.unit.samples.topology_variants import variant
 

@@ -12,7 +12,7 @@ from pika.frame import Method
 from pika.spec import Channel as ChannelMethods
 from pika.spec import Connection as ConnectionMethods
 
-from sim.services.framework.amqp import Connection, connect
+from sim.services.framework.broker.amqp import Connection, connect
 from sim.services.framework.settings import BrokerSettings
 
 _DEADLINE_S = 60.0
@@ -24,7 +24,7 @@ _NO_QUEUE = ChannelMethods.Close(404, "NOT_FOUND", 0, 0)
 @pytest.fixture(autouse=True)
 def _patient_client(monkeypatch: pytest.MonkeyPatch) -> None:
     """A stall of the machine during the handshake must not end it."""
-    monkeypatch.setattr("sim.services.framework.amqp.CONNECT_TIMEOUT_S", _DEADLINE_S)
+    monkeypatch.setattr("sim.services.framework.broker.amqp.CONNECT_TIMEOUT_S", _DEADLINE_S)
 
 
 def _frames(channel: int, methods: Sequence[pika.amqp_object.Method]) -> bytes:

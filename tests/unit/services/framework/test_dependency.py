@@ -10,9 +10,9 @@ from typing import Any, cast
 import msgspec
 import pytest
 
+from sim.services.framework.broker.link import Link
 from sim.services.framework.dependency import Dependency
 from sim.services.framework.health import Health
-from sim.services.framework.link import Link
 from sim.services.framework.workers import Workers
 
 _RANDOM = Random(1)  # noqa: S311 - a schedule that can be repeated

@@ -11,7 +11,7 @@ import pytest
 from sim.history import ATTEMPT_MARK, Observation, Outcome, only
 from sim.result import Result
 from sim.support.contention import Contention, Period
-from sim.support.objectives import Objective
+from sim.support.settings.objectives import Objective
 from sim.verdict import Status
 from sim.verify.checks.fast import judge_fast
 from sim.verify.checks.survives.attempts import judge_all_attempts, last_attempts

@@ -9,19 +9,19 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from sim.servers.usage import Location, Role
+from sim.servers.discovered.usage import Location, Role
 from sim.verify.checks.basis import applications_in
 from sim.verify.checks.coverage import Covered, coverage_of, covered_in, summed
 from sim.verify.events import operations as ops
 from sim.verify.events.journeys import DataPlace
-from sim.verify.report.document import render_json
-from sim.verify.report.markdown import render_markdown
+from sim.verify.report.formats.document import render_json
+from sim.verify.report.formats.markdown import render_markdown
+from sim.verify.report.formats.page import render_page
+from sim.verify.report.formats.terminal import View
 from sim.verify.report.model import Report
-from sim.verify.report.page import render_page
 from sim.verify.report.pictures.measured import measured_in
 from sim.verify.report.redacted_paths import with_redacted_paths
 from sim.verify.report.summary import verdict_sentence
-from sim.verify.report.terminal import View
 from tests.unit.samples.verify_live_sample import deployment, inventory_of, made, seen, service, subject
 
 WEB = deployment("web", ports=[{"containerPort": port} for port in (80, 7946, 9090, 50051)])

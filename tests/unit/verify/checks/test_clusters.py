@@ -12,7 +12,7 @@ from sim.checks import operations as ledger_ops
 from sim.checks.outages import HEAL, INJECT
 from sim.history import Observation
 from sim.result import Result
-from sim.servers.clustering import Queue
+from sim.servers.discovered.clustering import Queue
 from sim.verify.checks.survives.data.failover import judge_failover
 from sim.verify.checks.survives.data.partition import judge_partition
 from sim.verify.checks.survives.data.queues import judge_queues

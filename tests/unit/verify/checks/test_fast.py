@@ -10,8 +10,8 @@ import pytest
 from sim.errors import BadInput
 from sim.history import Outcome
 from sim.result import Result
-from sim.support.objectives import Objective, objective_of
-from sim.support.project import FILE_VARIABLE, find_project
+from sim.support.settings.objectives import Objective, objective_of
+from sim.support.settings.project import FILE_VARIABLE, find_project
 from sim.verdict import Status
 from sim.verify.checks.fast import judge_fast
 from sim.verify.checks.outcome import overall_status, step_status

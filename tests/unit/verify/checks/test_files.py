@@ -7,7 +7,7 @@ from dataclasses import asdict
 import pytest
 
 from sim.backends.kubernetes.inspection.written_files import Listing
-from sim.servers.usage import Location, Role
+from sim.servers.discovered.usage import Location, Role
 from sim.verify.checks.predicted.upgrade import upgrade_results
 from sim.verify.checks.survives.data.files import judge_files
 from sim.verify.checks.survives.upgrade.judge import judge_upgrade

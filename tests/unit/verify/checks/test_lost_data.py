@@ -23,7 +23,7 @@ from sim.verify.saved.inventory import Places, reduced
 from tests.unit.samples.verify_live_sample import NOT_READY, Object, deployment, inventory_of, made, seen
 from tests.unit.verify.checks.test_clients import SERVICE, STORE, WEB, request, stuck, turn
 from tests.unit.verify.checks.test_survives import with_ledger
-from tests.unit.verify.report.test_last_screen import report_of, screen
+from tests.unit.verify.report.formats.test_last_screen import report_of, screen
 
 
 def on_pvcs(name: str, image: str, *paths: str, replicas: int = 1, **container: object) -> Object:

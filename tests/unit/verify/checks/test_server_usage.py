@@ -10,7 +10,7 @@ import pytest
 from sim.facts import Facts, Problem, Use
 from sim.history import Observation, Outcome
 from sim.result import Result, Severity
-from sim.servers.usage_access import Contents
+from sim.servers.discovered.usage_access import Contents
 from sim.verify.causes.edits import NO_PVC, Edit
 from sim.verify.checks.survives.clients.logins import judge_logins
 from sim.verify.checks.survives.clients.reconnects import judge_reconnects

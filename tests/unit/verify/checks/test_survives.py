@@ -28,7 +28,7 @@ from tests.unit.samples.verify_live_sample import (
     service,
     subject,
 )
-from tests.unit.verify.report.test_last_screen import report_of
+from tests.unit.verify.report.formats.test_last_screen import report_of
 
 _ON_EMPTY_DIR = {"volumeMounts": [{"name": "data", "mountPath": "/var/lib/mysql"}]}
 DATABASE = deployment("db", "mysql:8.0", 1, {"volumes": [{"name": "data", "emptyDir": {}}]}, **_ON_EMPTY_DIR)

@@ -9,9 +9,9 @@ import pytest
 
 from sim.backends.kubernetes.processes import ContainerState, PodContainer
 from sim.manifests.discover.observed import with_sources
-from sim.servers.container import Value, text_of
-from sim.servers.inspection import Process
-from sim.servers.login import Credentials
+from sim.servers.discovered.container import Value, text_of
+from sim.servers.discovered.inspection import Process
+from sim.servers.discovered.login import Credentials
 from sim.verify.checks.survives.data.open_servers import judge_open_servers
 from sim.verify.cluster.server_accounts import candidates_for
 from sim.verify.cluster.server_logins import Answer, observed_of

@@ -13,8 +13,8 @@ from sim.backends.kubernetes.shared.cluster import Remit
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.errors import Refused, RigError, Unreachable
 from sim.result import Step
-from sim.servers.container import Container
-from sim.servers.persistence import Persistence, Risk
+from sim.servers.discovered.container import Container
+from sim.servers.discovered.persistence import Persistence, Risk
 from sim.servers.redis import ledger
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.drills.plan import plan, with_evidence

@@ -24,7 +24,7 @@ from sim.verify.checks.survives.recovery import NO_RETURN
 from sim.verify.events.drill_names import DRAINED
 from sim.verify.fixes.proof import Prover
 from sim.verify.report.causes import causes_of
-from sim.verify.report.terminal import View
+from sim.verify.report.formats.terminal import View
 from sim.verify.saved.folder import judge_folder
 from tests.unit.samples.fixing import (
     DATABASE,

@@ -15,8 +15,8 @@ from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.errors import SimError
 from sim.history import History, Outcome
 from sim.result import Result
-from sim.servers.usage import OTHER_JOBS, Backlog, Location, Role
-from sim.support.journey_parsing import parse_journeys
+from sim.servers.discovered.usage import OTHER_JOBS, Backlog, Location, Role
+from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from sim.servers.usage import Location, Role
+from sim.servers.discovered.usage import Location, Role
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.journeys.accounting import TurnBalance
 from sim.verify.checks.survives.journeys.blame import Suspects

@@ -10,8 +10,8 @@ import pytest
 from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.errors import SimError
 from sim.history import Outcome
-from sim.servers.usage import Backlog
-from sim.support.journey_parsing import parse_journeys
+from sim.servers.discovered.usage import Backlog
+from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.journeys.browser import Browser

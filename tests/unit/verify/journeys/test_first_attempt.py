@@ -8,7 +8,7 @@ import pytest
 
 from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.errors import BadInput
-from sim.support.journey_parsing import parse_journeys
+from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.observers.journeys.answers import Acknowledgement, Answer
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.entrances import Approach, Entrances

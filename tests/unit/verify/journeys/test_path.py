@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.errors import BadInput, RigError
-from sim.support.journeys import Journey, Request
+from sim.support.settings.journeys import Journey, Request
 from sim.verify.incremental.relations import Relations
 from sim.verify.observers.journeys.confidential import values_from_secrets
 from sim.verify.observers.journeys.path import path_of

@@ -11,7 +11,7 @@ import pytest
 from sim.backends.kubernetes.api import FORBIDDEN
 from sim.backends.kubernetes.resources import CONFIG_MAPS, ENDPOINT_SLICES, SECRETS, SERVICES, Resource
 from sim.errors import Refused
-from sim.support.journeys import Journey, Request
+from sim.support.settings.journeys import Journey, Request
 from sim.verify.observers.journeys.path import path_of
 from sim.verify.observers.journeys.reach import Reach, refusal_of
 from sim.verify.observers.journeys.surroundings import read_surroundings

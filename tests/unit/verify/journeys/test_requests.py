@@ -17,7 +17,7 @@ from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpRespons
 from sim.backends.kubernetes.probing.in_pod import relay
 from sim.clock import SystemClock
 from sim.history import Outcome
-from sim.support.journey_parsing import parse_journeys
+from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.observers.journeys.answers import Acknowledgement, Answer
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import secrets_of

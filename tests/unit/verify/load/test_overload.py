@@ -4,9 +4,9 @@ import pytest
 
 from sim.errors import BadInput
 from sim.history import Outcome
-from sim.support.load_settings import LoadSettings
-from sim.support.objectives import Objective
-from sim.support.project import find_project
+from sim.support.settings.load_settings import LoadSettings
+from sim.support.settings.objectives import Objective
+from sim.support.settings.project import find_project
 from sim.verdict import Status
 from sim.verify.checks.load.overload import judge_overload
 from sim.verify.checks.load.stages import held_rate_per_s, next_rate_per_s

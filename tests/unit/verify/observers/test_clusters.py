@@ -12,10 +12,10 @@ from sim.backends.kubernetes.resources import PODS, STATEFUL_SETS
 from sim.backends.kubernetes.shared.consent import LABEL, NEVER
 from sim.history import Outcome, only
 from sim.manifests.discover.clusters import clusters_of
-from sim.servers.clustering import MonitorState
+from sim.servers.discovered.clustering import MonitorState
+from sim.servers.discovered.login import Login
 from sim.servers.ledger_store import LedgerAccess
-from sim.servers.login import Login
-from sim.servers.messaging_protocol import OperationResult
+from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.servers.redis import ledger
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import backends_of

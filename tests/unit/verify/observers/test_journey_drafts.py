@@ -14,7 +14,7 @@ from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.services.catalogue import SERVICE_MODULES
 from sim.services.gateway.openapi import document
 from sim.services.gateway.published import published_routes
-from sim.support.journey_parsing import parse_journeys
+from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.events import operations as ops
 from sim.verify.observers.journey_drafts.site import Site
 from sim.verify.report.journey_drafts import drafts_in

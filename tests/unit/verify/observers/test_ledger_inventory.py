@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 from minio.error import S3Error
 
-from sim.servers.object_store.bulk import bodies
+from sim.servers.object_store.s3.bulk import bodies
 from sim.verify.events.servers import LedgerRead
 from sim.verify.observers.servers.ledgers import take_inventory
 from tests.unit.samples.pod_files_sample import Pods

@@ -10,8 +10,8 @@ import pytest
 from sim.backends.kubernetes.resources import PODS
 from sim.history import Outcome
 from sim.result import Result
+from sim.servers.discovered.usage_access import Rejection, Rejections, Session
 from sim.servers.mysql import ledger
-from sim.servers.usage_access import Rejection, Rejections, Session
 from sim.verify.causes.tracer import Tracer
 from sim.verify.checks.acceptance import parse_acceptances, with_acceptances
 from sim.verify.checks.subjects import Subjects

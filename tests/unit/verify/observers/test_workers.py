@@ -11,8 +11,8 @@ import pytest
 
 from sim.backends.kubernetes.resources import PODS
 from sim.history import only
+from sim.servers.discovered.usage_access import Rejection, Rejections, Session, Waits
 from sim.servers.redis import ledger
-from sim.servers.usage_access import Rejection, Rejections, Session, Waits
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.observers.clients import needs_of

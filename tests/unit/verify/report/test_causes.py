@@ -24,15 +24,15 @@ from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import INTERRUPTED, SINGLE_POINT
 from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.report.causes import causes_of, summary_of
-from sim.verify.report.causes_text import News
-from sim.verify.report.document import render_json
 from sim.verify.report.fixes import Fix, FixState
-from sim.verify.report.markdown import render_markdown
+from sim.verify.report.formats.causes_text import News
+from sim.verify.report.formats.document import render_json
+from sim.verify.report.formats.markdown import render_markdown
+from sim.verify.report.formats.sarif import render_sarif
+from sim.verify.report.formats.terminal import View
 from sim.verify.report.model import Against, Report
 from sim.verify.report.repeat_command import Command
 from sim.verify.report.rows import ServerRow
-from sim.verify.report.sarif import render_sarif
-from sim.verify.report.terminal import View
 from tests.bench.causes import large_report
 
 _WEB, _DB, _POLICY = "Deployment shop/web", "Deployment shop/db", "NetworkPolicy shop/open"

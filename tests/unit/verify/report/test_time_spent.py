@@ -9,10 +9,10 @@ import click
 import msgspec
 import pytest
 
-from sim.verify.report.document import render_json
+from sim.verify.report.formats.document import render_json
+from sim.verify.report.formats.page import render_page
+from sim.verify.report.formats.terminal import View
 from sim.verify.report.model import Report
-from sim.verify.report.page import render_page
-from sim.verify.report.terminal import View
 from sim.verify.report.time_spent import Phase, totals_of
 from sim.verify.stopwatch import Reading, Stopwatch
 

@@ -8,7 +8,7 @@ import yaml
 
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.units.finding import Unit, find_units
-from sim.support.project import find_project
+from sim.support.settings.project import find_project
 from sim.verify.supplied.model import Supplies
 from sim.verify.supplied.supplies import supplies_for
 from tests.unit.samples.verify_live_sample import Object, deployment, env

@@ -11,7 +11,7 @@ import pytest
 
 from sim.errors import BadInput
 from sim.manifests.discover.connections.dependencies import dependencies
-from sim.support.supply_settings import SERVER_KINDS
+from sim.support.settings.supply_settings import SERVER_KINDS
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.supplied.guessing import MANAGED
 from tests.unit.samples.verify_live_sample import deployment, env, made, service

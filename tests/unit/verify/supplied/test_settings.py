@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.errors import BadInput
-from sim.support.project import find_project
+from sim.support.settings.project import find_project
 
 
 @pytest.mark.parametrize(

@@ -34,8 +34,8 @@ from sim.errors import Refused, Unreachable
 from sim.history import Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Step, StepRun
-from sim.servers.login import Login
-from sim.servers.messaging_protocol import OperationResult
+from sim.servers.discovered.login import Login
+from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.verify.checks.judge import Evidence
 from sim.verify.cluster.server_access import login_to
 from sim.verify.cluster.view import CONTROLLERS, owner_of

@@ -13,7 +13,7 @@ from sim.manifests.audit.storage_advice import persistence_fix
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import is_supplied
 from sim.result import Details, Origin, Result, Rule, Severity, Step
-from sim.servers.usage_access import Waits
+from sim.servers.discovered.usage_access import Waits
 from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.doubts.failure import NETWORK_ERROR

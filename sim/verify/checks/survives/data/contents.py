@@ -12,7 +12,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import is_declared_cache
 from sim.result import Result, Severity
-from sim.servers.usage_access import Contents
+from sim.servers.discovered.usage_access import Contents
 from sim.support.wording import counted
 from sim.verdict import Status
 from sim.verify.checks.subjects import Subjects

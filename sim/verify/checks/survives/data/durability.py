@@ -18,7 +18,7 @@ from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import is_declared_cache
 from sim.manifests.read.values import entries
 from sim.result import Details, Result, Rule, Severity, Step
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.verify.checks.contention import doubt_of
 from sim.verify.checks.subjects import NOT_CHECKED, ONLY_A_STAND_IN, Subjects, log_lines
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in

@@ -13,7 +13,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries
 from sim.result import Result, Rule, Severity, Step
-from sim.servers.container import FieldPath
+from sim.servers.discovered.container import FieldPath
 from sim.support.wording import counted, some
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named
 from sim.verify.events.event import copy_of

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
-from sim.servers.tuning import MemoryBound
+from sim.servers.discovered.tuning import MemoryBound
 from sim.support.wording import counted
 from sim.verify.checks.predicted.memory import (
     OUTGROWS_LIMIT,

@@ -9,8 +9,8 @@ from sim.checks.findings import Findings
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
-from sim.servers.container import parse_image
-from sim.servers.tuning import Unsynced
+from sim.servers.discovered.container import parse_image
+from sim.servers.discovered.tuning import Unsynced
 from sim.verdict import Status
 from sim.verify.checks.predicted.flush import UNSAFE_FLUSH, describe_risks, fix_details, named
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects

@@ -9,7 +9,7 @@ from sim.checks.recovery import lasted
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Rule, Severity, Step, measured
-from sim.servers.clustering import Queue, Queues
+from sim.servers.discovered.clustering import Queue, Queues
 from sim.support.wording import counted
 from sim.verify.checks.predicted.queues import NOT_DURABLE, ON_ONE_NODE
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, fidelity_of

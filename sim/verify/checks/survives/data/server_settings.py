@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from sim.history import Observation
 from sim.manifests.discover.model import Server
 from sim.result import Details
-from sim.servers.tuning import SettingValues
+from sim.servers.discovered.tuning import SettingValues
 from sim.verdict import Fidelity
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.drill_runs import by_workload

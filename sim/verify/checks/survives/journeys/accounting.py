@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from sim.checks.ledger import Ledger, balance
 from sim.history import Outcome
-from sim.servers.usage import Role
+from sim.servers.discovered.usage import Role
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import TurnEnd
 from sim.verify.events.event import FIRST_COPY

@@ -1,0 +1,132 @@
+"""What SQL databases share: the role of a table's rows, the search in them, and their count."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Any
+
+from sim.errors import Refused
+from sim.servers.discovered.searching import Searching, is_transient_name, words_of
+from sim.servers.discovered.usage import Location, Role
+from sim.servers.discovered.usage_access import Contents
+
+Fetch = Callable[[str], Sequence[Sequence[Any]]]
+"""Returns the rows of a statement."""
+
+STATEMENT_TIMEOUT_S = 4.0
+"""Below the drivers' read timeout, so that the server ends a slow statement and the session goes on."""
+_MAX_FOUND_ROWS = 100_000
+_MAX_COUNTED_ROWS = 10_000
+_MAX_COUNTED_TABLES = 200
+_QUEUE_WORDS = frozenset({"queue", "queues", "outbox", "kombu", "messenger", "ormq", "actionscheduler"})
+_JOB_WORDS = frozenset({"job", "jobs"})
+_RESULT_WORDS = frozenset({"taskmeta", "taskresult"})
+_STATE_COLUMNS = ("state", "status")
+_END_COLUMNS = ("finished_at", "completed_at", "processed_at", "done_at", "finished", "completed", "processed", "done")
+_RESERVATION_COLUMNS = ("reserved_at", "locked_at", "claimed_at", "reserved_until", "locked_until")
+_DUE_COLUMNS = ("available_at", "run_at", "scheduled_at", "start_after", "run_after", "next_attempt_at")
+_JOB_COLUMNS = frozenset({"queue", "queue_name", "attempts", "payload", "handler", "args", "run_at", "locked_at"})
+_FINISHED = frozenset({"completed", "complete", "done", "finished", "succeeded", "success", "processed", "sent"})
+_GIVEN_UP = frozenset({"failed", "dead", "discarded", "error"})
+_RUNNING = frozenset({"executing", "running", "active", "doing", "processing", "started", "in-progress", "in_progress"})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Table:
+    """``label`` is its name with that of its database, and ``quoted`` what a statement calls it."""
+
+    name: str
+    label: str
+    quoted: str
+    size_bytes: int
+    columns: Sequence[str]
+    row_text: str
+    """An expression for all that may hold an id in a row; empty if nothing can."""
+
+    @property
+    def role(self) -> Role:
+        """A table named ``jobs`` without any column of a job queue may be that of a job board."""
+        words = set(words_of(self.name))
+        if is_transient_name(self.name) or words & _RESULT_WORDS:
+            return Role.TRANSIENT
+        has_job_columns = self.progress_column or {*_JOB_COLUMNS, *_RESERVATION_COLUMNS}.intersection(self.columns)
+        return Role.QUEUED if words & _QUEUE_WORDS or (words & _JOB_WORDS and has_job_columns) else Role.STORED
+
+    @property
+    def progress_column(self) -> str:
+        """The column that would tell how far a job is; empty if there is none."""
+        return next((column for column in (*_STATE_COLUMNS, *_END_COLUMNS) if column in self.columns), "")
+
+
+def search_tables(searching: Searching, tables: Sequence[Table], fetch: Fetch, gone_codes: Collection[str]) -> None:
+    """Searches the smallest first. ``gone_codes``: the errors for a table that has been dropped meanwhile."""
+    for table in sorted(tables, key=lambda table: table.size_bytes):
+        is_of_use = table.row_text or (searching.search.counts_other_jobs and table.role is Role.QUEUED)
+        if not (is_of_use and searching.wants(table.label) and searching.may_read(table.size_bytes)):
+            continue
+        try:
+            _search_table(searching, table, fetch)
+        except Refused as refusal:
+            if refusal.code not in gone_codes:
+                searching.is_complete = False
+
+
+def _search_table(searching: Searching, table: Table, fetch: Fetch) -> None:
+    search, is_queue = searching.search, table.role is Role.QUEUED
+    telling = (table.progress_column, *_RESERVATION_COLUMNS, "delivered_at", *_DUE_COLUMNS) if is_queue else ()
+    columns = [column for column in telling if column in table.columns]
+    row_text = table.row_text or "''"
+    condition = "" if is_queue and search.counts_other_jobs else f" WHERE POSITION('{search.prefix}' IN {row_text}) > 0"
+    rows = fetch(
+        f"SELECT {', '.join((row_text, *columns))} FROM {table.quoted} AS sim_row"  # noqa: S608 - quoted
+        f"{condition} LIMIT {_MAX_FOUND_ROWS}"
+    )
+    if len(rows) == _MAX_FOUND_ROWS:
+        searching.is_complete = False
+    role = table.role
+    for text, *values in rows:
+        if is_queue:
+            role = _role_of_job(dict(zip(columns, values, strict=True)), table.progress_column)
+        location = Location("table", table.label, role)
+        if ids := search.ids_in(text.encode() if isinstance(text, str) else text):
+            searching.count(location, ids)
+        else:
+            searching.count_other_job(location)
+
+
+def _role_of_job(row: Mapping[str, object], progress_column: str) -> Role:
+    progress = row.get(progress_column)
+    state = str(progress).lower()
+    if progress if progress_column in _END_COLUMNS else state in _FINISHED:
+        return Role.TRANSIENT
+    if row.get("delivered_at"):  # by an outbox to its broker, or by Symfony's Messenger to a worker
+        return Role.IN_FLIGHT if "available_at" in row else Role.TRANSIENT
+    is_reserved = any(map(row.get, _RESERVATION_COLUMNS)) and state not in _GIVEN_UP
+    if state in _RUNNING or is_reserved:
+        return Role.IN_FLIGHT
+    return Role.DELAYED if any(_is_in_future(row.get(column)) for column in _DUE_COLUMNS) else Role.QUEUED
+
+
+def _is_in_future(time: object) -> bool:
+    """Takes a Unix time, too. A time without a zone is in UTC, as in a container."""
+    now = datetime.now(UTC)
+    if isinstance(time, datetime):
+        return time.replace(tzinfo=time.tzinfo or UTC) > now
+    # A much larger number counts milliseconds.
+    return isinstance(time, int | float) and now.timestamp() < time < 2 * now.timestamp()
+
+
+def count_rows(tables: Sequence[Table], fetch: Fetch) -> list[int]:
+    """The rows of the first tables, each up to a limit. The statistics of a young table would say that it is empty."""
+    counts = [
+        f"(SELECT COUNT(*) FROM (SELECT 1 FROM {table.quoted} LIMIT {_MAX_COUNTED_ROWS}) AS head)"  # noqa: S608 - quoted
+        for table in tables[:_MAX_COUNTED_TABLES]
+    ]
+    return list(fetch(f"SELECT {', '.join(counts)}")[0]) if counts else []
+
+
+def contents_of(table_count: int, row_counts: Sequence[int]) -> Contents:
+    is_complete = len(row_counts) == table_count and _MAX_COUNTED_ROWS not in row_counts
+    return Contents(counts={"table": table_count, "row": sum(row_counts)}, is_complete=is_complete)

@@ -1,0 +1,41 @@
+"""The limits and logs of the servers in :mod:`.undrilled`, as far as their flags and variables show them."""
+
+from __future__ import annotations
+
+import math
+
+from sim.servers.discovered.capacity import GIB, MIB, ConnectionLimit, KeptLog, number_of, size_text
+from sim.servers.discovered.container import Container, Value
+
+_KAFKA_HOURS = 168
+
+
+def mongodb_connection_limit(container: Container) -> ConnectionLimit | None:
+    most = number_of(container.option("maxConns"), 0)
+    return ConnectionLimit(most, "--maxConns", is_default=False) if most else None
+
+
+def mongodb_log(container: Container) -> KeptLog | None:
+    """By default the oplog is a share of the free space, and 990 MB at least."""
+    if not (container.option("replSet") or container.variable("MONGODB_REPLICA_SET_MODE")):
+        return None
+    size_bytes = number_of(container.option("oplogSize"), 990 * MIB, unit_bytes=MIB)
+    return KeptLog("oplog", size_bytes, f"--oplogSize {size_text(size_bytes)}", "Lower --oplogSize")
+
+
+def kafka_log(container: Container) -> KeptLog:
+    """For a single partition: the manifests do not tell how many there are."""
+
+    def given(name: str) -> Value | None:
+        variable = name.upper().replace(".", "_")
+        return container.variable(f"KAFKA_{variable}", f"KAFKA_CFG_{variable}")
+
+    segment_bytes, kept_bytes = number_of(given("log.segment.bytes"), GIB), number_of(given("log.retention.bytes"), -1)
+    segment, fix = f"log.segment.bytes {size_text(segment_bytes)}", "Lower log.segment.bytes and log.retention.bytes"
+    if kept_bytes >= 0:
+        why = f"log.retention.bytes {size_text(kept_bytes)} + {segment}, for each partition"
+        return KeptLog("log", kept_bytes + segment_bytes, why, fix)
+    minutes = number_of(given("log.retention.minutes"), number_of(given("log.retention.hours"), _KAFKA_HOURS) * 60)
+    kept_ms = number_of(given("log.retention.ms"), minutes * 60_000)
+    kept_s = kept_ms / 1000 if kept_ms >= 0 else math.inf
+    return KeptLog("log", segment_bytes, f"{segment}, for each partition", fix, kept_s)

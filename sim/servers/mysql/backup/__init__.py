@@ -1,0 +1,1 @@
+"""Dumps and restores databases and binary logs."""

@@ -1,0 +1,1 @@
+"""A MySQL or MariaDB in a user's manifests: its settings, its state and its use."""

@@ -1,0 +1,1 @@
+"""Connections, signatures and errors of the S3 protocol."""

@@ -1,0 +1,1 @@
+"""What scenarios may ask of each sort of server, real or in memory."""

@@ -1,0 +1,1 @@
+"""Reads and changes a running RabbitMQ cluster as its administrator."""

@@ -1,0 +1,1 @@
+"""Publishes and consumes over AMQP."""

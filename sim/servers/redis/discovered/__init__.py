@@ -1,0 +1,1 @@
+"""A Redis in a user's manifests: its settings, its state and its use."""

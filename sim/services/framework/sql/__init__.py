@@ -1,0 +1,1 @@
+"""A service's database: transactions, migrations, the inbox and the outbox."""

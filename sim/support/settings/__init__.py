@@ -1,0 +1,1 @@
+"""Reads a project's ``sim.toml``, and describes its keys."""

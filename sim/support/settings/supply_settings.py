@@ -1,0 +1,182 @@
+"""The table ``supply`` of the project's settings. No message quotes a value that may be a password."""
+
+from __future__ import annotations
+
+import difflib
+import re
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from sim.support.settings.keys import TEXT, Key, Schema, table_of
+from sim.support.settings.toml_lines import KeyPath
+
+SERVER_KINDS = ("postgresql", "mysql", "mariadb", "redis", "rabbitmq")
+OPTIONAL_OPERATORS = ("cert-manager", "prometheus-operator")
+_MAX_PORT = 65535
+_VERSION = r"^[0-9]{1,3}(\.[0-9]{1,3}){0,2}$"
+_FILE_IN_POD = r"^(/[^/:]+)+$"
+_OBJECT_KEY = r"^[-._a-zA-Z0-9]{1,253}$"
+_SERVER_NAME = re.compile(r"[\w.-]{1,253}", re.ASCII)
+SERVER_KEYS: Mapping[str, Key] = {
+    "kind": Key({"enum": list(SERVER_KINDS)}, '"mariadb"', f"One of {', '.join(SERVER_KINDS)}. Default: sim's guess."),
+    "version": Key({"type": "string", "pattern": _VERSION}, '"11.4"', "The version in the tag of its official image."),
+    "load": Key(
+        TEXT,
+        '"db/schema.sql"',
+        "A file of SQL, plain or gzipped, that is run in each of the applications' databases before they start.",
+    ),
+    "port": Key(
+        {"type": "integer", "minimum": 1, "maximum": _MAX_PORT},
+        "3307",
+        "A port on which it is reached, beside those in the manifests and its usual one.",
+    ),
+    "tls": Key(
+        {"type": "boolean"},
+        "true",
+        "Whether the clients of a Redis or RabbitMQ connect with TLS. Default: as their variables say.",
+    ),
+    "ca_file": Key(
+        {"type": "string", "pattern": _FILE_IN_POD},
+        '"/etc/ssl/provider.pem"',
+        "The file in which its clients have your provider's authority. sim mounts its own there.",
+    ),
+    "user": Key(TEXT, '"shop"', "An account to create, beside those that sim has found in the manifests."),
+    "password": Key({"type": "string"}, '"only-for-tests"', "The password of that account."),
+    "database": Key(TEXT, '"orders"', "The database or virtual host of that account."),
+}
+SUPPLY_KEYS: Mapping[str, Key] = {
+    "values": Key(
+        {
+            "type": "object",
+            "additionalProperties": {
+                "type": "object",
+                "propertyNames": {"pattern": _OBJECT_KEY},
+                "additionalProperties": {"type": "string"},
+            },
+        },
+        '{payments = {API_URL = "http://payments-mock.shop"}}',
+        'The values of Secrets and ConfigMaps whose content is not in the manifests, by name or `"NAMESPACE/NAME"`.',
+    ),
+    "env_file": Key(
+        TEXT,
+        '".env.test"',
+        "A file with values for all other such keys, by the name of the key or of the variable that reads it.",
+    ),
+    "servers": Key(
+        {"type": "object", "additionalProperties": table_of(SERVER_KEYS)},
+        '{DB_HOST = {kind = "mariadb"}}',
+        "The servers outside the cluster, each by its host name or by a variable that has its address.",
+    ),
+    "operators": Key(
+        {"type": "array", "items": {"enum": list(OPTIONAL_OPERATORS)}},
+        '["cert-manager"]',
+        f"Operators to compile although no workload needs them: {', '.join(OPTIONAL_OPERATORS)}.",
+    ),
+}
+SUPPLY_SCHEMA: Schema = table_of(SUPPLY_KEYS)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServerSettings:
+    """``place`` is the entry's file and line."""
+
+    place: str = field(default="", compare=False)
+    kind: str = ""
+    version: str = ""
+    load: Path | None = None
+    port: int = 0
+    tls: bool | None = None
+    ca_file: str = ""
+    user: str = ""
+    password: str = field(default="", repr=False)
+    database: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class SupplySettings:
+    """The files are named, not read: only ``sim verify`` needs them."""
+
+    values: Mapping[str, Mapping[str, str]] = field(default_factory=dict, repr=False)
+    env_file: Path | None = None
+    servers: Mapping[str, ServerSettings] = field(default_factory=dict)
+    operators: tuple[str, ...] = ()
+
+
+def parse_supply(given: object, where: KeyPath) -> SupplySettings:
+    """Raises BadInput."""
+    table = _table(given, where, SUPPLY_KEYS)
+    values = _table(table.get("values", {}), where.at("values"))
+    servers = _table(table.get("servers", {}), where.at("servers"))
+    return SupplySettings(
+        values={name: _values(entry, where.at("values").at(name)) for name, entry in values.items()},
+        env_file=_path(table["env_file"], where.at("env_file")) if "env_file" in table else None,
+        servers={name: _server(entry, where.at("servers").at(name)) for name, entry in servers.items()},
+        operators=_operators(table.get("operators", []), where.at("operators")),
+    )
+
+
+def _operators(given: object, where: KeyPath) -> tuple[str, ...]:
+    if not isinstance(given, list) or any(name not in OPTIONAL_OPERATORS for name in given):
+        raise where.error(f"cannot be {given!r}", f"a list with {' or '.join(OPTIONAL_OPERATORS)}")
+    return tuple(given)
+
+
+def _table(given: object, where: KeyPath, keys: Collection[str] = ()) -> dict[str, Any]:
+    """With ``keys``, it may have no others."""
+    if not isinstance(given, dict):
+        raise where.error("is not a table", "sim docs outside")
+    for key, value in given.items():
+        if keys and key not in keys:
+            near = ", ".join(difflib.get_close_matches(key, keys, n=1) or keys)
+            hint = "; a name with dots needs quotes" if isinstance(value, dict) else ""
+            raise where.at(key).error("is not a setting", f"{near}{hint}")
+    return given
+
+
+def _values(given: object, where: KeyPath) -> dict[str, str]:
+    values = _table(given, where)
+    for key, value in values.items():
+        if not re.fullmatch(_OBJECT_KEY, key):
+            raise where.at(key).error("is not a valid key of a Secret", "letters, digits, -, _ and . only")
+        if not isinstance(value, str):
+            raise where.at(key).error("is not a string", "put the value in quotes, and a key with dots too")
+    return values
+
+
+def _server(given: object, where: KeyPath) -> ServerSettings:
+    table = dict(_table(given, where, SERVER_KEYS))
+    if not _SERVER_NAME.fullmatch(where.keys[-1]):
+        raise where.error("is neither a host name nor a variable", '[supply.servers."db.example.com"]')
+    for key, value in table.items():
+        if not _is_valid(key, value):
+            wanted = ", ".join(SERVER_KINDS) if key == "kind" else f"{key} = {SERVER_KEYS[key].example}"
+            raise where.at(key).error("is not a string" if key == "password" else f"cannot be {value!r}", wanted)
+    if "load" in table:
+        table["load"] = _path(table["load"], where.at("load"))
+    return ServerSettings(place=where.place, **table)
+
+
+def _is_valid(key: str, value: object) -> bool:
+    if key == "port":
+        return type(value) is int and 0 < value <= _MAX_PORT
+    if key == "tls":
+        return isinstance(value, bool)
+    if not isinstance(value, str):
+        return False
+    if key == "kind":
+        return value in SERVER_KINDS
+    if pattern := {"version": _VERSION, "ca_file": _FILE_IN_POD}.get(key):
+        return bool(re.fullmatch(pattern, value))
+    return key == "password" or bool(value.strip())
+
+
+def _path(given: object, where: KeyPath) -> Path:
+    """Only a file of the project: the settings may be those of a repository that the user has just cloned."""
+    if not isinstance(given, str) or not given.strip() or "\0" in given:
+        raise where.error("is not a file's name")
+    folder = where.file.parent.resolve()
+    if not (folder / given).resolve().is_relative_to(folder):
+        raise where.error(f"is outside of {folder}", "copy the file there")
+    return folder / given

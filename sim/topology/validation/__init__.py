@@ -1,0 +1,1 @@
+"""Finds and reports the mistakes in a topology file."""
