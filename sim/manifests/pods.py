@@ -118,10 +118,11 @@ class Pods:
 
     def budgets(self) -> dict[ObjectId, Budget]:
         """Pods of Jobs do not count: a drain must also be possible while none runs."""
-        return {
-            known: budget_over(spec, sum(workload.replicas for workload in selected if not workload.runs_to_completion))
-            for known, spec, selected in self.under_budgets()
-        }
+        budgets = {}
+        for known, spec, selected in self.under_budgets():
+            replicas = sum(workload.replicas for workload in selected if not workload.runs_to_completion)
+            budgets[known] = budget_over(spec, replicas)
+        return budgets
 
 
 def may_lead_to_pods(resource: ObjectId) -> bool:

@@ -129,7 +129,8 @@ def _without_mirror(reference: str, lock: Lock) -> str:
 
 
 def _references(name: str, entry: Component, topology: Topology) -> set[str]:
-    own = (f"{REPOSITORY}/{alias}" for alias in (name, *(key for key, other in _INSTEAD.items() if other == name)))
+    aliases = [key for key, other in _INSTEAD.items() if other == name]
+    own = (f"{REPOSITORY}/{alias}" for alias in (name, *aliases))
     known = (entry.image, *entry.mirrors, component_images(topology).get(name), *own)
     return {short_reference(image) for image in known if image}
 

@@ -108,7 +108,7 @@ def _kept(client: docker.DockerClient, purpose: str, progress: Progress, held: E
     own = [file for file in files if file.is_file() and file.read_text(encoding="utf-8") == purpose]
     if not own:
         return None
-    folder = max(own, key=lambda each: each.stat().st_mtime).parent
+    folder = max(own, key=lambda file: file.stat().st_mtime).parent
     held.enter_context(state.ownership(folder.name))
     if was_left_in_use(folder.name):
         progress(f"removing the cluster {folder.name}, whose last run was killed")

@@ -138,7 +138,9 @@ def _network(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Map
 
 def _connections(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     plan = view.stack.plan_with_jobs
-    needs = {server.app: sorted({plan.server(pod).app for pod in server.after}) for server in plan.servers}
+    needs = {}
+    for server in plan.servers:
+        needs[server.app] = sorted({plan.server(pod).app for pod in server.after})
     serving = {row.app for row in view.servers.rows() if row.state in {"ready", "checking"}}
     faults = active_faults.load(view.stack.id)
     troubles = {server.app: fault.fault for fault in faults for server in plan.servers if server.name in fault.targets}

@@ -44,17 +44,12 @@ def worst_first(rows: Iterable[ServerRow]) -> list[ServerRow]:
 def broken_servers(rows: Iterable[ServerRow], plan: Plan) -> list[BrokenServer]:
     """Causes before their consequences."""
     states = {row.name: row.state for row in rows if row.state not in {"ready", "checking"}}
-    found = [
-        BrokenServer(
-            name,
-            state,
-            down=state not in _WAITING,
-            needed_by=tuple(dict.fromkeys(server.app for server in plan.servers if name in server.after)),
-            waits_for=tuple(needed for needed in plan.server(name).after if needed in states),
-        )
-        for name, state in states.items()
-    ]
-    return sorted(found, key=lambda one: (not one.down, bool(one.waits_for)))
+    found = []
+    for name, state in states.items():
+        needed_by = tuple(dict.fromkeys(server.app for server in plan.servers if name in server.after))
+        waits_for = tuple(needed for needed in plan.server(name).after if needed in states)
+        found.append(BrokenServer(name, state, down=state not in _WAITING, needed_by=needed_by, waits_for=waits_for))
+    return sorted(found, key=lambda broken: (not broken.down, bool(broken.waits_for)))
 
 
 def alert_sources(alerts: Iterable[Mapping[str, str]]) -> Mapping[str, Sequence[str]]:

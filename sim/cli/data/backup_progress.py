@@ -31,7 +31,7 @@ def describe(steps: list[Step]) -> str:
     """The step with most to do, and how many others are under way."""
     if not steps:
         return ""
-    step = max(steps, key=lambda one: max(one.total_bytes, one.done_bytes))
+    step = max(steps, key=lambda step: max(step.total_bytes, step.done_bytes))
     amount = f", {step.done_bytes / _MIB:.0f} MiB" if step.done_bytes >= _MIB else ""
     if step.total_bytes >= _MIB:
         amount = f", {step.done_bytes / _MIB:.0f} of {step.total_bytes / _MIB:.0f} MiB"

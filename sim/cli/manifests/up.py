@@ -90,7 +90,8 @@ def _name_for(sources: Sources, folder: Path) -> str:
             return name
     stem = re.sub("[^a-z0-9]+", "-", folder.resolve().name.lower())[:_LONGEST_NAME].strip("-") or "manifests"
     taken = {*state.remembered(), *filter(cluster_state.is_kept, cluster_state.remembered())}
-    return next(name for name in chain([stem], (f"{stem}-{number}" for number in count(2))) if name not in taken)
+    numbered = (f"{stem}-{number}" for number in count(2))
+    return next(name for name in chain([stem], numbered) if name not in taken)
 
 
 def _refuse_taken(name: str, requested: Mapping[str, int]) -> None:

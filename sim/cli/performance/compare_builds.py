@@ -81,10 +81,11 @@ def try_builds(before: str, after: str, trial: BuildComparison) -> tuple[Build, 
     given = [by_deployment(parse_build(build), document.topology) for build in (before, after)]
     deployments = frozenset({*given[0], *given[1]})
     chosen = _scenarios(trial.scenarios, deployments)
-    wanted = [
-        replace(_stack(trial.wanted, document.topology, chosen, deployments, small=not trial.scenarios), images=images)
-        for images in ({name: ref for name, ref in build.items() if ref} for build in given)
-    ]
+    common = _stack(trial.wanted, document.topology, chosen, deployments, small=not trial.scenarios)
+    wanted = []
+    for build in given:
+        images = {name: reference for name, reference in build.items() if reference}
+        wanted.append(replace(common, images=images))
     planned = [check_names(document, build) for build in wanted]
     check_names(document, replace(wanted[0], images=dict.fromkeys(deployments, "any")))
     client = connect()

@@ -168,15 +168,12 @@ def rewordings(recorded: Record, again: Record) -> list[dict[str, str]]:
 
     A newer sim may word a reason otherwise, but so does an edited history that leads to the same verdict and numbers.
     """
-    return [
-        next(
-            {"name": now.name, "recorded": old, "now": new}
-            for old, new in zip_longest(_text(before), _text(now), fillvalue="")
-            if old != new
-        )
-        for before, now in zip(recorded.scenarios, again.scenarios, strict=True)
-        if same_result(before, now) and _text(before) != _text(now)
-    ]
+    changes = []
+    for before, now in zip(recorded.scenarios, again.scenarios, strict=True):
+        if same_result(before, now) and _text(before) != _text(now):
+            lines = zip_longest(_text(before), _text(now), fillvalue="")
+            changes.append(next({"name": now.name, "recorded": old, "now": new} for old, new in lines if old != new))
+    return changes
 
 
 def _text(result: ScenarioResult) -> tuple[str, ...]:

@@ -123,11 +123,11 @@ def _print_lists(store: TraceServer, gateways: Sequence[str], *, as_json: bool) 
     newest = store.find(entry_service, most=_SEARCHED) if entry_service else ()
     lists = {
         "newest": newest[:_LISTED],
-        "slowest": sorted(newest, key=lambda one: one.entry.duration_s, reverse=True)[:_LISTED],
+        "slowest": sorted(newest, key=lambda trace: trace.entry.duration_s, reverse=True)[:_LISTED],
         "failed": store.find(entry_service, failed=True, most=_LISTED) if entry_service else (),
     }
     if as_json:
-        document = {name: [summary_document(trace) for trace in traces] for name, traces in lists.items()}
+        document = {name: list(map(summary_document, traces)) for name, traces in lists.items()}
         click.echo(json.dumps(document, indent=2, ensure_ascii=False))
         return
     if not newest:

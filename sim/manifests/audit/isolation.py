@@ -80,10 +80,12 @@ class Isolation:
 
     def may_leave(self, source: Workload, port: int | None) -> bool:
         """Whether it may connect to some address outside the cluster."""
-        return not self.isolating(source, Direction.EGRESS) or any(
-            not rule.peers or any(peer.ip_block for peer in rule.peers)
-            for rule in self.rules(source, Direction.EGRESS, None, port)
-        )
+        if not self.isolating(source, Direction.EGRESS):
+            return True
+        for rule in self.rules(source, Direction.EGRESS, None, port):
+            if not rule.peers or any(peer.ip_block for peer in rule.peers):
+                return True
+        return False
 
     def may_admit(self, target: Workload, port: int, namespaces: Sequence[str]) -> bool:
         """Whether some pod of one of these namespaces may connect; without any, some pod at all."""
@@ -94,20 +96,20 @@ class Isolation:
             wanted = peer.namespace_selector
             return namespace == target.namespace if wanted is None else self._may_select(wanted, namespace)
 
-        return not self.isolating(target, Direction.INGRESS) or any(
-            not rule.peers
-            or not namespaces
-            or any(may_be_there(peer, namespace) for peer in rule.peers for namespace in namespaces)
-            for rule in self.rules(target, Direction.INGRESS, target, port)
-        )
+        if not self.isolating(target, Direction.INGRESS):
+            return True
+        for rule in self.rules(target, Direction.INGRESS, target, port):
+            if not rule.peers or not namespaces:
+                return True
+            if any(may_be_there(peer, namespace) for peer in rule.peers for namespace in namespaces):
+                return True
+        return False
 
     def may_send(self, namespace: str, labels: Mapping[str, str], port: int, target: Workload | None = None) -> bool:
         """Whether a pod that an operator makes may connect to that port anywhere. It has more than these labels."""
         own = [policy for known, policy in self.policies.items() if known.created_in == namespace]
         own = [policy for policy in own if Direction.EGRESS in policy.policy_types]
-        unknown = [
-            policy for policy in own if not {key for key, _ in policy.pod_selector.match_labels} <= labels.keys()
-        ]
+        unknown = [policy for policy in own if dict(policy.pod_selector.match_labels).keys() - labels.keys()]
         selecting = [policy for policy in own if policy.pod_selector.matches(labels)]
         rules = (rule for policy in (*selecting, *unknown) for rule in policy.rules(Direction.EGRESS))
         return not selecting or any(_has_port(rule, self.pod(target) if target else None, port) for rule in rules)

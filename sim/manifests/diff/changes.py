@@ -6,7 +6,6 @@ import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
-from pathlib import Path
 
 from sim.manifests.diff.budgets import BudgetChange, budget_changes
 from sim.manifests.diff.connections import ConnectionChanges, connection_changes
@@ -15,7 +14,6 @@ from sim.manifests.diff.permissions import Grant, permission_changes
 from sim.manifests.diff.updates import RefusedUpdate, refused_updates
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.objects import Objects
-from sim.manifests.read.paths import read_paths
 from sim.manifests.read.policies import policies_and_pods
 from sim.topology.object_id import ObjectId
 
@@ -46,11 +44,6 @@ class ManifestChanges:
     refused: tuple[RefusedUpdate, ...] = ()
     server: str = ""
     """The version of the API server that ``refused`` comes from, if one was asked."""
-
-
-def compare_manifests(old: Path, new: Path) -> ManifestChanges:
-    """Compare two paths without an API server. Raises BadInput as ``compare_sets`` does."""
-    return compare_sets(read_paths([old]), read_paths([new]))
 
 
 def compare_sets(old: ManifestSet, new: ManifestSet) -> ManifestChanges:

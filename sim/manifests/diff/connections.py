@@ -57,16 +57,13 @@ def connection_changes(old: Manifests, new: Manifests) -> ConnectionChanges:
         for policies in resolved
     )
     alone = _single(clusters[0], workloads) ^ _single(clusters[1], workloads)
-    opened, closed = (
-        tuple(
-            sorted(
-                connection
-                for connection in some - others
-                if connection.source != connection.destination or connection.source not in alone
-            )
-        )
-        for some, others in ((after, before), (before, after))
-    )
+    possible = {
+        connection
+        for connection in before ^ after
+        if connection.source != connection.destination or connection.source not in alone
+    }
+    opened = tuple(sorted(possible & after))
+    closed = tuple(sorted(possible & before))
     compared = {workloads.get(place, addresses.get(place, place)) for place in places[0] | places[1]}
     return ConnectionChanges(opened, closed, tuple(sorted(compared)))
 
@@ -85,9 +82,9 @@ def _differing(clusters: Sequence[Cluster]) -> set[str]:
             }
         )
     different = {pod for pod in described[0] | described[1] if described[0].get(pod) != described[1].get(pod)}
-    selected = {
-        pod.full_name for cluster in clusters for pod in cluster.pods if any(policy.selects(pod) for policy in changed)
-    }
+    selected: set[str] = set()
+    for policy in changed:
+        selected.update(pod.full_name for cluster in clusters for pod in cluster.pods if policy.selects(pod))
     return different | selected
 
 

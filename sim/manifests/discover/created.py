@@ -61,13 +61,12 @@ def with_created_backends(
     An operator moves a label to the primary.
     """
     wanted = labels(at(objects.get(service.id, {}), "spec", "selector")).items()
-    selected = {
-        controller
-        for operand in created
-        for controller, pods in operand.pods.items()
-        if controller.created_in == service.id.created_in
-        if wanted and any(wanted <= _labels_of(pod).items() for pod in pods)
-    }
+    selected = set()
+    for operand in created:
+        for controller, pods in operand.pods.items():
+            is_beside = controller.created_in == service.id.created_in
+            if is_beside and wanted and any(wanted <= _labels_of(pod).items() for pod in pods):
+                selected.add(controller)
     selected |= {workload.id for workload in service.workloads}
     return replace(service, workloads=tuple(workload for workload in workloads if workload.id in selected))
 

@@ -62,11 +62,7 @@ def _name(workload: Workload, _inventory: Inventory) -> set[object]:
 
 
 def _services(workload: Workload, inventory: Inventory) -> set[object]:
-    return {
-        service.id
-        for service in inventory.services
-        if any(selected.id == workload.id for selected in service.workloads)
-    }
+    return {service.id for service in inventory.services if service.leads_to(workload)}
 
 
 def _image_and_mounts(workload: Workload, _inventory: Inventory) -> set[object]:
@@ -117,7 +113,7 @@ def _mount_in_place_of(old: Mount, container: Container) -> Mount | None:
     """The one that covers its path, or else one of the same volume."""
     covering = [mount for mount in container.mounts if PurePosixPath(old.path).is_relative_to(mount.path)]
     renamed = (mount for mount in container.mounts if mount.volume == old.volume)
-    return max(covering, key=lambda each: len(each.path), default=None) or next(renamed, None)
+    return max(covering, key=lambda mount: len(mount.path), default=None) or next(renamed, None)
 
 
 def _path_in(mount: Mount, old: Mount) -> str:

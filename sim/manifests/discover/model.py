@@ -106,6 +106,9 @@ class Service:
     def host(self) -> str:
         return f"{self.id.name}.{self.id.created_in}.svc.cluster.local"
 
+    def leads_to(self, workload: Workload) -> bool:
+        return any(selected.id == workload.id for selected in self.workloads)
+
 
 @dataclass(frozen=True, slots=True)
 class Server:

@@ -53,7 +53,7 @@ def corrected_servers(
         if key not in containers:
             continue
         workload, container = containers[key]
-        selecting = [service for service in services if any(own.id == workload.id for own in service.workloads)]
+        selecting = [service for service in services if service.leads_to(workload)]
         by_process = Recognition(STORES[seen.software], f"its process {seen.program}")
         server = by_container.get(key) or server_in(by_process, workload, container, selecting)
         server = _with_data(_with_login(server, seen, selecting, sources), seen)

@@ -24,7 +24,7 @@ def servers_of(workload: Workload, services: Sequence[Service]) -> Iterator[Serv
     recognised = [(found, container) for container in running if (found := recognize(container, *named))]
     seen = set()
     # A sidecar may have the server's variables and volume, but not its image.
-    for found, container in sorted(recognised, key=lambda each: not each[0].by_image):
+    for found, container in sorted(recognised, key=lambda pair: not pair[0].by_image):
         if found.store.kind not in seen:
             seen.add(found.store.kind)
             yield server_in(found, workload, container, services)
@@ -78,8 +78,10 @@ def _is_unused_pvc(mount: Mount, container: Container, workload: Workload) -> bo
 def services_leading_to(workload: Workload, port: int, services: Sequence[Service]) -> tuple[Service, ...]:
     """Returns those of its Services that lead to that port of all its pods, the most usual first."""
     of_all_pods = (service for service in services if not service.selects_one_pod)
-    leading = [pod for pod in of_all_pods if any(own.target_in(workload) == port for own in pod.ports)]
-    return tuple(sorted(leading, key=lambda each: (each.headless, each.id.name != workload.name, each.id.name)))
+    leading = [service for service in of_all_pods if any(own.target_in(workload) == port for own in service.ports)]
+    return tuple(
+        sorted(leading, key=lambda service: (service.headless, service.id.name != workload.name, service.id.name))
+    )
 
 
 def _lacks_fs_group(store: Store, workload: Workload, container: Container) -> bool:

@@ -57,13 +57,10 @@ def link_parts(parts: Sequence[Part]) -> Platform:
     kept = [part for part in parts if part.name not in left_out]
     by_host = {host: part for part in kept for host in part.hosts} | {part.name: part for part in kept}
     servers = tuple(part for part in kept if part.kind)
-    asked_at = {
-        target.name: port
-        for part in kept
-        for name, variable in part.variables.items()
-        for target, port in named_parts(name, variable, by_host)
-        if port
-    }
+    asked_at: dict[str, int] = {}
+    for part in kept:
+        for name, variable in part.variables.items():
+            asked_at |= {target.name: port for target, port in named_parts(name, variable, by_host) if port}
     programs = {part.name: _program(part, asked_at.get(part.name)) for part in kept if not part.kind}
     for program in programs.values():
         _link(program, programs, servers, by_host)

@@ -33,9 +33,7 @@ def _part(inventory: Inventory, workload: Workload) -> Part | None:
         return None
     container = server.container if server else main[0]
     place = inventory.locate(workload.id)
-    services = [
-        service for service in inventory.services if any(selected.id == workload.id for selected in service.workloads)
-    ]
+    services = [service for service in inventory.services if service.leads_to(workload)]
     targets = [port.target_in(workload) for service in services for port in service.ports if port.name != "metrics"]
     readiness, probed = _readiness(container)
     declared = [number for number, name in container.ports.items() if name != "metrics"]

@@ -38,7 +38,9 @@ def read_builds(builds: Mapping[Path, BuildInputs], prepare: Prepare = str) -> l
     """One set for each folder. They are built side by side."""
     with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="kustomize") as pool:
         files = _Files()
-        return list(pool.map(lambda each: read_build(Recipe(each, (each,)), builds[each], prepare, files), builds))
+        return list(
+            pool.map(lambda folder: read_build(Recipe(folder, (folder,)), builds[folder], prepare, files), builds)
+        )
 
 
 def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, files: _Files | None = None) -> ManifestSet:
@@ -139,6 +141,13 @@ def _pop_origin(built: Parsed) -> Path | None:
     return origin_file(str(origin))
 
 
+def _is_blamed(file: Path, error: str, named: set[str], files: _Files) -> bool:
+    """Whether the error names the file, or an object that it patches."""
+    if file.name in error:
+        return True
+    return "patch" in error.lower() and any(document.id.name in named for document in files.parsed(file).objects)
+
+
 def _failure(output: Build, inputs: BuildInputs, files: _Files) -> Unread:
     """Kustomize names no line. It is that of a listed file's syntax error, or of the entry that the message names."""
     missing = _MISSING.search(output.error)
@@ -152,15 +161,7 @@ def _failure(output: Build, inputs: BuildInputs, files: _Files) -> Unread:
                     return Unread(Cause.NOT_BUILT, Location(file, errors[0].line), errors[0].message)
     named = {word.rpartition("/")[2] for word in _WORD.findall(reason)}
     named |= {part for word in named for part in word.split(".")}
-    culprits = {
-        file.name
-        for file in inputs.files
-        if file.name in output.error
-        or (
-            "patch" in output.error.lower()
-            and any(document.id.name in named for document in files.parsed(file).objects)
-        )
-    }
+    culprits = {file.name for file in inputs.files if _is_blamed(file, output.error, named, files)}
     file_names = {word for word in named if word.endswith((*SUFFIXES, ".env"))}
     for words in (
         file_names,

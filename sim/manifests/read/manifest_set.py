@@ -164,7 +164,8 @@ class ManifestSet:
     @cached_property
     def manifests(self) -> Mapping[ObjectId, Manifest]:
         """The objects that a cluster would have."""
-        return {last.id: last for last in {in_cluster(manifest.id): manifest for manifest in self.read}.values()}
+        last_of_each = {in_cluster(manifest.id): manifest for manifest in self.read}
+        return {manifest.id: manifest for manifest in last_of_each.values()}
 
     @cached_property
     def objects(self) -> Objects:

@@ -97,7 +97,9 @@ def _fill(data: Plain, path: FieldPath, names: dict[str, None], *, any_style: bo
     for key, written in members:
         value = written
         if any_style and isinstance(written, str) and key not in _OF_PROGRAMS:
-            value = _IN_OTHER_STYLES.sub(lambda each: f"${{{re.sub('[ -]', '_', each[each.lastindex or 0])}}}", written)
+            value = _IN_OTHER_STYLES.sub(
+                lambda match: f"${{{re.sub('[ -]', '_', match[match.lastindex or 0])}}}", written
+            )
         if isinstance(value, str) and "$" in value and (used := list(PLACEHOLDER.finditer(value))):
             if key == "value" and "env" in path and any((match[1] or "").isupper() for match in used):
                 yield (*path, key)  # it stays, but the program may not start with it
@@ -116,7 +118,7 @@ def _stand_in(key: str, text: str, first: re.Match[str]) -> Plain:
         return _BY_FIELD[key]
     if _COUNTS.search(key):
         return 1
-    filled = PLACEHOLDER.sub(lambda each: each[2] or made_up(each[1] or each[3]), text)
+    filled = PLACEHOLDER.sub(lambda match: match[2] or made_up(match[1] or match[3]), text)
     return f"/{filled}" if key in {"path", "mountPath"} and text.startswith("$") else filled
 
 

@@ -135,7 +135,9 @@ def _unpack_subcharts(folder: Path) -> None:
 def _found_object(rendered: str) -> Mapping[str, object]:
     """One object that stands for all that the chart may look up."""
     holders = (parsed.data for parsed in parse_objects(rendered).objects if parsed.id.kind in {"Secret", "ConfigMap"})
-    keys = (key for holder in holders for part in ("data", "stringData") for key in mapping(holder.get(part)))
+    keys: list[str] = []
+    for holder in holders:
+        keys += [*mapping(holder.get("data")), *mapping(holder.get("stringData"))]
     metadata: dict[str, object] = {"annotations": {}, "labels": {}}
     return {"data": dict.fromkeys(keys, _KEPT_VALUE), "metadata": metadata, "spec": {}, "status": {}, "items": []}
 

@@ -92,14 +92,12 @@ def _meaning(path: str, manifest: Manifest) -> object:
 
 
 def _claim_templates(templates: Plain) -> object:
-    return [
-        (
-            [_at(template, f"metadata.{key}") or None for key in ("name", "labels", "annotations")],
-            [_meaning(f"spec.{key}", template) for key in _OF_A_PVC],
-            _size_bytes(template),
-        )
-        for template in map(mapping, entries(templates))
-    ]
+    meanings: list[object] = []
+    for template in map(mapping, entries(templates)):
+        metadata = [_at(template, f"metadata.{key}") or None for key in ("name", "labels", "annotations")]
+        spec = [_meaning(f"spec.{key}", template) for key in _OF_A_PVC]
+        meanings.append((metadata, spec, _size_bytes(template)))
+    return meanings
 
 
 _READERS: Mapping[str, Callable[[Plain], object]] = {

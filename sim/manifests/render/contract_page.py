@@ -97,10 +97,10 @@ def _environment(topology: Topology) -> str:
         ("The gateway only", GATEWAY_ONLY),
         ("Every image, if traces are collected", WITH_TRACES),
     )
-    parts = [
-        f"### {title}\n\n" + _table(("variable", "what it is"), [_row(f"`{n}`", text) for n, text in table.items()])
-        for title, table in tables
-    ]
+    parts = []
+    for title, table in tables:
+        variables = [_row(f"`{name}`", text) for name, text in table.items()]
+        parts.append(f"### {title}\n\n" + _table(("variable", "what it is"), variables))
     return "## Environment\n\nThese variables hold the whole configuration, including secrets.\n\n" + "\n".join(parts)
 
 
@@ -190,10 +190,10 @@ def _events(topology: Topology) -> str:
 
 
 def _access() -> str:
-    rows = [
-        _row(f"`{permission}`", text, ", ".join(role for role, held in ROLES.items() if permission in held))
-        for permission, text in PERMISSIONS.items()
-    ]
+    rows = []
+    for permission, text in PERMISSIONS.items():
+        roles = [role for role, held in ROLES.items() if permission in held]
+        rows.append(_row(f"`{permission}`", text, ", ".join(roles)))
     return "## Permissions\n\n" + _table(("permission", "allows", "roles"), rows)
 
 

@@ -41,7 +41,7 @@ def followed_parts(sets: Sequence[ManifestSet], scope: Scope, root: Path) -> tup
 
     parts = list[Part]()
     covered = set[Path]()
-    for first in sorted(pointing, key=lambda each: (pointers(each), len(each.paths[0].parts))):
+    for first in sorted(pointing, key=lambda part: (pointers(part), len(part.paths[0].parts))):
         if covered.issuperset(first.entries):
             continue
         # Each cluster has settings of its own under the same names. Only its sources may be applied by hand.

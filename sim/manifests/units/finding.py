@@ -141,22 +141,22 @@ def find_units(
         )
         for group in groups
     ]
-    kept = (
-        replace(unit.manifests, ignored=[ignored for ignored in unit.manifests.ignored if ignored in remarks])
-        for unit in units
-    )
+    kept = []
+    for unit in units:
+        remarked = [ignored for ignored in unit.manifests.ignored if ignored in remarks]
+        kept.append(replace(unit.manifests, ignored=remarked))
     units = [
         replace(unit, manifests=own, values=(*unit.values, *charts.values))
         for unit, own in zip(units, kept, strict=True)
     ]
-    return sorted(units, key=lambda each: each.name)
+    return sorted(units, key=lambda unit: unit.name)
 
 
 def has_manifests(folder: Path) -> bool:
     """Outside of its tests and examples. Nothing is built."""
     try:
         found = find_sources(
-            folder.resolve(), ChartOptions(), lambda one: is_never_deployed(one) or is_seldom_deployed(one)
+            folder.resolve(), ChartOptions(), lambda path: is_never_deployed(path) or is_seldom_deployed(path)
         )
     except BadInput:
         return False
@@ -171,13 +171,14 @@ def has_units_named(names: Sequence[str], units: Sequence[Unit]) -> bool:
 def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
     """Returns the units of these names, or all. The first is for the live steps. Raises BadInput."""
     known = {unit.name: unit for unit in units}
-    for unit in sorted(units, key=lambda each: -len(each.inventory.workloads)):
+    for unit in sorted(units, key=lambda unit: -len(unit.inventory.workloads)):
         known.setdefault(unit.name.partition(":")[0], unit)
     for name in (name for name in map(os.path.normpath, names) if name not in known):
         listed = ", ".join(unit.name for unit in units[:_LISTED])
         raise BadInput(f"There is no unit {name!r}{suggest(name, known)}.", next_step=f"one of these: {listed}")
     if names:
-        return list({unit.name: unit for unit in (known[os.path.normpath(name)] for name in names)}.values())
+        named = [known[os.path.normpath(name)] for name in names]
+        return list({unit.name: unit for unit in named}.values())
     most = max(len(unit.inventory.workloads) for unit in units)
 
     most_servers = max((len(unit.inventory.servers) for unit in units if not unit.is_example), default=0)
@@ -245,7 +246,8 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
         found = find_sources(root, scope.charts, skip)
         parts, notes = _with_templates(found, template_files(found, partial(_is_skipped, rules)), scope, namespace)
         groups = grouped_as_deployed([replace(part, manifests=_fill_in_values(part.manifests)) for part in parts], root)
-        read = {folder for part in parts for file in part.manifests.entries for folder in file.parents}
+        read_files = (file for part in parts for file in part.manifests.entries)
+        read = {folder for file in read_files for folder in file.parents}
         skipped = [folder for folder in skipped if folder not in read and any(folder.rglob("*.y*ml"))]
         if not skipped or any(part.manifests.failures or any(map(is_workload, part.manifests.read)) for part in parts):
             break
@@ -279,7 +281,7 @@ def _fill_in_values(found: ManifestSet) -> ManifestSet:
 
 
 def _unit(group: Group, name: str, common: ManifestSet, base: Path) -> Unit:
-    parts = sorted((*group.parts, *group.added), key=lambda each: each.path)
+    parts = sorted((*group.parts, *group.added), key=lambda part: part.path)
     leading = _leading(group)
     manifests = join_sets(common.paths, [*(part.manifests for part in parts), common])
     return Unit(
@@ -313,9 +315,8 @@ def _around(groups: Sequence[Group]) -> Mapping[Group, Beyond]:
             if any(other is not group and not group.excludes(other) for other in defining.get(word, ()))
         )
 
-    manifests = (
-        manifest for group in groups for part in (*group.parts, *group.added) for manifest in part.manifests.read
-    )
+    all_parts = (part for group in groups for part in (*group.parts, *group.added))
+    manifests = (manifest for part in all_parts for manifest in part.manifests.read)
     of_pods = {word for manifest in manifests if _may_have_pods(manifest) for word in defined_words(manifest)}
 
     def beyond(group: Group) -> Beyond:

@@ -73,9 +73,11 @@ def follow(root: ManifestSet, scope: Scope) -> list[Branch]:
 
 def _without_overridden(sets: Sequence[ManifestSet]) -> list[ManifestSet]:
     last_with = {manifest.id: found for found in sets for manifest in found.read}
-    return [
-        replace(found, read=[manifest for manifest in found.read if last_with[manifest.id] is found]) for found in sets
-    ]
+    trimmed = []
+    for found in sets:
+        own = [manifest for manifest in found.read if last_with[manifest.id] is found]
+        trimmed.append(replace(found, read=own))
+    return trimmed
 
 
 class _Following:

@@ -211,7 +211,7 @@ def _by_environment(alternatives: Sequence[Group]) -> list[Group]:
 def _link_groups(free: Sequence[Group]) -> Iterator[Group]:
     index = _Index(free)
     done = set[Group]()
-    for group in sorted(free, key=lambda each: not each.has_workloads):
+    for group in sorted(free, key=lambda group: not group.has_workloads):
         if group not in done:
             together = [
                 group,
@@ -253,7 +253,7 @@ class _Index:
                         found[joining] = None
                         if joining.has_workloads:
                             pending.append(joining)
-        return sorted(found, key=lambda each: each.parts[0].path)
+        return sorted(found, key=lambda group: group.parts[0].path)
 
 
 def merged_groups(groups: Sequence[Group], added: Sequence[Group] = ()) -> Group:

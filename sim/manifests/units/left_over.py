@@ -37,7 +37,8 @@ def parts_left_over(units: Sequence[Unit]) -> set[Part]:
         return set()
     folder = units[0].manifests.paths[0]
     repository = Repository.around(folder)
-    wanted = {word for _, word in merged_groups([group_of(part, folder) for part in deployed]).wants}
+    merged = merged_groups([group_of(part, folder) for part in deployed])
+    wanted = {word for _, word in merged.wants}
     beside = {part for unit in units if unit.is_deployed for part in unit.parts}
 
     def is_needed(part: Part) -> bool:
@@ -71,7 +72,10 @@ def _lacks_a_folder(folder: Path) -> bool:
     listed = texts(at(document_of(file).data, "resources")) if file else ()
     subfolders = {Path(entry).parts[0] for entry in listed if Path(entry).parts and ":" not in entry}
     absent = [name for name in subfolders if "." not in name and not (folder / name).exists()]
-    return bool(absent) and not any(misspelling_of(name, (path.name for path in folder.iterdir())) for name in absent)
+    if not absent:
+        return False
+    present = [path.name for path in folder.iterdir()]
+    return not any(misspelling_of(name, present) for name in absent)
 
 
 def _workloads_of(parts: Iterable[Part]) -> set[str]:

@@ -40,7 +40,7 @@ def read_parts(found: Found, scope: Scope, namespace: str) -> tuple[list[Part], 
     is_named = bool(scope.charts.values) or found.charts == [found.root] or found.root.name == CHART_FILE
     with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="helm") as pool:
         charts = (chart for chart in found.charts if chart / CHART_FILE not in covered)
-        variants = pool.map(lambda each: chart_parts(each, scope, namespace, is_named=is_named), charts)
+        variants = pool.map(lambda chart: chart_parts(chart, scope, namespace, is_named=is_named), charts)
         parts += (part for variant in variants for part in variant)
     return parts, notes
 

@@ -22,10 +22,10 @@ def is_in_range(version: str, written: str) -> bool:
     alternatives = (
         _CONSTRAINT.findall(alternative) for alternative in _HYPHEN_RANGE.sub(r">=\1 <=\2", written).split("||")
     )
-    return any(
-        constraints and all(_meets(numbers_of(version), sign, numbers_of(bound)) for sign, bound in constraints)
-        for constraints in alternatives
-    )
+    for constraints in alternatives:
+        if constraints and all(_meets(numbers_of(version), sign, numbers_of(bound)) for sign, bound in constraints):
+            return True
+    return False
 
 
 def _meets(version: Version, sign: str, bound: Version) -> bool:

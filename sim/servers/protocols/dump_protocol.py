@@ -120,5 +120,5 @@ class DumpClient(Protocol):
         ...
 
     def read_ledger(self, schema: str, table: str) -> Mapping[str, bool]:
-        """As :meth:`sim.servers.LedgerStore.inventory`, for a server without a network. Raises Refused without the table."""
+        """As ``LedgerStore.inventory``, for a server without a network. Raises Refused without the table."""
         ...

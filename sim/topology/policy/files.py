@@ -10,7 +10,7 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
-from sim.topology.validation.problems import Mark, Problem, spell_path
+from sim.topology.validation.problems import Mark
 
 SUFFIXES = (".yaml", ".yml", ".json")
 MAX_FILE_BYTES = 64 * 2**20
@@ -43,11 +43,6 @@ class ManifestErrors:
 
     def add(self, file: Path, mark: Mark, message: str) -> None:
         self.found.append((self.shown(file), mark, message))
-
-    def add_document(self, file: Path, title: str, problems: list[Problem]) -> None:
-        for problem in problems:
-            path = f"{spell_path(problem.path)}: " if problem.path else ""
-            self.add(file, problem.mark, f"{title}: {path}{problem.message}")
 
     def shown(self, file: Path) -> str:
         return os.path.relpath(file, self.root if self.root.is_dir() else self.root.parent)

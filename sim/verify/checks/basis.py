@@ -48,7 +48,7 @@ class _Work:
         if not start.is_ok:
             return Application(subject, Basis.NOT_STARTED, "it did not start")
         workload = self._subjects.workloads[subject]
-        services = [service for service in self._subjects.inventory.services if _selects(service, workload)]
+        services = [service for service in self._subjects.inventory.services if service.leads_to(workload)]
         routes = [route for route in self._routes if any(route.target == str(service.id) for service in services)]
         basis, seen = self._writes(subject) or self._without_writes(subject, services, routes)
         if basis is not Basis.WRITES and routes and any(len(service.workloads) > 1 for service in services):
@@ -130,10 +130,6 @@ def _beyond_probes(good: Sequence[RouteTried]) -> _Shown | None:
 
 def _is_success(route: RouteTried) -> bool:
     return route.status < HTTPStatus.MULTIPLE_CHOICES
-
-
-def _selects(service: Service, workload: Workload) -> bool:
-    return any(selected.id == workload.id for selected in service.workloads)
 
 
 def _some(names: Iterable[str]) -> str:

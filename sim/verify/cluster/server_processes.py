@@ -87,7 +87,7 @@ def server_at(
     place: PodContainer, state: ContainerState, workload: Workload, container: Container, inventory: Inventory
 ) -> RunningServer | None:
     """The server in that container, if it has one that sim could drill."""
-    services = [service for service in inventory.services if any(own.id == workload.id for own in service.workloads)]
+    services = [service for service in inventory.services if service.leads_to(workload)]
     targets = frozenset(filter(None, (port.target_in(workload) for service in services for port in service.ports)))
     known = {server.container.name: server for server in inventory.servers if server.workload.id == workload.id}
     recognised = list(_recognised(state))

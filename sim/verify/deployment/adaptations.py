@@ -265,7 +265,7 @@ def _tcp_target_ports(inventory: Inventory, workload: Workload) -> list[int]:
     """The numeric target ports of the Services that select it."""
     targets = set()
     for service in inventory.services:
-        if any(selected.id == workload.id for selected in service.workloads):
+        if service.leads_to(workload):
             targets |= {port.target for port in service.ports if port.protocol == "TCP"}
     return sorted(target for target in targets if isinstance(target, int))
 

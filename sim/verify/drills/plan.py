@@ -156,10 +156,11 @@ def _must_be_hit_itself(survey: Survey, workload: Workload, drill: Drill, resche
 
 def plan_for(members: Collection[ObjectId], planned: Sequence[Planned]) -> list[Planned]:
     """The plan with the targets of one drill group."""
-    return [
-        replace(drill_plan, targets=[target for target in drill_plan.targets if target.workload.id in members])
-        for drill_plan in planned
-    ]
+    narrowed = []
+    for drill_plan in planned:
+        targets = [target for target in drill_plan.targets if target.workload.id in members]
+        narrowed.append(replace(drill_plan, targets=targets))
+    return narrowed
 
 
 def turns_of(

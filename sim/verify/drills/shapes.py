@@ -166,7 +166,7 @@ def _neighbours(survey: Survey, workload: Workload) -> list[Workload]:
 
 def _services(survey: Survey, workload: Workload) -> Iterator[str]:
     for service in survey.inventory.services:
-        if any(backend.id == workload.id for backend in service.workloads):
+        if service.leads_to(workload):
             spec = _without_keys(at(survey.inventory.objects.get(service.id, {}), "spec"), "selector")
             shared = service.id if len(service.workloads) > 1 else None
             yield json.dumps([spec, service.selects_one_pod, shared], sort_keys=True, default=str)

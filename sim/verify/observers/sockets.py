@@ -62,7 +62,7 @@ def peers_since(platform: Deployed, earlier: Collection[Socket]) -> Iterator[set
 def addresses_of(platform: Deployed, server: Workload) -> tuple[str, ...]:
     """The addresses under which clients reach it: those of its pods and of its Services."""
     services = platform.inventory.services
-    selecting = (service for service in services if any(selected.id == server.id for selected in service.workloads))
+    selecting = (service for service in services if service.leads_to(server))
     of_pods = (pod["status"]["podIP"] for pod in platform.view.ready_pods(server))
     return (*of_pods, *filter(None, map(platform.view.address_of, selecting)))
 

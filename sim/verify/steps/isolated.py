@@ -248,11 +248,7 @@ def _may_listen(platform: Deployed, workload: Workload) -> bool:
 
 
 def _services_of(platform: Deployed, workload: Workload) -> list[Service]:
-    return [
-        service
-        for service in platform.inventory.services
-        if any(selected.id == workload.id for selected in service.workloads)
-    ]
+    return [service for service in platform.inventory.services if service.leads_to(workload)]
 
 
 def _ports(platform: Deployed, workload: Workload, pod: Object) -> list[int]:

@@ -12,9 +12,10 @@ from click.testing import CliRunner
 
 from sim.cli.diff import diff
 from sim.errors import BadInput
-from sim.manifests.diff.changes import ManifestChanges, compare_manifests
+from sim.manifests.diff.changes import ManifestChanges, compare_sets
 from sim.manifests.diff.fields import changed_fields
 from sim.manifests.diff.text import changes_text
+from sim.manifests.read.paths import read_paths
 
 _RBAC = "rbac.authorization.k8s.io"
 
@@ -38,7 +39,7 @@ def _policy(name: str, **spec: object) -> dict:
 def _compare(tmp_path: Path, old: list[dict], new: list[dict]) -> ManifestChanges:
     for name, objects in (("old", old), ("new", new)):
         (tmp_path / f"{name}.yaml").write_text(yaml.safe_dump_all(objects))
-    return compare_manifests(tmp_path / "old.yaml", tmp_path / "new.yaml")
+    return compare_sets(read_paths([tmp_path / "old.yaml"]), read_paths([tmp_path / "new.yaml"]))
 
 
 def _fields(old: dict, new: dict) -> list[tuple]:

@@ -51,7 +51,7 @@ class Session:
 
     def answers(self) -> ServerAnswers:
         def in_order(answers: list[Answer]) -> list[Answer]:
-            return sorted(set(answers), key=lambda each: (each.subject, each.asked, each.words))
+            return sorted(set(answers), key=lambda answer: (answer.subject, answer.asked, answer.words))
 
         version = self.api.request("GET", "/version").json()["gitVersion"].partition("+")[0]
         return ServerAnswers(

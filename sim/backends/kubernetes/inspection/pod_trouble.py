@@ -37,7 +37,7 @@ def last_events(api: KubernetesApi, namespace: str, prefix: str) -> list[str]:
     found = [
         event for event in api.items(EVENTS, namespace) if event["involvedObject"].get("name", "").startswith(prefix)
     ]
-    found.sort(key=lambda each: each.get("lastTimestamp") or each.get("eventTime") or "")
+    found.sort(key=lambda event: event.get("lastTimestamp") or event.get("eventTime") or "")
     return [f"  {event.get('type')} {event.get('reason')}: {event.get('message')}" for event in found[-_SHOWN_EVENTS:]]
 
 

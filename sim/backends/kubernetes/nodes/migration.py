@@ -64,8 +64,8 @@ def migrate(client: docker.DockerClient, old: Cluster, say: Callable[[str], None
     containers = client.api.containers(all=True, filters=own)
     with ThreadPoolExecutor(16) as pool:
         servers = [container["Id"] for container in containers if _CONTAINER in container["Labels"]]
-        list(pool.map(lambda each: client.api.stop(each, timeout=_STOP_S), servers))
-        list(pool.map(lambda each: client.api.remove_container(each["Id"], force=True), containers))
+        list(pool.map(lambda server: client.api.stop(server, timeout=_STOP_S), servers))
+        list(pool.map(lambda container: client.api.remove_container(container["Id"], force=True), containers))
     nodes = Nodes(client, cluster)
     moved = []
     for volume in client.api.volumes(filters=own)["Volumes"] or ():

@@ -41,7 +41,10 @@ def external_secrets_controller(context: AgentContext) -> Controller:
 
     def entries_of(external: Object) -> _Entries:
         references = _references(external).values()
-        return {key: read(key, {name for of, name in references if of == key}) for key in dict(references)}
+        properties: dict[str, set[str]] = {}
+        for key, name in references:
+            properties.setdefault(key, set()).add(name)
+        return {key: read(key, names) for key, names in properties.items()}
 
     def outcome_of(external: Object) -> Outcome:
         return Outcome([target_secret(external, entries_of(external))], ready=True, message="The Secret is synced")

@@ -276,7 +276,7 @@ def _merge(base: Any, override: Any) -> Any:
     if isinstance(base, dict) and isinstance(override, dict):
         return base | {key: _merge(base.get(key), value) for key, value in override.items()}
     if isinstance(base, list) and isinstance(override, list) and all(map(_merge_key, [*base, *override])):
-        merged = _merge(*({_merge_key(item): item for item in listed} for listed in (base, override)))
+        merged = _merge({_merge_key(item): item for item in base}, {_merge_key(item): item for item in override})
         return list(merged.values())
     return override
 

@@ -80,7 +80,7 @@ def _select(prometheus: Object, field: str, candidates: Sequence[Object]) -> lis
 def _matching(label_selector: Object, candidates: Sequence[Object]) -> list[Object]:
     wanted = selector(label_selector)
     found = (candidate for candidate in candidates if wanted.matches(candidate["metadata"].get("labels", {})))
-    return sorted(found, key=lambda each: (namespace_of(each), name_of(each)))
+    return sorted(found, key=lambda resource: (namespace_of(resource), name_of(resource)))
 
 
 def _scrape_settings(endpoint: Object) -> Object:

@@ -38,10 +38,11 @@ def entry_name(key: str) -> str:
 
 
 def generated_values(properties: Iterable[str]) -> dict[str, str]:
-    return {
-        name: next((form for ending, form in _FORMS.items() if name.upper().endswith(ending)), "{}").format(value)
-        for name, value in generate(properties).items()
-    }
+    values = {}
+    for name, value in generate(properties).items():
+        forms = (form for ending, form in _FORMS.items() if name.upper().endswith(ending))
+        values[name] = next(forms, "{}").format(value)
+    return values
 
 
 def platform_secrets(api: KubernetesApi, topology: Topology, names: Iterable[str]) -> dict[str, str]:

@@ -109,7 +109,8 @@ class PodView:
         code, output = self.execute(server, ("cat", "/proc/self/environ"))
         if code:
             raise RigError(f"The environment of {server} cannot be read.", evidence=output[-300:])
-        return {name: value for name, _, value in (variable.partition("=") for variable in output.split("\0")) if name}
+        assignments = (variable.partition("=") for variable in output.split("\0"))
+        return {name: value for name, _, value in assignments if name}
 
     def exposed(self, server: str, values: Mapping[str, str]) -> tuple[str, ...]:
         container = self._main_container(self.pods.of(server), server)

@@ -66,7 +66,9 @@ def missing_rights(api: KubernetesApi, namespace: str, activities: Iterable[Work
     distinct = sorted({right for rights in wanted.values() for right in rights})
     with ThreadPoolExecutor(_AT_ONCE) as pool:
         allowed = dict(zip(distinct, pool.map(is_allowed, distinct), strict=True))
-    lacking = {activity: [right for right in rights if not allowed[right]] for activity, rights in wanted.items()}
+    lacking = {}
+    for activity, rights in wanted.items():
+        lacking[activity] = [right for right in rights if not allowed[right]]
     return {activity: rights for activity, rights in lacking.items() if rights}
 
 
@@ -84,7 +86,8 @@ def rules_of(rights: Iterable[Right]) -> list[Object]:
 def smallest_roles(namespaces: Iterable[str], activities: Collection[Work]) -> list[Object]:
     """A Role for each namespace, and a ClusterRole if an activity needs one."""
     rights = [right for activity in activities for right in needs_of(activity)]
-    inside, beyond = (rules_of(right for right in rights if right.cluster_wide is wide) for wide in (False, True))
+    inside = rules_of(right for right in rights if not right.cluster_wide)
+    beyond = rules_of(right for right in rights if right.cluster_wide)
     roles = [("Role", {"name": "sim", "namespace": namespace}, inside) for namespace in namespaces]
     roles += [("ClusterRole", {"name": "sim-drains"}, beyond)] if beyond else []
     return [

@@ -198,11 +198,10 @@ def _voided_denials(audited: Audited) -> Iterator[Remark]:
         for direction in policy.policy_types
         if policy.pod_selector == EVERYTHING and not policy.rules(direction)
     }
-    between_pods = Counter(
-        (known.created_in, direction)
-        for known, policy, direction, _, rule in _rules(audited)
-        if any(peer.pod_selector not in (None, EVERYTHING) and peer.namespace_selector is None for peer in rule.peers)
-    )
+    between_pods: Counter[tuple[str, Direction]] = Counter()
+    for known, _, direction, _, rule in _rules(audited):
+        if any(peer.pod_selector not in (None, EVERYTHING) and peer.namespace_selector is None for peer in rule.peers):
+            between_pods[known.created_in, direction] += 1
     for known, policy, direction, path, rule in _rules(audited):
         deny_all = denying.get((known.created_in, direction))
         if deny_all is None or policy.pod_selector != EVERYTHING or rule.ports:

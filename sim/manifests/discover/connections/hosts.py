@@ -34,11 +34,12 @@ Services = Mapping[tuple[str, str], Service]
 
 
 def by_name(services: Iterable[Service]) -> Services:
-    return {
-        key: service
-        for service in services
-        for key in ((service.id.created_in, service.id.name), *(("", name) for name in service.outside_names))
-    }
+    named = {}
+    for service in services:
+        named[service.id.created_in, service.id.name] = service
+        for name in service.outside_names:
+            named["", name] = service
+    return named
 
 
 def hosts_in(variable: str, text: str) -> list[tuple[str, int | None]]:

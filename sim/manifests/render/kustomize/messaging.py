@@ -70,7 +70,8 @@ def broker_objects(plan: Plan, topology: Topology) -> list[Object]:
 
 def _additional_config(planned: str, limit_bytes: int | None) -> str:
     """The operator sets the node's memory itself, and an absolute disk limit that would win over a relative one."""
-    settings = {key: value for key, _, value in (line.partition(" = ") for line in planned.splitlines())}
+    assignments = (line.partition(" = ") for line in planned.splitlines())
+    settings = {key: value for key, _, value in assignments}
     settings.pop(TOTAL_MEMORY, None)
     if _RELATIVE_DISK_LIMIT in settings and limit_bytes:
         share = float(settings.pop(_RELATIVE_DISK_LIMIT))

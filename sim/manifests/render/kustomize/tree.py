@@ -78,7 +78,8 @@ def kustomize_tree(plans: Sequence[Plan], topology: Topology, repository: str) -
 
 def _credentials(tree: Mapping[str, Files]) -> list[Object]:
     """A template of the vault's entries, without values: to be filled in outside of Git, and never applied."""
-    objects = [body for files in tree.values() for found in files.values() for body in found if isinstance(body, dict)]
+    contents = (content for files in tree.values() for content in files.values())
+    objects = [body for content in contents for body in content if isinstance(body, dict)]
     data = [entry for body in objects if body.get("kind") == "ExternalSecret" for entry in body["spec"]["data"]]
     entries: dict[str, dict[str, str]] = {}
     for path, name in sorted((entry["remoteRef"]["key"], entry["remoteRef"]["property"]) for entry in data):

@@ -127,13 +127,8 @@ def begin_refusing(platform: Deployed, workload: Workload, undo: ExitStack) -> s
 
 def tcp_ports(platform: Deployed, workload: Workload) -> list[int]:
     """The target ports of its Services, and then those of its servers."""
-    service_ports = [
-        port
-        for service in platform.inventory.services
-        if any(backend.id == workload.id for backend in service.workloads)
-        for port in service.ports
-        if port.protocol == "TCP"
-    ]
+    services = [service for service in platform.inventory.services if service.leads_to(workload)]
+    service_ports = [port for service in services for port in service.ports if port.protocol == "TCP"]
     ports = sorted({number for port in service_ports if (number := port.target_in(workload))})
     return ports + [server.port for server in platform.servers_in(workload) if server.port not in ports]
 

@@ -31,9 +31,10 @@ _CONTROL_RUN_TIMEOUT_S = 120.0
 def has_started(platform: Deployed, workload: Workload) -> bool:
     """Whether a container of it has run, be it an init container."""
     kinds = ("initContainerStatuses", "containerStatuses")
-    statuses = (
-        status for pod in platform.view.pods(workload) for kind in kinds for status in pod["status"].get(kind, ())
-    )
+    statuses = []
+    for pod in platform.view.pods(workload):
+        for kind in kinds:
+            statuses += pod["status"].get(kind, ())
     return any(
         "waiting" not in status["state"] or status["restartCount"] for status in statuses if status["name"] != CHECK
     )

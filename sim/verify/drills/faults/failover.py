@@ -112,11 +112,11 @@ def _silence(attempt: Attempt, server: Workload, connections: set[Connection], n
 
 def _plan_silences(platform: Deployed, server: Workload, connections: set[Connection], table: str) -> list[Silence]:
     addresses = addresses_of(platform, server)
-    return [
-        Silence(platform=platform, table=table, pod=pod, ports=ports, addresses=addresses)
-        for address, pod in _client_pods(platform).items()
-        if (ports := sorted(connection.port for connection in connections if connection.address == address))
-    ]
+    silences = []
+    for address, pod in _client_pods(platform).items():
+        if ports := sorted(connection.port for connection in connections if connection.address == address):
+            silences.append(Silence(platform=platform, table=table, pod=pod, ports=ports, addresses=addresses))
+    return silences
 
 
 def _require_unheard_resets(platform: Deployed, silences: Sequence[Silence]) -> None:

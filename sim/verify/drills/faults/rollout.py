@@ -87,12 +87,12 @@ def _to_be_moved(attempt: Attempt) -> list[Workload]:
     platform = attempt.platform
     if not platform.cluster.capabilities.controls_nodes:
         return []
-    return [
-        workload
-        for workload in attempt.workloads
-        if any(mount.claim for container in workload.containers for mount in container.mounts)
-        and _updates_by_rolling(platform.view.controller(workload))
-    ]
+    chosen = []
+    for workload in attempt.workloads:
+        has_pvc = any(mount.claim for container in workload.containers for mount in container.mounts)
+        if has_pvc and _updates_by_rolling(platform.view.controller(workload)):
+            chosen.append(workload)
+    return chosen
 
 
 def _restarted_at(pod_or_template: Object) -> str | None:
