@@ -240,6 +240,7 @@ def _migration(name: str, **pod: object) -> Object:
 
 
 @pytest.mark.gate
+@pytest.mark.alone  # it judges a latency, and without an engine sim cannot see that another test takes the cores
 def test_it_finds_outages_and_its_jobs_never_reach_production(theirs: _Theirs) -> None:
     private = web("private", "", READY)
     private[0]["spec"]["template"]["spec"]["containers"][0]["image"] = "example.invalid/private:1"
