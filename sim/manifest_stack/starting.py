@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import cache
@@ -12,6 +12,7 @@ from pathlib import Path
 from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
 from sim.backends.containers.saved import active_faults, cluster_state, state
+from sim.backends.kubernetes.drilled import Provided
 from sim.backends.kubernetes.lifecycle import open_cluster, resume_cluster
 from sim.backends.kubernetes.own_cluster import was_left_in_use
 from sim.backends.kubernetes.platform.view import PodView
@@ -21,14 +22,17 @@ from sim.history import Outcome
 from sim.manifest_stack.attaching import undo_drills
 from sim.manifest_stack.opening import has_stopped
 from sim.manifest_stack.risks import risks_of_change
-from sim.manifest_stack.saved import describe_deployment, load_deployment, save_deployment
+from sim.manifest_stack.saved import SavedDeployment, describe_deployment, load_deployment, save_deployment
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.workloads import Workloads
 from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Workload
 from sim.manifests.units.finding import Unit
 from sim.result import Step
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
+from sim.topology.plan.resolver import server_called
 from sim.verdict import Status
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.context import Hooks, RunState, Verification
@@ -55,9 +59,18 @@ class Started:
 
 @contextmanager
 def started_stack(
-    sources: Sources, units: Sequence[Unit], options: LiveOptions, say: Say, consent: Consent = lambda _risks: None
+    sources: Sources,
+    units: Sequence[Unit],
+    options: LiveOptions,
+    say: Say,
+    consent: Consent = lambda _risks: None,
+    *,
+    required_names: Collection[str] = (),
 ) -> Iterator[Started]:
-    """Yields ``options.stack``, also if some workloads did not start. Without ``options.keep`` it is then removed."""
+    """Yields ``options.stack``, also if some workloads did not start. Without ``options.keep`` it is then removed.
+
+    Raises BadInput before it applies anything if one of the ``required_names`` is that of no workload.
+    """
     _refuse_unreadable(units[0], sources)
     built: dict[str, str] = {}
     if cluster_state.is_kept(options.stack):
@@ -72,6 +85,7 @@ def started_stack(
     with tempfile.TemporaryDirectory(prefix="sim-") as folder:
         live = replace(options, images={**built, **options.images}, reuse=cluster_state.is_kept(options.stack))
         context = verification_of(sources, units, Step.STARTS, live, hooks, Path(folder))
+        _refuse_unknown(required_names, context.inventory)
         with context.state.resources:
             context.once(deployed)
             redactor = Redactor.of([context.inventory], context.state.secrets)
@@ -85,6 +99,20 @@ def _refuse_unreadable(unit: Unit, sources: Sources) -> None:
         evidence = "; ".join(f"{each.location.file}:{each.location.line}: {each.message}" for each in broken[:3])
         what = "Not all manifests can be read." if broken else f"{unit.name} has no workload."
         raise BadInput(what, evidence=evidence, next_step=f"{sources.command()} --only 1")
+
+
+def _refuse_unknown(names: Collection[str], inventory: Inventory) -> None:
+    """What an operator creates has its names only once it runs."""
+    if not names or inventory.operated:
+        return
+    provided = [(workload.id, _all_provided(workload)) for workload in inventory.workloads]
+    plan = Workloads(SavedDeployment(objects=list(inventory.objects.items()), provided=provided)).plan(subnet="")
+    for name in names:
+        server_called(name, plan)
+
+
+def _all_provided(workload: Workload) -> dict[str, Provided]:
+    return {container.name: Provided() for container in workload.containers}
 
 
 def verification_of(  # noqa: PLR0917 - the fields that have no default

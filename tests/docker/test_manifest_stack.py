@@ -15,6 +15,7 @@ from sim.backends.containers.saved import cluster_state
 from sim.servers.postgresql.contents import Database
 from tests.docker.client_manifests import _object, _served, _server
 from tests.docker.kept import SIM, removed_afterwards
+from tests.docker.ports import free_port
 from tests.docker.shared_cluster import skip_without_cluster
 
 _STACK = "library-test"
@@ -159,6 +160,17 @@ def test_only_what_may_lose_data_needs_consent(project):
     assert _sim("shell", "cache", "GET", "mine") == "1\n"
     _sim("restart", "db")
     assert "fast shutdown" in _sim("logs", "db"), "it did not get the stop signal of its image"
+
+
+def test_a_port_for_no_workload_is_refused_before_anything_is_applied(project):
+    port = free_port()
+    (project / "all.yaml").write_text(_manifests(sign="closed"))
+    assert "did you mean desk" in _sim("up", "all.yaml", "--port", f"dsk={port}", code=2)
+    assert requests.get(_desk_url(), timeout=10).text == "open"
+
+    (project / "all.yaml").write_text(_manifests())
+    _sim("up", "all.yaml", "--port", f"desk={port}", code=3)
+    assert requests.get(f"http://127.0.0.1:{port}", timeout=10).text == "open"
 
 
 @pytest.mark.usefixtures("project")

@@ -53,7 +53,11 @@ def up_manifests(manifests: Mapping[str, Any], name: str, ports: Sequence[str], 
     _refuse_taken(name, requested)
     consent = partial(require_consent, "This change", yes=yes)
     live = replace(plan.live, stack=name)
-    with showing_progress() as progress, started_stack(plan.sources, plan.units, live, progress, consent) as started:
+    typed_names = [key.partition(":")[0] for key in requested] if ports else []
+    with (
+        showing_progress() as progress,
+        started_stack(plan.sources, plan.units, live, progress, consent, required_names=typed_names) as started,
+    ):
         cluster_state.mark_developed(name, folder)
     for note in started.notes:
         _print_note(note)
