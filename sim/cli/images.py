@@ -66,7 +66,7 @@ def _row(lock: Lock, name: str, image: ResolvedImage | None) -> dict[str, Any]:
     row: dict[str, Any] = {"documented": entry.documented, "locked_digest": entry.digest, "note": entry.note}
     if image is None:
         return {**row, "present": False}
-    return {**row, "present": True, **{k: v for k, v in asdict(image).items() if k != "component"}}
+    return {**row, "present": True, **{key: value for key, value in asdict(image).items() if key != "component"}}
 
 
 def _print_table(lock: Lock, present: Mapping[str, ResolvedImage]) -> None:
@@ -131,9 +131,9 @@ def lock_digests(*, components: tuple[str, ...], lock_path: Path) -> None:
     lock = load_lock(lock_path)
     for name in components:
         lock.component(name)
-    entries = {"base": lock.base, **lock.components} if not components else {n: lock.components[n] for n in components}
+    entries = {name: lock.components[name] for name in components} or {"base": lock.base, **lock.components}
     registries = Registries(connect(), say)
-    registries.ask(r for entry in entries.values() for r in (entry.image, *entry.mirrors) if r)
+    registries.ask(reference for entry in entries.values() for reference in (entry.image, *entry.mirrors) if reference)
     digests: dict[str, str] = {}
     refusals: dict[str, str] = {}
     for name, entry in entries.items():

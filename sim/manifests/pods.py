@@ -42,7 +42,10 @@ _INSTALLED_INTO = {
 
 
 class Pods:
-    """``workloads`` are the given ones, and custom resources with a pod template, such as Argo's Rollout."""
+    """Finds the pods that a selector matches.
+
+    ``workloads`` are the given ones, and custom resources with a pod template, such as Argo's Rollout.
+    """
 
     def __init__(self, objects: Objects, workloads: Sequence[Workload], beyond: Beyond | None = None) -> None:
         self._objects, self._beyond = objects, beyond or Beyond()

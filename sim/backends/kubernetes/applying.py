@@ -41,7 +41,7 @@ class Served:
 
 
 class Applier:
-    """``manager`` owns the fields that it sets; it takes them over from others."""
+    """Applies objects on the server side. ``manager`` owns the fields that it sets; it takes them over from others."""
 
     def __init__(self, api: KubernetesApi, manager: str) -> None:
         self._api = api

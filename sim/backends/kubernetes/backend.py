@@ -134,7 +134,7 @@ class Kubernetes(Backend):
 
 
 class EmptyCluster(Backend):
-    """For the claims about Kubernetes itself."""
+    """A cluster without the platform, for the scenarios about Kubernetes itself."""
 
     runtime = KUBERNETES
     noun = "cluster"

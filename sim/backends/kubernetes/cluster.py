@@ -30,7 +30,10 @@ REGISTRY_HOST, PORT_HOSTS = 6, (7, 8, 9, 10)
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """``nodes``: name → zone. ``topology`` is the topology file's text, for the images and the stand-in operators."""
+    """What is saved about a cluster.
+
+    ``nodes``: name → zone. ``topology`` is the topology file's text, for the images and the stand-in operators.
+    """
 
     id: str
     subnet: str

@@ -34,7 +34,7 @@ STAND_IN = "sim/stand-in"
 
 
 def is_stand_in(reference: str) -> bool:
-    """With any tag, because a kustomization that replaces only the name keeps the tag."""
+    """Whether this is the stand-in's image, with any tag: a kustomization that replaces only the name keeps the tag."""
     return repository_of(short_reference(reference)) == STAND_IN
 
 

@@ -77,7 +77,8 @@ class ClusterSpec:
 
     @property
     def node_zones(self) -> dict[str, str]:
-        return {f"node-{n}": zone for n, zone in zip(range(1, self.nodes + 1), itertools.cycle(self.zones))}
+        zones = itertools.cycle(self.zones)
+        return {f"node-{number}": zone for number, zone in zip(range(1, self.nodes + 1), zones, strict=False)}
 
 
 @contextmanager

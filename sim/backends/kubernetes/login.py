@@ -40,7 +40,7 @@ class Context:
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """``client`` is the official ``ApiClient``. ``renew_at_s`` is Unix time."""
+    """The credentials for an API server. ``client`` is the official ``ApiClient``. ``renew_at_s`` is Unix time."""
 
     client: Any
     impersonation: tuple[tuple[str, str], ...]

@@ -121,7 +121,10 @@ def _kept(client: docker.DockerClient, purpose: str, progress: Progress, held: E
 
 
 class OwnCluster:
-    """It is removed as a whole, so nothing has to be undone, and everything may be done."""
+    """A cluster that sim has started.
+
+    It is removed as a whole, so nothing has to be undone, and everything may be done.
+    """
 
     def __init__(
         self, client: docker.DockerClient, running: RunningCluster, progress: Progress, *, stays: bool = False

@@ -35,7 +35,10 @@ class PodContainer:
 
 @dataclass(slots=True)
 class ContainerState:
-    """``words`` and ``variables`` are those that it was started with, its image's included; empty if not known."""
+    """The processes of one container.
+
+    ``words`` and ``variables`` are those that it was started with, its image's included; empty if not known.
+    """
 
     processes: list[Process] = field(default_factory=list)
     words: tuple[str, ...] = field(default=(), repr=False)
@@ -43,7 +46,7 @@ class ContainerState:
 
 
 class ProcessReader(Protocol):
-    """It changes nothing. Raises SimError."""
+    """Reads a container's processes, and finds its files. It changes nothing. Raises SimError."""
 
     def read_processes(
         self, containers: Sequence[PodContainer], names: Collection[str]

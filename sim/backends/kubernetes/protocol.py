@@ -48,7 +48,7 @@ class ClusterUnderTest(Protocol):
         ...
 
     def powered_off(self, *nodes: str) -> AbstractContextManager[None]:
-        """For the duration of the block, the nodes' containers are dead and the nodes report nothing."""
+        """Powers these nodes off for the duration of the block: their containers are dead, and they report nothing."""
         ...
 
     def real_controller(self, name: str) -> AbstractContextManager[bool]:

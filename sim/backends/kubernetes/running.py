@@ -16,7 +16,7 @@ _KUBECTL_TIMEOUT_S = 300.0
 
 @dataclass(slots=True)
 class RunningCluster:
-    """``keep``: leave it running after the block of ``start_cluster``."""
+    """A cluster that is up. ``keep``: leave it running after the block of ``start_cluster``."""
 
     cluster: Cluster
     api: KubernetesApi

@@ -44,7 +44,7 @@ _REPORT_POLICY = "sandbox allow-scripts allow-popups allow-downloads; frame-ance
 
 @dataclass(frozen=True, slots=True)
 class Dashboard:
-    """``path`` is the secret one below which the page lies."""
+    """The routes of the live page. ``path`` is the secret one below which the page lies."""
 
     view: View
     commands: Commands

@@ -24,7 +24,7 @@ _COLUMNS = 2000
 
 @dataclass(frozen=True, slots=True)
 class LogRow:
-    """``time`` is UTC; ``level`` and ``trace_id`` are empty where the line has none."""
+    """One line of the log viewer. ``time`` is UTC; ``level`` and ``trace_id`` are empty where the line has none."""
 
     time: str
     server: str

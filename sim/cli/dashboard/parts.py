@@ -46,7 +46,7 @@ class View:
 
 @dataclass(frozen=True, slots=True)
 class Port:
-    """``url`` is empty for a port that serves no web page."""
+    """A published port. ``url`` is empty for a port that serves no web page."""
 
     name: str
     number: int

@@ -15,7 +15,10 @@ _NAMING_LABELS = ("server", "pod", "container", "instance", "queue", "sans")
 
 @dataclass(frozen=True, slots=True)
 class BrokenServer:
-    """``down``: its container does not run. ``waits_for``: the broken servers that it needs."""
+    """A server that is not ready.
+
+    ``down``: its container does not run. ``waits_for``: the broken servers that it needs.
+    """
 
     name: str
     state: str

@@ -20,7 +20,7 @@ _SHOWN = 10
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """``page`` is its report, relative to the folder of reports."""
+    """One finished run. ``page`` is its report, relative to the folder of reports."""
 
     name: str
     verdict: Status

@@ -76,13 +76,16 @@ class ServerWatch:
 def restarts(stack: LiveStack) -> Mapping[str, int]:
     """Server → how often its container restarted; empty where nothing counts that."""
     if runs_manifests(stack):
-        statuses = {name: pod["status"].get("containerStatuses", ()) for name, pod in stack.engine.pods.all().items()}
-        return {name: sum(status["restartCount"] for status in own) for name, own in statuses.items()}
+        counts = {}
+        for name, pod in stack.engine.pods.all().items():
+            counts[name] = sum(status["restartCount"] for status in pod["status"].get("containerStatuses", ()))
+        return counts
     found: dict[tuple[str, str], int] = {}
     with suppress(SimError):
         for sink in stack.plan.of_kind("alert-sink"):
             page = http_get(stack.engine.endpoint(sink.name, "http"), "/metrics", timeout_s=_TIMEOUT_S).text
-            found = {(s.labels["pod"], s.labels["container"]): int(s.value) for s in samples(page, METRIC)}
+            series = samples(page, METRIC)
+            found = {(sample.labels["pod"], sample.labels["container"]): int(sample.value) for sample in series}
     pods = owned_pods(stack.plan.servers)
     containers = {server.name: (pods[server.name].name, server.app) for server in stack.plan.servers}
     return {name: found[container] for name, container in containers.items() if container in found}

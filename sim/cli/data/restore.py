@@ -88,7 +88,7 @@ def restore(
 
 @dataclass(frozen=True, slots=True)
 class _Restore:
-    """``saved`` are the parts of the backup ``made`` that go into ``servers``."""
+    """One restore. ``saved`` are the parts of the backup ``made`` that go into ``servers``."""
 
     target: LiveStack
     servers: Mapping[str, DumpClient]

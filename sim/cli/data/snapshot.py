@@ -84,7 +84,7 @@ def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, 
         order = stack_spec(saved, name, plan)
         say(f"{file}: stack {held.id}, saved at {saved.state.saved_at}")
         with (
-            startup_progress(tuple(s.name for s in plan.servers)) as progress,
+            startup_progress(tuple(server.name for server in plan.servers)) as progress,
             start_stack(client, order, progress) as stack,
         ):
             stack.keep = True

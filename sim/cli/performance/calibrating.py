@@ -71,7 +71,7 @@ def measured_calibration(
 ) -> Calibration:
     """Builds the calibration from the observations. Raises RigError with what is missing."""
     seen = tuple(observations)
-    faults = [str(o.detail.get("message", "")) for o in seen if o.op == RIG_FAULT]
+    faults = [str(observation.detail.get("message", "")) for observation in seen if observation.op == RIG_FAULT]
     try:
         return calibration_from_history(
             seen,

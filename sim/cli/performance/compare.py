@@ -184,7 +184,7 @@ def print_comparison(console: Console, comparison: Comparison) -> None:
             _line(console, Text(f"    {row.call.value}: {row.why}", style=_STYLES[row.kind]))
     status = comparison.status.value
     _line(console, Text(f"\n{status}", style=_STYLES[status.lower()]).append(f"  {comparison.sentence}", "default"))
-    if any(0 < len(c.before) < FEWEST_REPEATS for c in comparison.changes):
+    if any(0 < len(change.before) < FEWEST_REPEATS for change in comparison.changes):
         _line(
             console,
             Text(f"To separate a change from noise, run each {FEWEST_REPEATS} times or more; see sim compare --help."),

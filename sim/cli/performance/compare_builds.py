@@ -131,7 +131,7 @@ def _scenarios(patterns: tuple[str, ...], deployments: frozenset[str]) -> tuple[
     requests = requests_of(deployments)
     if not patterns:
         return (requests,)
-    return tuple(requests if s.name == requests.name else s for s in select(SCENARIOS, patterns))
+    return tuple(requests if scenario.name == requests.name else scenario for scenario in select(SCENARIOS, patterns))
 
 
 def _stack(

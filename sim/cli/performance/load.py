@@ -38,7 +38,10 @@ _FASTEST_PER_S = 50_000.0
 
 @dataclass(frozen=True, slots=True)
 class _Gateway:
-    """``storage`` maps hosts of signed URLs to addresses that are reachable here; ``own``: a sim stack's gateway."""
+    """The target of the load.
+
+    ``storage`` maps hosts of signed URLs to addresses that are reachable here; ``own``: a sim stack's gateway.
+    """
 
     url: str
     storage: Mapping[str, str]

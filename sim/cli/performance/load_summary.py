@@ -34,7 +34,8 @@ def saturation_note(report: LoadReport) -> str:
 
 def lines(url: str, seed: int, report: LoadReport, verdict: LoadVerdict | None = None) -> Iterator[str]:
     """The summary as text."""
-    good_per_s = sum(i.answered for i in report.intervals) / report.duration_s if report.duration_s else 0.0
+    answered = sum(interval.answered for interval in report.intervals)
+    good_per_s = answered / report.duration_s if report.duration_s else 0.0
     yield f"{url}  seed {seed}"
     yield (
         f"{report.due} requests due in {report.duration_s:.1f} s ({report.due / max(report.duration_s, 1e-9):.1f}/s), "
@@ -110,7 +111,7 @@ def document(url: str, seed: int, report: LoadReport, verdict: LoadVerdict | Non
         "abandoned": report.abandoned,
         "unsent": report.unsent,
         "cut_short": report.cut_short,
-        "latency_ms": {f"p{100 * s:g}": round(1000 * report.latencies.quantile_s(s), 3) for s in _SHARES}
+        "latency_ms": {f"p{100 * share:g}": round(1000 * report.latencies.quantile_s(share), 3) for share in _SHARES}
         | {"max": round(1000 * report.latencies.max_s, 3)},
         "kinds": {
             kind.name: {

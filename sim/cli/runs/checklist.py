@@ -133,7 +133,10 @@ def checklist(
     if html is not None:
         write_output(html, render_checklist_html(ticked, topology.name, f"{now:%Y-%m-%d}"))
     if as_json:
-        boxes = [{"phase": e.box.phase, "text": e.box.text, "state": e.state, "why": e.why} for e in ticked]
+        boxes = [
+            {"phase": entry.box.phase, "text": entry.box.text, "state": entry.state, "why": entry.why}
+            for entry in ticked
+        ]
         click.echo(json.dumps({"schema": 1, "boxes": boxes}, indent=2, ensure_ascii=False))
     else:
         click.echo(printable(checklist_text(ticked)), nl=False)

@@ -171,7 +171,8 @@ def _last_durations_s(reports: Path) -> dict[str, float]:
         with suppress(BadInput):  # a damaged run only has no durations
             record = read_record(file)
             if not in_memory(record):
-                found |= {r.name: r.ended_s - r.began_s for r in record.scenarios if r.verdict is Status.PASS}
+                passed = (result for result in record.scenarios if result.verdict is Status.PASS)
+                found |= {result.name: result.ended_s - result.began_s for result in passed}
     return found
 
 
@@ -218,9 +219,10 @@ def _ask(scenario: Scenario, stack: str) -> None:
 
 
 def _write_runbook(directory: Path, record: Record, scenario: Scenario) -> None:
-    result = next(r for r in record.scenarios if r.name == scenario.name)
+    result = next(result for result in record.scenarios if result.name == scenario.name)
     path = directory / TOPOLOGY_FILE
-    seen = last_attempt([o for o in read_history(directory / HISTORY_FILE) if o.scenario == scenario.name])
+    history = read_history(directory / HISTORY_FILE)
+    seen = last_attempt([observation for observation in history if observation.scenario == scenario.name])
     sections = runbook(record, result, seen, parse_topology(read_text(path), str(path)))
     title = f"Runbook: {scenario.name}"
     (directory / MARKDOWN_FILE).write_text(as_markdown(title, sections), encoding="utf-8")

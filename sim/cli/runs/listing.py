@@ -13,6 +13,7 @@ from sim.cli import options
 from sim.cli.runs.known_scenarios import known_scenarios, scenarios_option
 from sim.cli.terminal.fitting import fit_to_terminal
 from sim.run.selection import select
+from sim.scenario import Scenario
 
 
 @click.command("list")
@@ -25,26 +26,26 @@ def list_scenarios(*, patterns: tuple[str, ...], topology_path: Path | None, as_
     topology = read_topology_file(topology_path).topology if topology_path else None
     chosen = select(known_scenarios(topology), patterns)
     if as_json:
-        rows = [
-            {
-                "name": s.name,
-                "claim": s.claim,
-                "section": s.section,
-                "needs": list(s.needs),
-                "requires": [required.what for required in s.requires],
-                "product_claim": s.product_claim,
-                "essential": s.essential,
-                "undisturbed": s.exclusive,
-                "source": s.source,
-            }
-            for s in chosen
-        ]
-        click.echo(json.dumps(rows, indent=2, ensure_ascii=False))
+        click.echo(json.dumps(list(map(_as_json, chosen)), indent=2, ensure_ascii=False))
         return
-    width = max(len(s.name) for s in chosen)
-    for s in chosen:
-        claim = f"[{s.section}] {s.claim}{' ▣' if s.exclusive else ''}"
-        line = f"{s.name:<{width}}  {claim}"
+    width = max(len(scenario.name) for scenario in chosen)
+    for scenario in chosen:
+        claim = f"[{scenario.section}] {scenario.claim}{' ▣' if scenario.exclusive else ''}"
+        line = f"{scenario.name:<{width}}  {claim}"
         if fit_to_terminal(line, sys.stdout) != line:  # too long for the terminal
-            line = fit_to_terminal(f"{s.name}\n  {claim}", sys.stdout)
+            line = fit_to_terminal(f"{scenario.name}\n  {claim}", sys.stdout)
         click.echo(line)
+
+
+def _as_json(scenario: Scenario) -> dict[str, object]:
+    return {
+        "name": scenario.name,
+        "claim": scenario.claim,
+        "section": scenario.section,
+        "needs": list(scenario.needs),
+        "requires": [required.what for required in scenario.requires],
+        "product_claim": scenario.product_claim,
+        "essential": scenario.essential,
+        "undisturbed": scenario.exclusive,
+        "source": scenario.source,
+    }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import threading
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from datetime import UTC, datetime
 from itertools import chain
@@ -26,6 +26,7 @@ from sim.topology.quantities import parse_duration_s, parse_memory_bytes
 if TYPE_CHECKING:
     from sim.backends.containers.stack import LiveStack
     from sim.backends.undo import ActiveFault
+    from sim.history import Observation
 
 
 @click.group()
@@ -184,7 +185,7 @@ def inject(
         # The watchdog heals the fault if this process dies, unless the user left it active.
         watchdog = watched.enter_context(start_watchdog(found.id))
         effective = handle.__enter__()
-        injected = [o for o in scenario_context.history if o.op == FAULT][-1]
+        injected = _last_fault(scenario_context.history)
         evidence = str(injected.detail.get("evidence", ""))
         if not effective:
             handle.__exit__(None, None, None)
@@ -197,7 +198,7 @@ def inject(
                 scenario_context.clock.sleep_s(lasting_s or 0.0)
             finally:
                 handle.__exit__(None, None, None)
-            say(f"healed: {[o for o in scenario_context.history if o.op == FAULT][-1].detail['evidence']}")
+            say(f"healed: {_last_fault(scenario_context.history).detail['evidence']}")
         else:
             handle.leave(_as_typed(against, given))
             say(f"Heal it: sim fault heal --all --stack {found.id}")
@@ -249,3 +250,7 @@ def heal(*, targets: tuple[str, ...], everything: bool, stack: str | None) -> No
         click.echo("nothing to heal")
     for active in active_faults.load(found.id):
         say(f"still active: {_describe_fault(active)}")
+
+
+def _last_fault(history: Iterable[Observation]) -> Observation:
+    return [observation for observation in history if observation.op == FAULT][-1]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from sim.cli import options
-from sim.cli.stack.status_view import fault_warnings, print_status, status_document
+from sim.cli.stack.status_view import fault_warnings, print_secrets, print_status, status_document
 from sim.cli.stack.welcome import welcome
 from sim.cli.terminal.spinner import spinner
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
@@ -54,8 +54,7 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
         probed = [] if secrets else [(found, probed_rows(client, found)) for found in stacks]
         stopped = {found.id for found, rows in probed if _needs_resume(client, found, rows)}
     if secrets:
-        values = dict(stacks[0].secrets)
-        click.echo(json.dumps(values, indent=2) if as_json else "\n".join(f"{k}={v}" for k, v in values.items()))
+        print_secrets(stacks[0].secrets, as_json=as_json)
     for number, (found, rows) in enumerate(probed):
         if as_json:
             click.echo(json.dumps(status_document(found, rows, stopped=found.id in stopped), indent=2))
@@ -78,8 +77,7 @@ def _status_of_manifests(stack_id: str, *, as_json: bool, secrets: bool) -> int:
     stack = open_manifests(stack_id)
     if not secrets:
         return print_workloads(stack, as_json=as_json)
-    values = stack.variables().of_all()
-    click.echo(json.dumps(values, indent=2) if as_json else "\n".join(f"{k}={v}" for k, v in values.items()))
+    print_secrets(stack.variables().of_all(), as_json=as_json)
     return EXIT_PASS
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -86,3 +88,8 @@ def fault_warnings(stack_id: str) -> list[str]:
     if is_half_reset(stack_id):
         lines.append(f"Reset was interrupted. Run: sim reset --stack {stack_id}")
     return lines
+
+
+def print_secrets(secrets: Mapping[str, str], *, as_json: bool) -> None:
+    lines = (f"{name}={value}" for name, value in secrets.items())
+    click.echo(json.dumps(dict(secrets), indent=2) if as_json else "\n".join(lines))

@@ -309,7 +309,7 @@ def _running_stack(client: docker.DockerClient, order: StackSpec) -> LiveStack |
 
     if not order.name:
         memories = (state.load(stack_id) for stack_id in state.remembered())
-        same = [m.id for m in memories if m.kept and m.ready and _matches(m, order)]
+        same = [saved.id for saved in memories if saved.kept and saved.ready and _matches(saved, order)]
         return open_stack(client, same[-1]) if same else None
     memory = find_or_reclaim_stack(client, order.name)
     if memory is None:

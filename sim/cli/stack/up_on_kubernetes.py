@@ -29,7 +29,7 @@ from sim.backends.kubernetes.ports.local_ports import local_port
 from sim.backends.kubernetes.resources import SERVICES
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.preparing import StackOptions, TopologyFile
-from sim.cli.stack.status_view import server_lines, status_document
+from sim.cli.stack.status_view import print_secrets, server_lines, status_document
 from sim.cli.stack.welcome import SecureAddress
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
@@ -76,8 +76,7 @@ def status_on_kubernetes(cluster_id: str, *, as_json: bool, secrets: bool) -> in
     stack = open_platform(connect(), open_with_real_nodes(cluster_id, say))
     if not secrets:
         return print_platform(stack, as_json=as_json)
-    values = dict(stack.secrets)
-    click.echo(json.dumps(values, indent=2) if as_json else "\n".join(f"{k}={v}" for k, v in values.items()))
+    print_secrets(stack.secrets, as_json=as_json)
     return EXIT_PASS
 
 

@@ -19,7 +19,10 @@ _SHOP = frozenset({"products", "auth"})
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """``secret`` is the name of the password among the stack's credentials, not the password itself."""
+    """An account that the welcome text suggests.
+
+    ``secret`` is the name of the password among the stack's credentials, not the password itself.
+    """
 
     user: str
     secret: str

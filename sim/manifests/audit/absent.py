@@ -20,7 +20,10 @@ _Uses = dict[ObjectId, list[tuple[Workload, Reference]]]
 
 @dataclass(frozen=True, slots=True)
 class Absent:
-    """``uses`` are the references to it. ``meant``: the object that they probably mean, which makes them a mistake."""
+    """An object that pods need and the manifests lack.
+
+    ``uses`` are the references to it. ``meant``: the object that they probably mean, which makes them a mistake.
+    """
 
     id: ObjectId
     uses: Sequence[tuple[Workload, Reference]]

@@ -24,7 +24,7 @@ class Asked(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """``words`` are the server's."""
+    """An API server's refusal of one object, or its warning, in the server's own ``words``."""
 
     subject: ObjectId
     words: str
@@ -33,7 +33,10 @@ class Answer:
 
 @dataclass(frozen=True, slots=True)
 class ServerAnswers:
-    """``unchecked`` has the objects that the server could not judge, with the reason. It accepted all not named."""
+    """The result of a dry run.
+
+    ``unchecked`` has the objects that the server could not judge, with the reason. It accepted all not named.
+    """
 
     version: str
     refusals: Sequence[Answer] = ()
@@ -42,7 +45,7 @@ class ServerAnswers:
 
     @property
     def gaps(self) -> str:
-        """``unchecked`` in words."""
+        """Describes the ``unchecked`` objects in words."""
         by_reason: Mapping[str, Counter[str]] = {why: Counter() for why in self.unchecked.values()}
         for known, why in self.unchecked.items():
             by_reason[why][known.kind] += 1

@@ -56,9 +56,10 @@ def audit_units(
     read = [audit for audit in audits if audit.objects] or audits
     not_checked = {rule: why for audit in read for rule, why in audit.not_checked.items() if rule not in failed}
     notes = [f"audited one by one: {', '.join(unit.name for unit in units)}"] if len(units) > 1 else []
+    object_ids = {object_id for manifests in sets for object_id in manifests.objects}
     return replace(
         audits[0],
-        kinds=Counter(known.kind for known in {known for manifests in sets for known in manifests.objects}),
+        kinds=Counter(object_id.kind for object_id in object_ids),
         judged=tuple(rule for rule in RULES if rule not in not_checked),
         findings=findings,
         notes=tuple(dict.fromkeys((*notes, *(note for audit in audits for note in audit.notes)))),

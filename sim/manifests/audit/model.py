@@ -39,8 +39,9 @@ class Rule(result.Rule):
 
 @dataclass(frozen=True, slots=True)
 class Audit:
-    """``kinds`` counts the objects. ``server`` is the version of the API server, if one was asked.
+    """The result of an audit.
 
+    ``kinds`` counts the objects. ``server`` is the version of the API server, if one was asked.
     A rule is either in ``judged``, or in ``not_checked`` with the reason. Only one in ``judged`` has findings.
     Their files are relative to ``base`` if they are below it. ``unavailable``: what is deployed, but could not be read.
     """

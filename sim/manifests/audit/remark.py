@@ -11,8 +11,9 @@ from sim.topology.object_id import ObjectId
 
 @dataclass(frozen=True, slots=True)
 class Remark:
-    """``path`` leads to the field. ``doubtful`` makes it a warning even if its rule finds errors.
+    """What a rule says of one object.
 
+    ``path`` leads to the field. ``doubtful`` makes it a warning even if its rule finds errors.
     ``breaks`` makes it an error even if its rule warns. ``fix`` takes the place of the rule's advice.
     ``expected`` makes a warning a note; an error stays one.
     ``facts`` have the names and values that are in the message, and no others: findings are told apart by them.

@@ -12,7 +12,7 @@ from sim.manifests.read.objects import Objects
 
 @dataclass(frozen=True, slots=True)
 class BudgetChange:
-    """``old`` or ``new`` is None when that version has no such budget."""
+    """A PDB in both versions. ``old`` or ``new`` is None when that version does not have it."""
 
     name: str
     old: Budget | None

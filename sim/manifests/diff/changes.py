@@ -23,7 +23,10 @@ _GENERATED = re.compile(r"(.+)-[2456789bcdfghkmt]{10}")
 
 @dataclass(frozen=True, slots=True)
 class ObjectChange:
-    """``old`` is None for a new object, ``new`` for a removed one; their names differ when kustomize generates them."""
+    """An object that was added, removed or changed.
+
+    ``old`` is None for a new object, ``new`` for a removed one; their names differ when kustomize generates them.
+    """
 
     old: ObjectId | None
     new: ObjectId | None
@@ -32,7 +35,10 @@ class ObjectChange:
 
 @dataclass(frozen=True, slots=True)
 class ManifestChanges:
-    """``notes`` list what the manifests alone do not determine; ``unchanged`` counts objects."""
+    """All differences between two versions.
+
+    ``notes`` list what the manifests alone do not determine; ``unchanged`` counts objects.
+    """
 
     objects: tuple[ObjectChange, ...]
     unchanged: int

@@ -11,7 +11,7 @@ from sim.topology.policy.address_ranges import address_ranges, outside_address
 from sim.topology.policy.implied_pods import is_implied
 from sim.topology.policy.loading import Manifests
 from sim.topology.policy.matching import Resolved, resolve
-from sim.topology.policy.objects import Cluster, Protocol
+from sim.topology.policy.objects import Cluster, NetworkPolicy, Protocol
 from sim.topology.policy.table import asked_ports
 from sim.topology.policy.verdict import Oracle
 
@@ -20,7 +20,10 @@ _Port = tuple[Protocol, int]
 
 @dataclass(frozen=True, slots=True, order=True)
 class Connection:
-    """``source`` and ``destination`` are workloads, pods or addresses. ``port`` may stand for all undeclared ones."""
+    """A connection that policies allow or block.
+
+    ``source`` and ``destination`` are workloads, pods or addresses. ``port`` may stand for all undeclared ones.
+    """
 
     destination: str
     port: str
@@ -29,7 +32,7 @@ class Connection:
 
 @dataclass(frozen=True, slots=True)
 class ConnectionChanges:
-    """``places`` are all that were compared, changed or not."""
+    """The connections that a change opens and closes. ``places`` are all that were compared, changed or not."""
 
     opened: tuple[Connection, ...]
     closed: tuple[Connection, ...]
@@ -48,7 +51,7 @@ def connection_changes(old: Manifests, new: Manifests) -> ConnectionChanges:
     addresses = {block.address: block.name for block in address_ranges(both)} | {outside: f"outside ({outside})"}
     workloads = _workload_of(old) | _workload_of(new)
     resolved = [resolve(cluster) for cluster in clusters]
-    places = [{pod.full_name for pod in cluster.pods} | set(addresses) for cluster in clusters]
+    places = [_pod_names(cluster) | set(addresses) for cluster in clusters]
     touched = {workloads.get(pod, pod) for pod in _differing(clusters)}
     affected = {pod for pod in places[0] | places[1] if workloads.get(pod, pod) in touched}
     ports = cache(lambda place: _ports(place, resolved, places))
@@ -68,10 +71,17 @@ def connection_changes(old: Manifests, new: Manifests) -> ConnectionChanges:
     return ConnectionChanges(opened, closed, tuple(sorted(compared)))
 
 
+def _pod_names(cluster: Cluster) -> set[str]:
+    return {pod.full_name for pod in cluster.pods}
+
+
+def _policies_without_source(cluster: Cluster) -> set[NetworkPolicy]:
+    return {replace(policy, source="") for policy in cluster.policies}
+
+
 def _differing(clusters: Sequence[Cluster]) -> set[str]:
     """The pods that differ, or that a policy selects which differs: other pairs cannot have changed."""
-    policies = [{replace(policy, source="") for policy in cluster.policies} for cluster in clusters]
-    changed = policies[0] ^ policies[1]
+    changed = _policies_without_source(clusters[0]) ^ _policies_without_source(clusters[1])
     described = []
     for cluster in clusters:
         labels = {namespace.name: namespace.labels for namespace in cluster.namespaces}

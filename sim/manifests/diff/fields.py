@@ -30,7 +30,7 @@ _QUANTITIES = frozenset({"limits", "requests", "hard", "capacity", "default", "d
 
 @dataclass(frozen=True, slots=True)
 class FieldChange:
-    """``old`` or ``new`` is None for a field that only the other version has."""
+    """A field that differs. ``old`` or ``new`` is None for a field that only the other version has."""
 
     path: str
     old: Plain

@@ -59,11 +59,10 @@ def _beyond(some: Mapping[str, set[Grant]], others: Mapping[str, set[Grant]]) ->
     for subject, grants in some.items():
         theirs = others.get(subject, set())
         wide = [held for held in theirs if ANY in (held.namespace, held.group, held.verb) or ANY in held.resource]
-        found += [
-            grant
-            for grant in grants - theirs
-            if replace(grant, name=ANY) not in theirs and not any(held.covers(grant) for held in wide)
-        ]
+        for grant in grants - theirs:
+            is_covered = replace(grant, name=ANY) in theirs or any(held.covers(grant) for held in wide)
+            if not is_covered:
+                found.append(grant)
     return tuple(sorted(found))
 
 

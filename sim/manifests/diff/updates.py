@@ -31,7 +31,7 @@ _RECREATING = ("helm.sh/hook", "argocd.argoproj.io/hook", "kustomize.toolkit.flu
 
 @dataclass(frozen=True, slots=True)
 class RefusedUpdate:
-    """``file`` and ``line`` are in the new version."""
+    """An update that a cluster will reject. ``file`` and ``line`` are in the new version."""
 
     object: ObjectId
     message: str

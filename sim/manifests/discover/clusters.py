@@ -31,8 +31,9 @@ class Watcher:
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """``followers``: the other workloads that replicate ``server``.
+    """A server with its replicas.
 
+    ``followers``: the other workloads that replicate ``server``.
     ``text``: see :mod:`sim.servers.discovered.clustering`.
     ``has_own_replicas``: some pods of its own workload replicate another.
     """

@@ -34,7 +34,10 @@ Locator = Callable[[ObjectId, FieldPath], Place]
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """``secrets`` are the values that no report may contain. ``operated``: servers of absent operators."""
+    """The workloads, Services and servers of one deployment.
+
+    ``secrets`` are the values that no report may contain. ``operated``: servers of absent operators.
+    """
 
     objects: Objects = field(repr=False)
     workloads: tuple[Workload, ...]

@@ -37,8 +37,9 @@ class Traits:
 
 @dataclass(frozen=True, slots=True)
 class Workload:
-    """``labels`` and ``spec`` are those of its pods, and ``path`` leads to that spec.
+    """An object that runs pods.
 
+    ``labels`` and ``spec`` are those of its pods, and ``path`` leads to that spec.
     ``replicas`` is an autoscaler's minimum where there is one.
     """
 
@@ -87,8 +88,9 @@ class ServicePort:
 
 @dataclass(frozen=True, slots=True)
 class Service:
-    """``workloads`` are those that it selects. ``id`` may name a Service that an operator makes.
+    """A Kubernetes Service.
 
+    ``workloads`` are those that it selects. ``id`` may name a Service that an operator makes.
     ``selects_one_pod``: of a StatefulSet with several, so it has no endpoint while that pod is replaced.
     ``outside_names``: the hosts outside the cluster that it stands for, if sim has supplied it.
     """
@@ -166,7 +168,8 @@ class Server:
         """Also where its image may have some of its own, or an init container writes them."""
         inits = (container for container in self.workload.containers if container.init)
         written = {mount.volume for init in inits for mount in init.mounts if mount.kind == "emptyDir"}
-        is_written = any(e.volume in written and _CONFIG_DIRECTORY.search(e.path) for e in self.container.mounts)
+        mounts = self.container.mounts
+        is_written = any(mount.volume in written and _CONFIG_DIRECTORY.search(mount.path) for mount in mounts)
         return self.container.has_unread_settings or not self.known_image or is_written
 
     @property

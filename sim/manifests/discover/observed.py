@@ -47,7 +47,11 @@ def corrected_servers(
 ) -> tuple[Server, ...]:
     """The servers with what was observed, and after them those that the manifests do not reveal."""
     by_container = {(server.workload.id, server.container.name): server for server in servers}
-    containers = {(w.id, container.name): (w, container) for w in workloads for container in w.containers}
+    containers = {
+        (workload.id, container.name): (workload, container)
+        for workload in workloads
+        for container in workload.containers
+    }
     for seen in observed:
         key = seen.workload, seen.container
         if key not in containers:

@@ -23,7 +23,10 @@ _IDLING = ("sleep", "tail")
 
 @dataclass(frozen=True, slots=True)
 class Recognition:
-    """``by`` is the evidence: ``image mysql:8.0``. ``by_image``: the image's name alone tells it."""
+    """The kind of server that a container runs.
+
+    ``by`` is the evidence: ``image mysql:8.0``. ``by_image``: the image's name alone tells it.
+    """
 
     store: Store
     by: str

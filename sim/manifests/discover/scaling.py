@@ -26,7 +26,10 @@ class Limit(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Obstacle:
-    """``what`` names it in a sentence: ``PostgreSQL``, ``the PVC uploads``, ``hostPort 80``."""
+    """What keeps a workload from running a second pod.
+
+    ``what`` names it in a sentence: ``PostgreSQL``, ``the PVC uploads``, ``hostPort 80``.
+    """
 
     limit: Limit
     what: str

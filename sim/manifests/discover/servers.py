@@ -77,8 +77,11 @@ def _is_unused_pvc(mount: Mount, container: Container, workload: Workload) -> bo
 
 def services_leading_to(workload: Workload, port: int, services: Sequence[Service]) -> tuple[Service, ...]:
     """Returns those of its Services that lead to that port of all its pods, the most usual first."""
-    of_all_pods = (service for service in services if not service.selects_one_pod)
-    leading = [service for service in of_all_pods if any(own.target_in(workload) == port for own in service.ports)]
+    leading = []
+    for service in services:
+        has_the_port = any(own.target_in(workload) == port for own in service.ports)
+        if has_the_port and not service.selects_one_pod:
+            leading.append(service)
     return tuple(
         sorted(leading, key=lambda service: (service.headless, service.id.name != workload.name, service.id.name))
     )

@@ -28,8 +28,9 @@ _NO_SETTINGS = re.compile(r"\.(?:html?|css|svg|md|crt|pem|pub)$")
 
 @dataclass(frozen=True, slots=True)
 class Setting:
-    """``origin`` is its variable's name, its file's path, or ``args``.
+    """One name and value that a container is given.
 
+    ``origin`` is its variable's name, its file's path, or ``args``.
     ``name`` is in capitals, so that ``--db-host`` and ``dbHost`` are both ``DB_HOST``; empty for text without one.
     """
 

@@ -93,8 +93,11 @@ def _pvc(server: Server, inventory: Inventory) -> set[object]:
 
 
 def _clients(server: Server, inventory: Inventory) -> set[object]:
-    naming = (host for host in inventory.hosts if any(target.id == server.workload.id for target in host.targets))
-    return {(host.workload.id, host.variable) for host in naming}
+    clients: set[object] = set()
+    for host in inventory.hosts:
+        if any(target.id == server.workload.id for target in host.targets):
+            clients.add((host.workload.id, host.variable))
+    return clients
 
 
 def _account(server: Server, _inventory: Inventory) -> set[object]:

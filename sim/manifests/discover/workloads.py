@@ -68,7 +68,8 @@ def read_services(objects: Objects, workloads: Sequence[Workload]) -> Iterator[S
         spec = mapping(data.get("spec"))
         wanted = dict(labels(spec.get("selector")))
         if of_pod := {key: wanted.pop(key) for key in (_POD_NAME, _POD_INDEX) if key in wanted}:
-            candidates = [e for e in workloads if e.namespace == known.created_in and _has_pod(e, of_pod, objects)]
+            neighbours = (workload for workload in workloads if workload.namespace == known.created_in)
+            candidates = [workload for workload in neighbours if _has_pod(workload, of_pod, objects)]
         else:
             candidates = min((labelled[known.created_in, *label] for label in wanted.items()), key=len, default=[])
         selected = tuple(candidate for candidate in candidates if wanted.items() <= candidate.labels.items())

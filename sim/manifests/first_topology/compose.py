@@ -149,7 +149,7 @@ def _pairs(given: Plain) -> dict[str, Plain]:
 
 
 class _Reader:
-    """``folder`` is the project's: relative paths and ``.env`` are there."""
+    """Turns Compose services into parts. ``folder`` is the project's: relative paths and ``.env`` are there."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder

@@ -32,7 +32,10 @@ _HOST_NAME = re.compile(r"[a-z0-9]([-_.a-z0-9]{0,200}[a-z0-9])?")
 
 @dataclass(frozen=True, slots=True)
 class Drafted:
-    """``services`` are keys, ``servers`` the parts' own names; ``left_out`` says why for each part."""
+    """The text of a first topology, and what went into it.
+
+    ``services`` are keys, ``servers`` the parts' own names; ``left_out`` says why for each part.
+    """
 
     text: str
     services: tuple[str, ...]
@@ -72,7 +75,7 @@ class _Drafter:
         self._platform, self._folder, base = platform, folder, load_topology()
         programs = platform.programs
         self._gateway = next(
-            (n for n, program in programs.items() if "gateway" in program.part.label and program.speaks_http), ""
+            (key for key, program in programs.items() if "gateway" in program.part.label and program.speaks_http), ""
         )
         services = [service.name for service in base.services.values()]
         if self._gateway:
@@ -106,8 +109,9 @@ class _Drafter:
         entries = {name: self._program(program) for name, program in platform.programs.items()}
         gateway = [entries.pop(self._gateway)] if self._gateway else []
         left_out = dict(platform.left_out)
-        unused = (s for s in platform.servers if s.kind is Section.DATABASE and s.name not in self._owners)
-        for server in list(unused):
+        databases = (server for server in platform.servers if server.kind is Section.DATABASE)
+        unused = [server for server in databases if server.name not in self._owners]
+        for server in unused:
             if stand_in := self._stand_in(server):
                 entries[server.name] = stand_in
             else:

@@ -29,7 +29,10 @@ _FEW = 5
 
 @dataclass(slots=True)
 class Program:
-    """``uses``: the servers by kind. ``calls``: the names of other programs. ``guesses``: what was not written."""
+    """A part that becomes a service.
+
+    ``uses``: the servers by kind. ``calls``: the names of other programs. ``guesses``: what was not written.
+    """
 
     part: Part
     speaks_http: bool
@@ -40,7 +43,7 @@ class Program:
 
 @dataclass(frozen=True, slots=True)
 class Platform:
-    """``left_out``: a part's name → why."""
+    """The parts, sorted into programs and servers. ``left_out``: a part's name → why."""
 
     programs: Mapping[str, Program]
     servers: tuple[Part, ...]

@@ -13,7 +13,10 @@ from sim.support.settings.image_build import Build
 
 @dataclass(frozen=True, slots=True)
 class Variable:
-    """``text`` is None where the files do not say. ``private``: it comes from a Secret or an ``.env`` file."""
+    """The value of an environment variable.
+
+    ``text`` is None where the files do not say. ``private``: it comes from a Secret or an ``.env`` file.
+    """
 
     text: str | None = field(repr=False)
     private: bool = False
@@ -21,8 +24,9 @@ class Variable:
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """``hosts`` are its further DNS names. ``ports`` are its own, the likeliest for HTTP first.
+    """One container of a team's platform.
 
+    ``hosts`` are its further DNS names. ``ports`` are its own, the likeliest for HTTP first.
     ``readiness`` has the keys of the topology's. ``not_taken`` names what it has and a topology cannot say.
     """
 
@@ -49,5 +53,5 @@ class Part:
 
     @property
     def label(self) -> str:
-        """Its name as Kubernetes allows it, with room for the endings of pods and databases."""
+        """Returns its name as Kubernetes allows it, with room for the endings of pods and databases."""
         return re.sub(r"[^a-z0-9]+", "-", self.name.lower())[:50].strip("-") or "service"

@@ -101,7 +101,8 @@ def _readiness(container: Container) -> tuple[dict[str, str | int | list[str]], 
         return {"command": list(command)}, None
     http = mapping(probe.get("httpGet"))
     given = (http or mapping(probe.get("tcpSocket"))).get("port")
-    port = given if isinstance(given, int) else next((n for n, name in container.ports.items() if name == given), None)
+    of_that_name = (number for number, name in container.ports.items() if name == given)
+    port = given if isinstance(given, int) else next(of_that_name, None)
     path = "/" + str(http.get("path") or "").lstrip("/")
     return ({"httpPath": path} if http and port else {}), port
 

@@ -13,7 +13,10 @@ from sim.topology.marked_yaml import Plain
 
 @dataclass(frozen=True, slots=True)
 class Budget:
-    """``evictable`` of ``pods`` pods may be evicted at once while all are healthy. With 0 of some, no drain ends."""
+    """What a PDB allows.
+
+    ``evictable`` of ``pods`` pods may be evicted at once while all are healthy. With 0 of some, no drain ends.
+    """
 
     pods: int
     evictable: int

@@ -177,7 +177,10 @@ def _failure(output: Build, inputs: BuildInputs, files: _Files) -> Unread:
 
 
 class _Tracer:
-    """``resources`` are the files that objects come from; the build's other files are patches."""
+    """Finds the file and line that set a field of a kustomization's output.
+
+    ``resources`` are the files that objects come from; the build's other files are patches.
+    """
 
     def __init__(self, inputs: BuildInputs, files: _Files, resources: frozenset[Path]) -> None:
         self._inputs, self._files, self._resources = inputs, files, resources

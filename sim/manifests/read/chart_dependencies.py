@@ -28,7 +28,10 @@ _DEEPEST = 8
 
 @dataclass(slots=True)
 class Chart:
-    """``folder`` can be rendered. ``local``: by name or alias, the dependencies that are folders of the repository."""
+    """A chart with its dependencies in place.
+
+    ``folder`` can be rendered. ``local``: by name or alias, the dependencies that are folders of the repository.
+    """
 
     folder: Path
     local: dict[str, Path] = field(default_factory=dict)

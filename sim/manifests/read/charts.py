@@ -62,8 +62,9 @@ _ADVICE = re.compile(r"\s*Use --debug flag.*")
 
 @dataclass(frozen=True, slots=True)
 class ChartOptions:
-    """``helm`` returns the program's path, and is called only if there is a chart. ``values`` go to every chart.
+    """How charts are rendered.
 
+    ``helm`` returns the program's path, and is called only if there is a chart. ``values`` go to every chart.
     ``settings`` are those of ``--set``. ``inline``: the values that a GitOps object has, each with helm's flag for a
     setting or else as YAML. ``is_complete``: nobody adds values when it is installed. ``pull``: dependencies may be
     downloaded. ``application``: the Argo CD Application that renders it. Without ``has_defaults``, its
@@ -213,7 +214,7 @@ def _renderings(source: Path, options: ChartOptions, namespace: str, first: str)
 def _render_chart(
     folder: Path, copy: Path, options: ChartOptions, namespace: str
 ) -> tuple[subprocess.CompletedProcess[str], list[Unread]]:
-    """With the APIs that the chart insists on, and a made-up text for each value that it requires."""
+    """Renders the chart with the APIs that it insists on, and a made-up text for each value that it requires."""
     demanded: dict[str, Unread] = {}
     apis: set[str] = set()
     refusal = None  # once a value is guessed from a message, any later failure may be the guess's

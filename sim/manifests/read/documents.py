@@ -49,7 +49,10 @@ class Parsed:
 
 @dataclass(frozen=True, slots=True)
 class ParseError:
-    """``text`` is the document's. With ``repeated_key`` the object was read all the same, with the later value."""
+    """A mistake in one YAML document.
+
+    ``text`` is the document's. With ``repeated_key`` the object was read all the same, with the later value.
+    """
 
     line: int
     message: str
@@ -65,7 +68,10 @@ class ParseError:
 
 @dataclass(slots=True)
 class ParsedText:
-    """``others`` counts documents that are valid YAML but no Kubernetes objects, such as a chart's values."""
+    """The objects and the errors of one text.
+
+    ``others`` counts documents that are valid YAML but no Kubernetes objects, such as a chart's values.
+    """
 
     objects: list[Parsed] = field(default_factory=list)
     errors: list[ParseError] = field(default_factory=list)

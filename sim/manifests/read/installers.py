@@ -21,7 +21,10 @@ _WITH_A_VALUE = re.compile(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Installation:
-    """``release`` and ``namespace`` are empty unless they are written out. ``values`` has only the files that exist."""
+    """A script's command that installs a chart.
+
+    ``release`` and ``namespace`` are empty unless they are written out. ``values`` has only the files that exist.
+    """
 
     release: str
     namespace: str

@@ -22,7 +22,7 @@ FieldPath = tuple[str | int, ...]
 
 @dataclass(frozen=True, slots=True, order=True)
 class Location:
-    """``file`` is absolute; lines count from one."""
+    """A line of a file. ``file`` is absolute; lines count from one."""
 
     file: Path
     line: int = 1
@@ -136,8 +136,9 @@ class Manifest:
 
 @dataclass(frozen=True)
 class ManifestSet:
-    """``read`` has every object in the order of the paths, also those that a later one of the same name replaces.
+    """The objects that are deployed together.
 
+    ``read`` has every object in the order of the paths, also those that a later one of the same name replaces.
     ``notes`` say what was left out on purpose. ``written_namespaces`` are the namespaces that the source files of
     kustomizations name, before kustomize renamed any. ``used`` are the files that they are built from.
     ``entries`` are the kustomizations, ``Chart.yaml`` and plain files that were read. ``ignored`` is remarked on, and

@@ -58,12 +58,16 @@ def existing(paths: Sequence[Path], charts: ChartOptions) -> list[Path]:
     return list(dict.fromkeys(path.resolve() for path in paths))
 
 
+def _is_a_chart(part: ManifestSet) -> bool:
+    return any(entry.name == CHART_FILE for entry in part.entries)
+
+
 def deployed_together(roots: Sequence[Path], parts: Sequence[ManifestSet], charts: ChartOptions) -> ManifestSet:
     """Joins the parts into one deployment. Raises BadInput if there are values but no chart."""
-    rendered = [part for part in parts if any(entry.name == CHART_FILE for entry in part.entries)]
+    rendered = list(filter(_is_a_chart, parts))
     if charts.values and not rendered:
         raise BadInput("Values are given, but no Helm chart.", next_step=f"name the folder that has {CHART_FILE}")
-    others = (ignored for part in parts if not any(part is chart for chart in rendered) for ignored in part.ignored)
+    others = (ignored for part in parts if not _is_a_chart(part) for ignored in part.ignored)
     return replace(join_sets(roots, parts), ignored=[*_ignored_values(rendered, charts), *others])
 
 

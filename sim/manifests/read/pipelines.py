@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import chain
 from pathlib import Path
 
 from sim.manifests.read.chart_values import document_of, text_of
@@ -94,7 +95,7 @@ def _leaves(values: Plain, parent: str = "") -> Iterator[tuple[str, Plain]]:
 
 @dataclass(frozen=True, slots=True)
 class HelmfileRelease:
-    """``name`` and ``namespace`` are empty unless they are written out."""
+    """A chart's release in a Helmfile. ``name`` and ``namespace`` are empty unless they are written out."""
 
     location: Location
     name: str
@@ -106,7 +107,7 @@ def helmfile_of(chart: Path) -> HelmfileRelease | None:
     root = Repository.around(chart).root
     release = re.compile(rf"""^[ \t-]*chart:.*[/ "']{re.escape(chart.name)}/?["']?\s*$""", re.MULTILINE)
     folders = (folder for folder in chart.parents if folder.is_relative_to(root))
-    for file in (file for folder in folders for pattern in _HELMFILES for file in sorted(folder.glob(pattern))):
+    for file in chain.from_iterable(map(_helmfiles_in, folders)):
         text = text_of(file) if file.suffix in {".yaml", ".yml", ".gotmpl"} and file.is_file() else ""
         if "releases:" in text and (found := release.search(text)):
             location = Location(file, text.count("\n", 0, found.start()) + 1)
@@ -193,3 +194,8 @@ def is_set_in_another_file(chart: Path, helm_error: str) -> bool:
     files = (file for file in Repository.around(chart).scripts if file.suffix in {".yaml", ".yml"})
     others = (file for file in files if file.name != "values.yaml" or not (file.parent / CHART_FILE).is_file())
     return any(f"{keys[-1]}:" in text_of(file) and at(document_of(file).data, *keys) is not None for file in others)
+
+
+def _helmfiles_in(folder: Path) -> Iterator[Path]:
+    for pattern in _HELMFILES:
+        yield from sorted(folder.glob(pattern))

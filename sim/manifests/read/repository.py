@@ -32,7 +32,7 @@ _USUAL_BRANCHES = frozenset({"", "HEAD", "main", "master"})
 
 @dataclass(frozen=True)
 class Repository:
-    """``git`` is the folder with its configuration; None outside of Git."""
+    """The repository around some manifests. ``git`` is the folder with its configuration; None outside of Git."""
 
     root: Path
     git: Path | None = None

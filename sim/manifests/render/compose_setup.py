@@ -71,9 +71,10 @@ def _buckets(plan: Plan, topology: Topology, store: ServerSpec) -> SetupService:
             for user in (bucket_users(topology) if store.image.software == "minio" else ())
         ],
     }
+    images = (server.image.reference for server in plan.servers if server.image.component == COMPONENT)
     return SetupService(
         name=f"{store.app}-setup",
-        image=next((s.image.reference for s in plan.servers if s.image.component == COMPONENT), _SERVICE_IMAGE),
+        image=next(images, _SERVICE_IMAGE),
         entrypoint=("python3", "-m", "sim.services.framework.bucket_setup", _BUCKETS_FILE),
         environment={},
         files={_BUCKETS_FILE: json.dumps(wanted, indent=1) + "\n"},

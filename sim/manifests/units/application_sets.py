@@ -35,7 +35,7 @@ _THIS_CLUSTER: Parameters = {
 
 
 class _NotFollowedError(Exception):
-    """Its message says why."""
+    """An ApplicationSet's generator or template cannot be followed. The message says why."""
 
 
 def _targets(application_set: Manifest, scope: Scope) -> list[Target | Unread]:
@@ -56,7 +56,7 @@ def _targets(application_set: Manifest, scope: Scope) -> list[Target | Unread]:
 
 @dataclass(frozen=True, slots=True)
 class _Generation:
-    """Its methods raise _NotFollowedError."""
+    """Generates the Applications of one ApplicationSet. Its methods raise _NotFollowedError."""
 
     application_set: Manifest
     scope: Scope

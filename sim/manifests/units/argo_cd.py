@@ -149,7 +149,7 @@ def _kustomization(scope: Scope, folder: Path, settings: Source) -> Recipe:
         named = (
             {"name": old or new, "newName": new, "newTag": tag, "digest": digest} for old, new, tag, digest in images
         )
-        fields["images"] = [{key: value for key, value in image.items() if value} for image in named]
+        fields["images"] = list(map(_without_empty, named))
     components = (scope.repository.inside(folder, component) for component in texts(settings.get("components")))
     return Recipe(folder, (folder,), tuple(filter(None, components)), fields)
 
@@ -193,3 +193,7 @@ APPLICATION = Deployer(
     cluster=_cluster,
     contradictions=_contradictions,
 )
+
+
+def _without_empty(fields: Mapping[str, str]) -> dict[str, str]:
+    return {key: value for key, value in fields.items() if value}

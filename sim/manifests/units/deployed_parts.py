@@ -116,7 +116,7 @@ def _each_once(parts: Sequence[Part]) -> list[Part]:
                 and other.application
                 and part.roots == other.roots
                 and deployed == theirs
-                and all(e.id.kind == "Application" for e in rest)
+                and all(manifest.id.kind == "Application" for manifest in rest)
             ):
                 own = replace(part.manifests, read=part.manifests.read[:1])
                 manifests = join_sets([part.path], [other.manifests, own])

@@ -93,7 +93,7 @@ class Unit:
 
     @property
     def values_files(self) -> set[Path]:
-        """``values``, and the files that its GitOps objects give to their charts."""
+        """Returns ``values``, and the files that its GitOps objects give to their charts."""
         releases = (manifest.release for manifest in self.manifests.read if manifest.release)
         return {*(file.resolve() for file in self.values), *(file for release in releases for file in release.values)}
 
@@ -207,7 +207,7 @@ def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
 
 
 def _read_roots(roots: Sequence[Path], scope: Scope, namespace: str) -> ManifestSet:
-    """With what their Applications deploy, unless that is an alternative to them or to each other."""
+    """Reads these paths with what their Applications deploy, unless that is an alternative to them or each other."""
     prepare = partial(substituted, scope.variables)
     parts = [
         manifests
@@ -308,12 +308,10 @@ def _around(groups: Sequence[Group]) -> Mapping[Group, Beyond]:
             defining[word].append(group)
 
     def supplied(group: Group) -> Iterator[str]:
-        words = {word for _, word in group.wants}
-        return (
-            word
-            for word in words
-            if any(other is not group and not group.excludes(other) for other in defining.get(word, ()))
-        )
+        wanted = {word for _, word in group.wants}
+        for word in wanted:
+            if any(other is not group and not group.excludes(other) for other in defining.get(word, ())):
+                yield word
 
     all_parts = (part for group in groups for part in (*group.parts, *group.added))
     manifests = (manifest for part in all_parts for manifest in part.manifests.read)

@@ -22,8 +22,9 @@ class Root:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Part:
-    """``path`` is a folder, or a file that others beside it exclude. ``values``: a chart's own file for one variant.
+    """A kustomization, a chart or a folder of files that can be deployed by itself.
 
+    ``path`` is a folder, or a file that others beside it exclude. ``values``: a chart's own file for one variant.
     ``application`` deploys it, into ``cluster``. ``environment``: the one that a file is named after.
     """
 

@@ -26,7 +26,10 @@ class Target:
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """``objects``: those read so far, by kind, namespace and name. ``variables`` are those of ``--set``."""
+    """What the readers of GitOps objects share.
+
+    ``objects``: those read so far, by kind, namespace and name. ``variables`` are those of ``--set``.
+    """
 
     repository: Repository
     charts: ChartOptions

@@ -37,7 +37,7 @@ class Trust:
 
 @dataclass(slots=True, kw_only=True)
 class Lane:
-    """``unconfirmed`` judges the group's turns on all copies."""
+    """Takes the turns of one drill group on one copy. ``unconfirmed`` judges the group's turns on all copies."""
 
     runner: DrillRunner
     schedule: Schedule

@@ -27,7 +27,10 @@ _BASELINE_TIMEOUT_S = 60.0
 
 @dataclass(frozen=True, slots=True)
 class Loads:
-    """``by_workload``: its sampling, and then its test writes if it has any."""
+    """The requests and test writes of one turn.
+
+    ``by_workload``: its sampling, and then its test writes if it has any.
+    """
 
     drill: Drill
     attempt: Attempt

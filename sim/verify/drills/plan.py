@@ -103,8 +103,12 @@ def _reason_to_spare(predicted: Reason) -> Reason:
 
 def _wholly_replaced(survey: Survey, targets: Sequence[Target]) -> set[ObjectId]:
     """The targets that have only one pod, and no PDB that would keep it."""
-    with_one_pod = [target.workload for target in targets if target.workload.replicas == 1]
-    return {workload.id for workload in with_one_pod if not any(pdb.never_allows for pdb in survey.pdbs_of(workload))}
+    evictable = set()
+    for target in targets:
+        workload = target.workload
+        if workload.replicas == 1 and not any(pdb.never_allows for pdb in survey.pdbs_of(workload)):
+            evictable.add(workload.id)
+    return evictable
 
 
 def keep_one_per_shape(

@@ -37,7 +37,10 @@ def run_side_by_side(
 
 @dataclass(slots=True)
 class LaneProgress:
-    """``tell`` reports the findings so far. It gets the time at which each lane's latest turn has ended."""
+    """Collects the progress of all lanes, and shows it from the main thread.
+
+    ``tell`` reports the findings so far. It gets the time at which each lane's latest turn has ended.
+    """
 
     schedule: Schedule
     say: Callable[[str], None]

@@ -37,7 +37,7 @@ _ROLE = "control-plane"
 
 
 class ControlPlane:
-    """Raises the engine's own errors."""
+    """Creates and starts the control plane's containers. Raises the engine's own errors."""
 
     def __init__(self, client: docker.DockerClient, cluster: Cluster) -> None:
         self._client = client
@@ -62,7 +62,8 @@ class ControlPlane:
     def states(self) -> dict[str, str]:
         """Program → running, exited, …, or missing."""
         wanted = {"label": [f"{labels.STACK}={self._cluster.id}", f"{labels.ROLE}={_ROLE}"]}
-        found = {c["Labels"][labels.SERVER]: c["State"] for c in self._client.api.containers(all=True, filters=wanted)}
+        containers = self._client.api.containers(all=True, filters=wanted)
+        found = {container["Labels"][labels.SERVER]: container["State"] for container in containers}
         return {program: found.get(program, "missing") for program in of_cluster(self._cluster)}
 
     def require_not_exited(self, programs: Sequence[str]) -> None:

@@ -111,8 +111,11 @@ def fence(run: str, namespace: str, policies: Sequence[Object], pods: Iterable[_
     }
     closed = _policy(namespace, "sim-no-egress", {}, [{"to": [listener], "ports": [{"port": OPEN_PORT}]}])
     isolating = [policy for policy in policies if isolates_egress(policy)]
-    free = (pod for pod in pods if not any(selects(policy, pod) for policy in isolating))
-    selectors = sorted({json.dumps(_apart_from(isolating, labels), sort_keys=True) for labels in free})
+    of_free_pods = set()
+    for labels in pods:
+        if not any(selects(policy, labels) for policy in isolating):
+            of_free_pods.add(json.dumps(_apart_from(isolating, labels), sort_keys=True))
+    selectors = sorted(of_free_pods)
     return [
         closed,
         *(

@@ -29,11 +29,10 @@ _REMOVED_S = 300.0
 
 
 def owned_by(home: Object, namespaces: Sequence[Object]) -> list[Object]:
-    return [
-        namespace
-        for namespace in namespaces
-        if any(owner["uid"] == uid_of(home) for owner in namespace["metadata"].get("ownerReferences", ()))
-    ]
+    def is_owned(namespace: Object) -> bool:
+        return any(owner["uid"] == uid_of(home) for owner in namespace["metadata"].get("ownerReferences", ()))
+
+    return list(filter(is_owned, namespaces))
 
 
 def remove_dead_runs(api: KubernetesApi, say: Callable[[str], None]) -> None:

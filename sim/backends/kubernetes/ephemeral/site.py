@@ -9,7 +9,10 @@ from sim.backends.kubernetes.shared.limits import Limits
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """``storage_class``: the one that all PVCs get; if empty, each keeps its own."""
+    """The cluster that ``--deploy`` deploys to.
+
+    ``storage_class``: the one that all PVCs get; if empty, each keeps its own.
+    """
 
     context: str
     limits: Limits

@@ -24,7 +24,10 @@ _ATTEMPTS = 5
 
 @dataclass(frozen=True, slots=True)
 class Compared:
-    """``wanted`` only names the object where Git no longer has it (``to_prune``). ``refusal``: that of a dry run."""
+    """One object as Git and the cluster have it.
+
+    ``wanted`` only names the object where Git no longer has it (``to_prune``). ``refusal``: that of a dry run.
+    """
 
     wanted: Object
     live: Object | None

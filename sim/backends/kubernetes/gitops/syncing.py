@@ -35,7 +35,7 @@ _SHOWN_REFUSALS = 5
 
 
 class Syncer:
-    """``folder`` is its own, for the files of the current commit."""
+    """Reconciles one Application. ``folder`` is its own, for the files of the current commit."""
 
     def __init__(self, api: KubernetesApi, cache: Cache, name: str, folder: Path) -> None:
         self._api = api

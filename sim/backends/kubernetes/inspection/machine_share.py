@@ -31,7 +31,10 @@ _YIELDING_CPU_SHARES = 256
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Footprint:
-    """``cpu_s`` has been used since the cluster started. A limit is None where it cannot be read."""
+    """What a cluster uses of the machine, and what is left.
+
+    ``cpu_s`` has been used since the cluster started. A limit is None where it cannot be read.
+    """
 
     cpu_s: float
     memory_bytes: int

@@ -36,7 +36,10 @@ class NodeStatus:
 
 @dataclass(frozen=True, slots=True)
 class ClusterStatus:
-    """``state``: ready or degraded. ``version`` and ``nodes`` are empty when the API server does not answer."""
+    """The state of a cluster's parts.
+
+    ``state``: ready or degraded. ``version`` and ``nodes`` are empty when the API server does not answer.
+    """
 
     cluster: str
     state: str

@@ -32,7 +32,10 @@ class WrittenFile:
 
 @dataclass(slots=True)
 class Listing:
-    """``sources``: for each writable mount point, the device and the directory that are mounted there."""
+    """The files that one container has written.
+
+    ``sources``: for each writable mount point, the device and the directory that are mounted there.
+    """
 
     sources: dict[str, str] = field(default_factory=dict)
     files: list[WrittenFile] = field(default_factory=list)
@@ -40,7 +43,10 @@ class Listing:
 
 
 class FileReader(Protocol):
-    """It changes nothing, and follows no link out of a container. Raises RigError."""
+    """Lists and reads a container's files.
+
+    It changes nothing, and follows no link out of a container. Raises RigError.
+    """
 
     def list_files(
         self, containers: Sequence[NodeContainer], under: Sequence[str], timeout_s: float

@@ -30,7 +30,7 @@ _LOG_LINES = 200
 
 
 class Nodes:
-    """Raises the engine's own errors."""
+    """Creates and starts the nodes' containers. Raises the engine's own errors."""
 
     def __init__(self, client: docker.DockerClient, cluster: Cluster) -> None:
         self._client = client
@@ -57,7 +57,8 @@ class Nodes:
     def states(self) -> Mapping[str, str]:
         """Node → running, exited, …, or missing."""
         wanted = {"label": [f"{labels.STACK}={self._cluster.id}", f"{labels.ROLE}={NODE_ROLE}"]}
-        found = {c["Labels"][labels.SERVER]: c["State"] for c in self._client.api.containers(all=True, filters=wanted)}
+        containers = self._client.api.containers(all=True, filters=wanted)
+        found = {container["Labels"][labels.SERVER]: container["State"] for container in containers}
         return {node: found.get(node, "missing") for node in self._cluster.nodes}
 
     def require_not_exited(self, nodes: Sequence[str]) -> None:

@@ -27,7 +27,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class NodeImage:
-    """``manifest`` is a digest in the registry. ``replacement``: what runs in place of an image that sim knows."""
+    """The image that a node pulls for a reference.
+
+    ``manifest`` is a digest in the registry. ``replacement``: what runs in place of an image that sim knows.
+    """
 
     manifest: str
     replacement: ResolvedImage | None = None

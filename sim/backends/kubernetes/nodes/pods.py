@@ -66,7 +66,10 @@ def read_pressures(groups: Sequence[ControlGroup]) -> list[resources.Pressure | 
 
 
 class NodePods:
-    """``status`` is always one of the pod's ``containerStatuses``. Raises RigError."""
+    """Acts on a pod's containers from their node.
+
+    ``status`` is always one of the pod's ``containerStatuses``. Raises RigError.
+    """
 
     def __init__(self, client: docker.DockerClient, cluster: Cluster) -> None:
         self._client = client

@@ -64,7 +64,7 @@ _SERVER = {
 
 @dataclass(frozen=True, slots=True)
 class CustomKind:
-    """``product`` is what defines the kind in a real cluster."""
+    """The definition of a custom resource. ``product`` is what defines the kind in a real cluster."""
 
     product: str
     spec: Object

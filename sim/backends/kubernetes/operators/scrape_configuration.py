@@ -90,7 +90,11 @@ def _scrape_settings(endpoint: Object) -> Object:
 def _relabeling(endpoint: Object) -> Object:
     """The rules see the labels that a target ends up with, not those of Prometheus' own discovery."""
     names = {"sourceLabels": "source_labels", "targetLabel": "target_label"}
-    rules = [{names.get(key, key): value for key, value in rule.items()} for rule in endpoint.get("relabelings", ())]
+
+    def renamed(rule: Object) -> Object:
+        return {names.get(key, key): value for key, value in rule.items()}
+
+    rules = list(map(renamed, endpoint.get("relabelings", ())))
     return {"relabel_configs": rules} if rules else {}
 
 

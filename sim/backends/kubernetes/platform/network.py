@@ -141,7 +141,8 @@ def probed_network(
 def with_addresses(plan: Plan, pods: Mapping[str, Object]) -> Plan:
     """The plan with the addresses that the nodes gave the servers' pods; empty for a server without one."""
     addresses = {name: pod["status"].get("podIP", "") for name, pod in pods.items()}
-    return replace(plan, servers=tuple(replace(s, address=addresses.get(s.name, "")) for s in plan.servers))
+    servers = tuple(replace(server, address=addresses.get(server.name, "")) for server in plan.servers)
+    return replace(plan, servers=servers)
 
 
 def _add(running: RunningCluster, pod: Pod, undo: ExitStack) -> Object:

@@ -71,7 +71,10 @@ def _workload_objects(server: ServerSpec, topology: Topology) -> list[Object]:
         "ports": [{"name": port.name, "containerPort": port.number} for port in server.ports],
         "resources": resources(server.requests, server.limits),
         "readinessProbe": {"tcpSocket": {"port": server.ports[0].name}, "periodSeconds": 5},
-        "volumeMounts": [*file_mounts(server.files), *({"name": n, "mountPath": path} for n, path in empty.items())],
+        "volumeMounts": [
+            *file_mounts(server.files),
+            *({"name": name, "mountPath": path} for name, path in empty.items()),
+        ],
     }
     volumes: list[Object] = [{"name": name, "emptyDir": {}} for name in empty]
     volumes += [{"name": "config", "secret": {"secretName": config}}] if server.files else []

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     import docker
 
 KINDS_ON_A_CLUSTER: frozenset[ServerKind] = frozenset(name for name, kind in KINDS.items() if kind.on_kubernetes)
+_ABSENT = "it does not run", "the rendered overlay does not have it"
 _BESIDE = ("sim deploys it, without access to the node's files", "the rendered overlay does not have it")
 
 
@@ -81,9 +82,10 @@ def prepare_plan(
 def _on_a_cluster(plan: Plan) -> Plan:
     kept = tuple(server for server in plan.servers if server.kind in KINDS_ON_A_CLUSTER)
     absent = [server for server in plan.servers if server.kind not in KINDS_ON_A_CLUSTER]
+    absent_names = {server.name for server in absent}
     departures = (
-        *(Departure(s.name, "it does not run", "the rendered overlay does not have it", s.section) for s in absent),
-        *(Departure(s.name, *_BESIDE, s.section) for s in kept if s.kind in OUTSIDE_THE_OVERLAY),
-        *(departure for departure in plan.departures if departure.server not in {server.name for server in absent}),
+        *(Departure(server.name, *_ABSENT, server.section) for server in absent),
+        *(Departure(server.name, *_BESIDE, server.section) for server in kept if server.kind in OUTSIDE_THE_OVERLAY),
+        *(departure for departure in plan.departures if departure.server not in absent_names),
     )
     return replace(plan, servers=kept, departures=departures)

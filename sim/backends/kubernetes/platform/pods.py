@@ -59,7 +59,8 @@ def assign_pods(
     free = {uid_of(pod): pod for pod in sorted(filter(_lasting, pods), key=_preference)}
     found = {name: free.pop(uid_of(pod)) for name, pod in before.items() if uid_of(pod) in free}
     for server in servers:
-        if server.name not in found and (pod := next((p for p in free.values() if _can_be(p, server)), None)):
+        candidates = (candidate for candidate in free.values() if _can_be(candidate, server))
+        if server.name not in found and (pod := next(candidates, None)):
             found[server.name] = free.pop(uid_of(pod))
     return found
 

@@ -31,7 +31,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class SavedPlatform:
-    """``images``: deployment → the user's own. The secrets are not saved: the cluster's store has them."""
+    """What is saved about the platform on a cluster.
+
+    ``images``: deployment → the user's own. The secrets are not saved: the cluster's store has them.
+    """
 
     state: StackState
     images: Mapping[str, str]

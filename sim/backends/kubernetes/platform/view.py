@@ -115,7 +115,11 @@ class PodView:
     def exposed(self, server: str, values: Mapping[str, str]) -> tuple[str, ...]:
         container = self._main_container(self.pods.of(server), server)
         texts = [*self.variables(server).values(), *container.get("command", ()), *container.get("args", ())]
-        return tuple(sorted(name for name, value in values.items() if any(value in text for text in texts)))
+
+        def is_visible(name: str) -> bool:
+            return any(values[name] in text for text in texts)
+
+        return tuple(sorted(filter(is_visible, values)))
 
     def resolve(self, server: str, name: str) -> tuple[str, ...]:
         """A Service's own address is replaced by those of the ready pods to which it leads."""

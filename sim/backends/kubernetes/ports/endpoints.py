@@ -28,7 +28,7 @@ class Endpoint:
 
 @dataclass(frozen=True, slots=True)
 class ServicePort:
-    """``sticky``: ``sessionAffinity: ClientIP``."""
+    """One port of a Service, with its endpoints. ``sticky``: ``sessionAffinity: ClientIP``."""
 
     service: ServiceKey
     protocol: str

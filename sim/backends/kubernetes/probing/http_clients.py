@@ -18,7 +18,10 @@ _ATTEMPTS = 3
 
 @dataclass(frozen=True, slots=True)
 class HttpClient:
-    """It sends ``count`` requests, going round ``requests`` (a Host header and a path), one at a time."""
+    """One client's series of requests.
+
+    It sends ``count`` requests, going round ``requests`` (a Host header and a path), one at a time.
+    """
 
     address: str
     port: int
@@ -34,8 +37,9 @@ class HttpClient:
 
 @dataclass(frozen=True, slots=True)
 class HttpAnswer:
-    """``client`` and ``request`` are indexes. ``failure``: refused, cut, timeout, unreachable or not HTTP.
+    """The outcome of one request.
 
+    ``client`` and ``request`` are indexes. ``failure``: refused, cut, timeout, unreachable or not HTTP.
     ``kept_alive``: its connection had been used before. ``retried``: the server had closed that one, so the request
     was sent again on a new one, as every HTTP client does.
     """

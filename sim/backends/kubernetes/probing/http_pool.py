@@ -20,7 +20,10 @@ _MAX_IDLE_S = 0.5
 
 
 class HttpPool:
-    """It bypasses the relay where it can: a port-forward takes more CPU for a request than most programs."""
+    """Sends requests to pods on connections that stay open.
+
+    It bypasses the relay where it can: a port-forward takes more CPU for a request than most programs.
+    """
 
     def __init__(self, cluster: DrilledCluster, relay: Relay) -> None:
         self._cluster = cluster

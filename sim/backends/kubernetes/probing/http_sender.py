@@ -17,7 +17,10 @@ _RELAY_MARGIN_S = 15.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HttpRequest:
-    """``address`` is a Service's or a pod's, ``target`` the path with its query, and ``headers`` include the Host."""
+    """One request.
+
+    ``address`` is a Service's or a pod's, ``target`` the path with its query, and ``headers`` include the Host.
+    """
 
     address: str
     port: int
@@ -31,7 +34,10 @@ class HttpRequest:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HttpResponse:
-    """``failure``: refused, cut, timeout, unreachable, not HTTP or too long. With one, there is no ``body``."""
+    """The answer to one request.
+
+    ``failure``: refused, cut, timeout, unreachable, not HTTP or too long. With one, there is no ``body``.
+    """
 
     status: int = 0
     headers: Sequence[tuple[str, str]] = ()

@@ -38,10 +38,11 @@ class PodProber:
 
         def from_pod(source: str) -> dict[Question, Answer]:
             asked = by_source[source]
-            edges = [
-                (NODE, self._addresses.get(q.edge.target, q.edge.target), q.edge.protocol.value, q.edge.port, q.hello)
-                for q in asked
-            ]
+            edges = []
+            for question in asked:
+                edge = question.edge
+                address = self._addresses.get(edge.target, edge.target)
+                edges.append((NODE, address, edge.protocol.value, edge.port, question.hello))
             return dict(
                 zip(asked, self._ask(source, "probe", len(asked), edges=edges, timeout_s=timeout_s), strict=True)
             )

@@ -21,8 +21,9 @@ _SYSTEM = "kube-"
 
 @dataclass(frozen=True, slots=True)
 class Consent:
-    """``namespaces``: name → uid, which tells this cluster from any other. ``refused``: the others, with the reason.
+    """Where a cluster's owners allow drills.
 
+    ``namespaces``: name → uid, which tells this cluster from any other. ``refused``: the others, with the reason.
     ``disposable``: those of ``namespaces`` in which the user's data, accounts and settings may be changed or lost.
     ``disposable_elsewhere``: hosts and other namespaces that a journey's writes may reach. sim does nothing there.
     """

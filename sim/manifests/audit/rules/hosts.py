@@ -227,10 +227,13 @@ def _blocked_connections(audited: Audited) -> Iterator[Remark]:
 
 def _dns_blocked(audited: Audited) -> Iterator[Remark]:
     needing = {use.client.id: use.host for use in _uses(audited) if use.client and use.own}
+
+    def serves_dns(workload: Workload) -> bool:
+        return any(_DNS_PORT in container.ports for container in workload.containers)
+
     servers = tuple(
         Pod(workload.name, workload.namespace, workload.labels, ports=(PodPort(_DNS_PORT, Protocol.UDP),))
-        for workload in audited.pods.workloads
-        if any(_DNS_PORT in container.ports for container in workload.containers)
+        for workload in filter(serves_dns, audited.pods.workloads)
     )
 
     @cache

@@ -25,7 +25,10 @@ _API_PORTS = (443, 6443, 8443)
 
 @dataclass(frozen=True, slots=True)
 class _Prometheus:
-    """``known`` is its resource, or the GitOps object whose values for kube-prometheus-stack describe it."""
+    """One Prometheus of the manifests.
+
+    ``known`` is its resource, or the GitOps object whose values for kube-prometheus-stack describe it.
+    """
 
     known: ObjectId
     namespace: str

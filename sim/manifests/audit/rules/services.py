@@ -161,7 +161,9 @@ def _selects_job(audited: Audited) -> Iterator[Remark]:
         if jobs and len(jobs) < len(selected):
             ports = audited.services[known.created_in, known.name].ports
             # A pod without the named port is no endpoint.
-            for job in (job for job in jobs if any(port.target_in(job) for port in ports)):
+            for job in jobs:
+                if not any(port.target_in(job) for port in ports):
+                    continue
                 facts = Facts.about(job.id)
                 yield Remark(known, f"the pods of {job.id} get a share of its traffic", _SELECTOR, facts=facts)
     for known, spec, selected in audited.pods.under_budgets():

@@ -46,7 +46,10 @@ _MAX_PORT = 65535
 
 @dataclass(frozen=True, slots=True)
 class Address:
-    """``host`` is in lower case, and empty if it is a socket or a placeholder. ``port`` is 0 if there is none."""
+    """Where a URL or a connection string leads.
+
+    ``host`` is in lower case, and empty if it is a socket or a placeholder. ``port`` is 0 if there is none.
+    """
 
     host: str
     port: int = 0

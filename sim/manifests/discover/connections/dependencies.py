@@ -112,7 +112,7 @@ def awaited_servers(inventory: Inventory, servers: Collection[ObjectId]) -> dict
     """
     named = dependencies(inventory)
     ids = {str(known): known for known in named}
-    edges = {str(k): list(map(str, v)) for k, v in named.items()}
+    edges = {str(client): list(map(str, needed)) for client, needed in named.items()}
     unnamed = set(servers).difference(*named.values())
 
     def awaited(known: ObjectId) -> set[ObjectId]:
@@ -151,9 +151,10 @@ def _hosts_in(written: Iterable[str], workload: Workload, inventory: Inventory) 
     named = by_name(inventory.services) if hosts else {}
     services = [resolve(host, workload.namespace, named) for host in hosts]
     # The name of a host outside is no ordinary word, so it counts wherever it stands.
-    services += (
-        service for service in inventory.services if any(_has_name(text, name) for name in service.outside_names)
-    )
+    for service in inventory.services:
+        is_named = any(_has_name(text, name) for name in service.outside_names)
+        if is_named:
+            services.append(service)
     return {workload.id for service in services if service for workload in service.workloads}
 
 

@@ -33,7 +33,10 @@ _NOT_PLAIN_HTTP = re.compile(r"https|tls|ssl|grpc|h2")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IngressRoute:
-    """``host`` and ``path`` are what the Service gets. ``obstacle``: why sim cannot tell or send that."""
+    """One path of an Ingress, as the request that its Service gets.
+
+    ``host`` and ``path`` are what the Service gets. ``obstacle``: why sim cannot tell or send that.
+    """
 
     ingress: ObjectId
     field: FieldPath

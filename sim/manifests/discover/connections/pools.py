@@ -137,7 +137,7 @@ def _meant(name: str, hosts: Sequence[tuple[HostReference, Server]]) -> tuple[Ho
     is_bare = _SIZE_VARIABLE.fullmatch("".join(_words(name)))
     candidates = (
         [setting for setting in by_prefix if len(prefix(setting[0])) == longest]
-        or [host for host in hosts if words & {image.upper() for image in host[1].store.images}]
+        or [host for host in hosts if words & set(map(str.upper, host[1].store.images))]
         or (databases if words & _OF_ANY_DATABASE else [])
         or ((databases or list(hosts)) if is_bare and "POOL" in name.upper() else [])
     )

@@ -69,8 +69,9 @@ _OWN_ENDPOINT = re.compile(r"(?:S3|AWS|MINIO|STORAGE|DYNAMO|SQS|EMULATOR|INFLUX)
 
 @dataclass(frozen=True, slots=True)
 class PossibleAddress:
-    """``host`` is empty where a setting leads to a server that sim cannot name.
+    """A setting that may name a server.
 
+    ``host`` is empty where a setting leads to a server that sim cannot name.
     ``is_only_a_word``: nothing marks it as a host, so it counts only if a Service has that name.
     """
 

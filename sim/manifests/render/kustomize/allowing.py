@@ -25,7 +25,8 @@ def tcp(port: int) -> list[Object]:
 
 
 def dns_rule() -> Object:
-    return {"to": [peer(DNS_LABELS, DNS_NAMESPACE)], "ports": [{"protocol": p, "port": 53} for p in ("UDP", "TCP")]}
+    ports = [{"protocol": protocol, "port": 53} for protocol in ("UDP", "TCP")]
+    return {"to": [peer(DNS_LABELS, DNS_NAMESPACE)], "ports": ports}
 
 
 def is_isolated(plan: Plan, server: ServerSpec) -> bool:

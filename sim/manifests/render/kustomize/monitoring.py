@@ -222,7 +222,7 @@ def _notifications(topology: Topology, name: str) -> Object:
         "route": {
             "receiver": routes[-1].receiver,
             "group_by": ["alertname"],
-            "routes": [{"receiver": r.receiver, "matchers": [f'severity="{r.severity}"']} for r in routes],
+            "routes": [{"receiver": route.receiver, "matchers": [f'severity="{route.severity}"']} for route in routes],
         },
         "receivers": [receiver(route) for route in routes],
     }

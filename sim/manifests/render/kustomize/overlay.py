@@ -157,7 +157,10 @@ def _backup_accounts(plan: Plan, topology: Topology) -> Mapping[str, tuple[Any, 
     """One file with a patch for each database."""
     if backups.backups_of(plan, topology) is None:
         return {}
-    containers = {s.app: {"name": s.kind, "env": [backups.password_variable(s)]} for s in plan.of_kind("mysql")}
+    containers = {
+        server.app: {"name": server.kind, "env": [backups.password_variable(server)]}
+        for server in plan.of_kind("mysql")
+    }
     patches = tuple(
         kubernetes_object("Deployment", "apps/v1", app, spec={"template": {"spec": {"containers": [container]}}})
         for app, container in containers.items()

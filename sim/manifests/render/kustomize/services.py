@@ -51,11 +51,11 @@ def environment_of(server: ServerSpec, topology: Topology) -> dict[str, str]:
 def shared_environment(environments: Sequence[Mapping[str, str]]) -> dict[str, str]:
     """The environment variables common to the gateway and all services; no secrets."""
     first, *others = environments
-    return {
-        name: value
-        for name, value in first.items()
-        if not has_secret(value) and all(other.get(name) == value for other in others)
-    }
+
+    def is_shared(name: str) -> bool:
+        return all(other.get(name) == first[name] for other in others)
+
+    return {name: value for name, value in first.items() if not has_secret(value) and is_shared(name)}
 
 
 def service_objects(server: ServerSpec, topology: Topology, shared: Mapping[str, str]) -> list[Object]:

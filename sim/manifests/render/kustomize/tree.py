@@ -52,8 +52,13 @@ def kustomize_tree(plans: Sequence[Plan], topology: Topology, repository: str) -
     base_namespace = next(
         (namespace.name for namespace in topology.namespaces if namespace.role == "main"), topology.name
     )
-    policies = {plan.environment: [_without_main(policy, plan) for policy in plan.policies] for plan in plans}
-    common = [policy for policy in policies[plan.environment] if all(policy in own for own in policies.values())]
+    policies = {}
+    for of_environment in plans:
+        own = [_without_main(policy, of_environment) for policy in of_environment.policies]
+        policies[of_environment.environment] = own
+    common = policies[plan.environment]
+    for own in policies.values():
+        common = [policy for policy in common if policy in own]
     tree: dict[str, Files] = {layout.base: _base(plan, topology, base_namespace)}
     tree[layout.manifests["messaging"]] = _with_kustomization({"rabbitmq-cluster.yaml": broker_objects(plan, topology)})
     tree[layout.manifests["monitoring"]] = _with_kustomization(

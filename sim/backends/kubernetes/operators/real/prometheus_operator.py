@@ -15,7 +15,7 @@ _GROUP = "monitoring.coreos.com"
 
 
 def _objects(folder: Path) -> list[Object]:
-    """Its makers' bundle, which has no webhooks, moved out of ``default``, where a user's NetworkPolicies may apply."""
+    """Returns its makers' bundle, which has no webhooks, moved out of ``default``, where NetworkPolicies may apply."""
     bundle = folder / "bundle.yaml"
     bundle.write_bytes(bundle.read_bytes().replace(b" - =\n", b' - "="\n'))  # PyYAML cannot load a bare "="
     upstream = read_objects(bundle)
@@ -42,7 +42,7 @@ def _objects(folder: Path) -> list[Object]:
 
 
 def _adapt(pod: Object, tls: Object) -> None:
-    """With TLS, and without the limits for it and its sidecars, which are sized for an optimised build."""
+    """Gives the pod TLS, and removes the limits for it and its sidecars, which are sized for an optimised build."""
     container = pod["spec"]["containers"][0]
     del container["resources"]["limits"]
     container["args"] += ["--web.enable-tls", "--config-reloader-cpu-limit=0", "--config-reloader-memory-limit=0"]

@@ -35,7 +35,7 @@ class Interface(NamedTuple):
 
 
 def listen(open_port: str, blocked_port: str) -> None:
-    servers = [socket.create_server(("", int(each)), backlog=1024) for each in (blocked_port, open_port)]
+    servers = [socket.create_server(("", int(port)), backlog=1024) for port in (blocked_port, open_port)]
     while True:
         for server in select.select(servers, [], [])[0]:
             server.accept()[0].close()
@@ -53,14 +53,14 @@ def _leaks(address: str, port: int) -> bool:
     with ExitStack() as closing:
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
         trying = [closing.enter_context(socket.socket(family)) for _ in range(_ATTEMPTS)]
-        for each in trying:
-            each.settimeout(0)
-            each.connect_ex((address, port))
+        for attempt in trying:
+            attempt.settimeout(0)
+            attempt.connect_ex((address, port))
         ends_s = time.monotonic() + _BLOCKED_S
         while trying and (ended := select.select([], trying, [], max(0.0, ends_s - time.monotonic()))[1]):
-            if any(_has_a_peer(each) for each in ended):
+            if any(_has_a_peer(attempt) for attempt in ended):
                 return True
-            trying = [each for each in trying if each not in ended]
+            trying = [attempt for attempt in trying if attempt not in ended]
     return False
 
 

@@ -56,7 +56,7 @@ def _real_path(root: str, path: str) -> str:
 
 
 def _updated_s(volume: Path) -> float:
-    """When the kubelet last wrote a ConfigMap's or Secret's volume; 0 if it has no settings or scripts."""
+    """Returns when the kubelet last wrote a ConfigMap's or Secret's volume; 0 if it has no settings or scripts."""
     if not any(file.name.endswith(_SETTINGS) for file in volume.rglob("*")):
         return 0.0
     return (volume / "..data").lstat().st_mtime

@@ -55,8 +55,8 @@ def _heal(path: str, lease: Any, stored: str, *namespaces: str) -> None:
         return
     duties = json.loads(lease["metadata"]["annotations"][stored])
     left = [undo for undo in reversed(duties["undo"]) if not _is_undone(undo)][::-1]
-    for each in (*left, *duties["open"]):
-        print("not undone: see that", each["what"], flush=True)  # noqa: T201 - the pod's log
+    for duty in (*left, *duties["open"]):
+        print("not undone: see that", duty["what"], flush=True)  # noqa: T201 - the pod's log
     if not left:
         for owner in duties["delete"]:
             _ask("DELETE", owner)
@@ -69,7 +69,7 @@ def _heal(path: str, lease: Any, stored: str, *namespaces: str) -> None:
 
 def _remove(home: str, *owned: str) -> None:
     """Pods end first: a namespace that is deleted may lose its NetworkPolicies before them."""
-    while not all([_is_emptied(each) for each in owned]):  # noqa: C419 - all at once
+    while not all([_is_emptied(namespace) for namespace in owned]):  # noqa: C419 - all at once
         time.sleep(_POLL_S)
     _ask("DELETE", f"/api/v1/namespaces/{home}")
 

@@ -134,7 +134,7 @@ def _request(client: socket.socket, plans: list[dict[str, Any]]) -> None:
             thread.start()
         while threads:
             threads[0].join(_REPORT_S)
-            threads = [each for each in threads if each.is_alive()]
+            threads = [thread for thread in threads if thread.is_alive()]
             found = [answers.get() for _ in range(answers.qsize())]
             report = {"now_s": time.monotonic(), "answers": found, "done": not threads}
             client.sendall(json.dumps(report).encode() + b"\n")
