@@ -30,7 +30,7 @@ _PURE_SIDE_BY_SIDE = ("--numprocesses=3", "--dist=loadgroup", "--no-loadscope-re
 _ON_SERVERS = Path("tests/docker")
 _SMOKE = _ON_SERVERS / "smoke"
 # The smoke tests mostly wait for servers, and leave a core to these. Their time is simulated, so no load disturbs them.
-_BESIDE_SMOKE = ("test_failover*.py", "test_isolation*.py")
+_BESIDE_SMOKE = ("tests/fake/failover", "tests/fake/isolation")
 _STAGES = {
     "style": "style",
     "types": "types",
@@ -188,10 +188,10 @@ def _run_stages(session: nox.Session, outcomes: dict[str, str], *, on_servers: b
         outcomes[name] = f"{total - skipped} passed, {skipped} skipped"
         return output
 
-    later = [str(path) for pattern in _BESIDE_SMOKE for path in sorted(Path("tests/fake").glob(pattern))]
-    run_tests("pure", *_PURE_SIDE_BY_SIDE, "tests/unit", "tests/fake", *(f"--ignore={path}" for path in later))
+    without_those = [f"--ignore={folder}" for folder in _BESIDE_SMOKE]
+    run_tests("pure", *_PURE_SIDE_BY_SIDE, "tests/unit", "tests/fake", *without_those)
     with ThreadPoolExecutor() as background:
-        simulated = background.submit(run_tests, "simulated", *later, silent=True)
+        simulated = background.submit(run_tests, "simulated", *_BESIDE_SMOKE, silent=True)
         if on_servers:
             session.run("sim", "images", "ensure")
             run_tests("smoke", str(_SMOKE))
@@ -269,12 +269,15 @@ def _run_long_tests(session: nox.Session, selection: Sequence[str], passes: Mapp
 
 
 def _paths_of(session: nox.Session, group: str) -> list[str]:
-    """A group is a folder of tests/docker, or the files there whose names begin alike."""
-    places = {
-        path.name.removeprefix("test_").removesuffix(".py"): str(path)
-        for path in sorted(_ON_SERVERS.iterdir())
-        if path.match("test_*.py") or any(path.glob("test_*.py"))
-    }
+    """A group is a folder of tests/docker, or the files in those whose names begin alike."""
+    folders = [path for path in sorted(_ON_SERVERS.iterdir()) if any(path.glob("test_*.py"))]
+    files: list[Path] = []
+    for folder in folders:
+        if not (folder / "conftest.py").exists():  # otherwise its tests share a stack
+            files += sorted(folder.glob("test_*.py"))
+    places = {path.stem.removeprefix("test_"): str(path) for path in (*files, *folders)}
+    if Path(places.get(group, "")) in folders:
+        return [places[group]]
     found = [path for name, path in places.items() if name == group or name.startswith(f"{group}_")]
     if not found:
         known = dict.fromkeys(name.partition("_")[0] for name in places)
@@ -344,7 +347,7 @@ def engine(session: nox.Session) -> None:
     Needs root. ``-- ARGS`` replace ``--essential``.
     """
     _install(session)
-    beside_it = ("python", "-m", "tests.docker.throwaway_engine", "--debian=trixie", "--packages", "--")
+    beside_it = ("python", "-m", "tests.docker.hosts.throwaway_engine", "--debian=trixie", "--packages", "--")
     job = 'sim doctor --provision && exec sim run "$@"'
     session.run(*beside_it, "sh", "-c", job, "sh", *(session.posargs or ["--essential"]))
 

@@ -9,14 +9,9 @@ from pathlib import Path
 
 from sim.backends.containers.engine import connect
 from tests.bench import (
-    application_load,
-    auditing,
     backing_up,
     between_tests,
-    blank,
-    causes,
     compare,
-    drilling,
     drivers,
     gateway,
     ingress,
@@ -24,18 +19,17 @@ from tests.bench import (
     ledgers,
     load,
     network,
-    own_manifests,
     own_tests,
     policies,
     protocols,
     release,
-    repositories,
     resets,
     restoring,
     services,
     start_up,
     tracing,
 )
+from tests.bench.manifests import application_load, auditing, blank, causes, drilling, own_manifests, repositories
 from tests.bench.mistakes import command as mistakes
 
 _KINDS = ("initialising", "golden")

@@ -20,9 +20,9 @@ import uvloop
 from sim.backends.containers.stack import open_stack
 from sim.services.framework.broker.amqp import Channel, Properties, connect
 from sim.services.framework.settings import BrokerSettings
-from tests.bench.bare_amqp import EXCHANGE, QUEUE, Broker, declare_echo, open_channel
 from tests.bench.gateway import _process_cpu_s
 from tests.bench.measuring import STACK, Figure, keep, sim
+from tests.bench.peers.bare_amqp import EXCHANGE, QUEUE, Broker, declare_echo, open_channel
 
 _BODY = b'{"service": "bench", "pod": "bench-0"}'
 _REPLY_TO = "amq.rabbitmq.reply-to"

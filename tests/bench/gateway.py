@@ -26,10 +26,10 @@ import docker
 from sim.backends.containers.stack import LiveStack, open_stack
 from sim.servers.rabbitmq.administration.management import Management
 from sim.servers.rabbitmq.names import server_name
-from tests.bench.bare_amqp import Broker, declare_echo, echoing
 from tests.bench.http_load import Target, http_rate
 from tests.bench.measuring import STACK, Figure, keep, sim
-from tests.bench.starlette_echo import starlette_gateway
+from tests.bench.peers.bare_amqp import Broker, declare_echo, echoing
+from tests.bench.peers.starlette_echo import starlette_gateway
 
 _SERVICE = "payments-service"
 _ECHO_PATH = "/api/payments/ping"

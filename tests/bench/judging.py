@@ -9,7 +9,7 @@ import tempfile
 from pathlib import Path
 
 from tests.bench.measuring import Figure, keep
-from tests.unit.samples.long_histories import LONG
+from tests.unit.samples.histories.long_histories import LONG
 
 _MOST_S, _MOST_BYTES = 10.0, 2**30
 _LINES = 1_000_000

@@ -20,9 +20,9 @@ from sim.actions.load.people import Catalogue, People
 from sim.actions.load.samples import LoadReport
 from sim.actions.load.shop_engine import LoadSpec, locust_shop
 from sim.clock import SystemClock
-from tests.bench.fast_http import answering
 from tests.bench.http_load import Target, http_latencies
 from tests.bench.measuring import Figure, keep
+from tests.bench.peers.fast_http import answering
 
 _GENERATOR_CORE, _SERVER_CORE = 0, -1
 _ROUND_S = 6.0
@@ -101,7 +101,7 @@ def _rates(url: str, *, first_ours: bool) -> Mapping[str, _Side]:
 
 
 def _bare(url: str) -> _Side:
-    words = [sys.executable, "-m", "tests.bench.bare_locust", url, str(_USERS), str(_ROUND_S)]
+    words = [sys.executable, "-m", "tests.bench.peers.bare_locust", url, str(_USERS), str(_ROUND_S)]
     told = subprocess.run(words, check=True, capture_output=True, text=True).stdout.split()
     return _Side(float(told[0]), float(told[1]))
 

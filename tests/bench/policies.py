@@ -19,8 +19,8 @@ from sim.topology.policy.objects import Cluster, Protocol
 from sim.topology.policy.table import asked_ports, expected_table
 from sim.topology.policy.verdict import oracle_of
 from tests.bench.measuring import Figure, keep
-from tests.unit.samples.policy_naive import Connection, NaiveCluster
-from tests.unit.samples.policy_random import ASKED, NODE, OUTSIDE, RandomCluster, random_cluster
+from tests.unit.samples.policies.policy_naive import Connection, NaiveCluster
+from tests.unit.samples.policies.policy_random import ASKED, NODE, OUTSIDE, RandomCluster, random_cluster
 from tests.unit.topology.policy.test_properties import cluster_of as cluster_of_manifests
 
 _SETS = 50

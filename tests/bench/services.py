@@ -13,9 +13,9 @@ import docker
 
 from sim.backends.containers.labels import container_name
 from sim.backends.containers.stack import LiveStack, open_stack
-from tests.bench.bare_amqp import Broker, bare_rate, declare_echo, echoing
 from tests.bench.http_load import Target, http_latencies, http_rate
 from tests.bench.measuring import STACK, Figure, keep, sim, usages
+from tests.bench.peers.bare_amqp import Broker, bare_rate, declare_echo, echoing
 
 _ECHO_PATH = "/api/payments/ping"
 _UNDER_WAY = 32

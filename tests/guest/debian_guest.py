@@ -23,7 +23,7 @@ from sim.backends.images.recipe import large_temporary_folder, short_key
 from sim.clock import SystemClock
 from sim.support.conda_forge import cache_folder
 from sim.support.waiting import poll
-from tests.docker.debian_packages import bootstrap, install, must
+from tests.docker.hosts.debian_packages import bootstrap, install, must
 
 USER, OUTSIDER = "user", "outsider"
 """Neither is root; only the first is in the group docker."""

@@ -33,10 +33,13 @@ def id_of(item: pytest.Item) -> str:
 
 
 def group_of(item: pytest.Item) -> str:
-    """The shared cluster, the test's own ``xdist_group``, or else its folder or file in ``tests/docker``."""
+    """The shared cluster, the test's own ``xdist_group``, a folder with fixtures of its own, or else its file."""
     if "cluster_state_home" in getattr(item, "fixturenames", ()):
         return "cluster"
     if marker := item.get_closest_marker("xdist_group"):
         return marker.args[0]
-    place = item.path.relative_to(item.config.rootpath / ON_SERVERS).parts[0]
-    return "sweeping" if place.startswith(_SWEEPING) else place
+    root = item.config.rootpath / ON_SERVERS
+    folder = root / item.path.relative_to(root).parts[0]
+    if (folder / "conftest.py").exists():
+        return folder.name
+    return "sweeping" if item.path.name.startswith(_SWEEPING) else item.path.name

@@ -42,7 +42,7 @@ def test_readme_has_at_most_900_words() -> None:
 
 
 def test_readme_example_has_the_commands_and_output_of_the_tutorial() -> None:
-    """``tests/docker/test_tutorial.py`` runs those commands."""
+    """``tests/docker/usage/test_tutorial.py`` runs those commands."""
     tutorial = (_ROOT / "docs/tutorial.md").read_text(encoding="utf-8").partition("\n## Optional")[0]
     example = _README.read_text(encoding="utf-8").split("\n## ")[1]
     _installation, *commands = _blocks(example, "sh")

@@ -29,7 +29,7 @@ from sim.servers.ending_restores import end_restores
 from sim.servers.mysql.fake import EPOCH_S
 from sim.servers.planning.pods import build_plan
 from sim.servers.protocols.dump_protocol import DumpClient
-from tests.unit.samples.plan_sample import packaged
+from tests.unit.samples.topologies.plan_sample import packaged
 
 _NAMES = ("orders-service-mysql", "deliveries-service-mysql")
 _KEY = new_key()

@@ -35,8 +35,8 @@ from sim.topology.boards.time_series import TimeSeries
 from sim.topology.load import topology_text
 from sim.verdict import Status, passed
 from tests.unit.report.test_html import HOSTILE, Page
-from tests.unit.samples.plan_sample import packaged
 from tests.unit.samples.report_sample import sample_record, sample_topology
+from tests.unit.samples.topologies.plan_sample import packaged
 
 _DATABASE = "questions-service-mysql"
 _ZERO_S = 1_800_000_000.0

@@ -19,7 +19,7 @@ from sim.run.placement import assign, places_for
 from sim.servers.endpoint import Endpoint
 from sim.topology.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, image_label
 from sim.topology.plan.model import PLACEHOLDER, Plan
-from tests.unit.samples.plan_sample import packaged, plan
+from tests.unit.samples.topologies.plan_sample import packaged, plan
 
 ONLY = ("redis", "minio", "auth")
 

@@ -23,7 +23,7 @@ from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.topology.load import topology_text
 from sim.verdict import Status, Verdict, passed
-from tests.unit.samples.plan_sample import packaged
+from tests.unit.samples.topologies.plan_sample import packaged
 
 _KEY, _QUEUE = "basket:7", "sim.left"
 

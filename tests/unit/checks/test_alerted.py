@@ -12,7 +12,7 @@ from sim.checks.operations import ALERT, ANSWER, INTENT, NOTIFIED, TOLD
 from sim.history import Observation, Outcome
 from sim.verdict import Status
 from tests.unit.samples.contention import QUIET
-from tests.unit.samples.drill_histories import evidence, seen, without
+from tests.unit.samples.histories.drill_histories import evidence, seen, without
 
 _ALERT, _DATABASE = "DatabaseConnectionFailure", "orders-service-mysql"
 _PROMETHEUS = ("prometheus-0", "prometheus-1")

@@ -13,7 +13,7 @@ from sim.checks.operations import CONTROL_INVENTORY, CONTROL_WRITE, INVENTORY, U
 from sim.checks.outages import Outage
 from sim.history import Observation, Outcome
 from sim.verdict import Status
-from tests.unit.samples.drill_histories import evidence, publish, seen, without
+from tests.unit.samples.histories.drill_histories import evidence, publish, seen, without
 
 _PROMISE = DurabilityPromise("rows", control="without a log", unfinished=True)
 _DEATH_S, _START_S = 10.0, 12.0

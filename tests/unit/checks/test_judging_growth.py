@@ -11,7 +11,7 @@ from sim.checks.judging import collector_paused, judge
 from sim.scenario import Evidence
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import topology
-from tests.unit.samples.long_histories import LONG
+from tests.unit.samples.histories.long_histories import LONG
 
 _LINES = 4_000
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from sim.backends.containers.output.log_lines import parse_log
 from sim.checks.leadership import LeaderTerm, leader_at, leader_terms
 from sim.history import Outcome
-from tests.unit.samples.drill_histories import LEADER, OTHER, seen
+from tests.unit.samples.histories.drill_histories import LEADER, OTHER, seen
 
 
 def test_elections_in_the_logs_take_precedence_over_the_polled_leader() -> None:

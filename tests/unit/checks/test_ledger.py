@@ -14,7 +14,7 @@ from sim.checks.ledger import ledger, named
 from sim.checks.recovery import availability_percent, recovery
 from sim.history import Observation, Outcome
 from sim.verdict import Status
-from tests.unit.samples.drill_histories import (
+from tests.unit.samples.histories.drill_histories import (
     HEALED_S,
     KILLED_S,
     LEADER,

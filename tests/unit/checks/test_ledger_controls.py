@@ -15,8 +15,8 @@ from sim.checks.operations import INVENTORY
 from sim.history import Observation, Outcome, only
 from sim.verdict import Status
 from tests.unit.checks.test_entries import _good
-from tests.unit.samples.drill_histories import evidence, failover, seen
-from tests.unit.scenarios.test_checks_blast import _AS_DOCUMENTED, _history
+from tests.unit.samples.histories.drill_histories import evidence, failover, seen
+from tests.unit.scenarios.failover.test_checks_blast import _AS_DOCUMENTED, _history
 
 _JUDGE = judge_broker_drill(Promise(elects=True))
 

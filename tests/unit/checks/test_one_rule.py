@@ -23,7 +23,7 @@ from sim.scenario import Evidence
 from sim.support.contention import Contention, Period
 from sim.verdict import Fidelity, Status, failed, passed
 from tests.unit.samples.contention import BUSY, recorded
-from tests.unit.samples.drill_histories import publish, seen, topology
+from tests.unit.samples.histories.drill_histories import publish, seen, topology
 
 _MARK = "the-damaged-one"
 """In the id of what is lost or doubled, or in the server's error: a verdict that has it has seen the damage."""

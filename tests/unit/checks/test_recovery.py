@@ -14,7 +14,7 @@ from scenarios.failover.game_days import game_day
 from sim.checks.operations import ENTRY, OBJECT, ROW
 from sim.checks.recovery import operation_timeline, recovery
 from sim.history import Observation, Outcome
-from tests.unit.samples.drill_histories import seen
+from tests.unit.samples.histories.drill_histories import seen
 from tests.unit.samples.outages_at_random import REDIAL_S, Away, Load, Service, askers, pipeline, writers
 
 _MAX_ERROR_S = 0.020

@@ -26,7 +26,7 @@ from sim.verify.report.summary import step_lines
 from sim.verify.saved.folder import judge_folder
 from sim.verify.steps import accepted
 from sim.verify.steps import table as steps
-from tests.unit.samples.verify_sample import SHOP, changed, written
+from tests.unit.samples.verifications.verify_sample import SHOP, changed, written
 
 _WRONG_PORT = changed("targetPort: http", "targetPort: web")
 _LOST = Rule("rows-lost", Step.SURVIVES, Severity.CRITICAL, "Rows are lost", "Keep them.")

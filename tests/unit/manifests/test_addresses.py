@@ -13,7 +13,7 @@ from sim.manifests.discover.connections.hosts import hosts_in
 from sim.manifests.discover.embedded import passwords_in, secrets_inside
 from sim.servers.discovered.managed import Account
 from sim.verify.checks.accepted.accounts import account_results
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, outcomes, service
+from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of, outcomes, service
 
 _FORMS = {
     "URL": "mysql://{user}:{escaped}@{host}:{port}/{database}",

@@ -12,7 +12,7 @@ from sim.servers.discovered.container import Container, parse_image
 from sim.verdict import Status
 from sim.verify.checks.accepted.accounts import account_results
 from sim.verify.checks.accepted.jobs import job_results
-from tests.unit.samples.verify_sample import SHOP, changed, inventory_of
+from tests.unit.samples.verifications.verify_sample import SHOP, changed, inventory_of
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from sim.manifests.first_topology.compose import read_compose
 from sim.manifests.first_topology.drafting import draft_topology
 from sim.manifests.first_topology.workloads import read_workloads
 from sim.topology.load import parse_topology
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, made
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, inventory_of, made
 
 
 def _drafted(*objects: Object) -> str:

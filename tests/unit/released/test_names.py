@@ -12,7 +12,7 @@ from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario, Stage
 from sim.topology.plan.model import ServerKind
 from sim.verdict import Verdict, passed
-from tests.unit.samples.plan_sample import packaged
+from tests.unit.samples.topologies.plan_sample import packaged
 
 _REDIS: tuple[ServerKind, ...] = ("redis",)
 

@@ -25,7 +25,7 @@ from sim.report.runbook import runbook
 from sim.report.terminal import print_record
 from sim.scenario import Evidence
 from sim.verdict import Fidelity, Status, Subject
-from tests.unit.samples.drill_histories import seen, topology
+from tests.unit.samples.histories.drill_histories import seen, topology
 from tests.unit.samples.report_sample import sample_record
 
 _DOWN, _RIG = "jaeger is not running (its container is paused)", "sim failed: the disk is full"

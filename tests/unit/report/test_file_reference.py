@@ -25,8 +25,8 @@ from sim.support.settings.objectives import OBJECTIVE_KEYS, Objective
 from sim.support.settings.project import SETTINGS, Project, find_project
 from sim.topology.load import parse_topology, same_platform, topology_text
 from sim.verify.checks.acceptance import parse_acceptances
-from tests.unit.samples import topology_variants
 from tests.unit.samples.own_programs import EVERY_FIELD, HEAD
+from tests.unit.samples.topologies import topology_variants
 
 _ROOT = Path(__file__).parents[3]
 _FILES = reference_files()

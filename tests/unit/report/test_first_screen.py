@@ -10,7 +10,7 @@ import pytest
 from sim.record import Record, ScenarioResult
 from sim.report.html import render_html
 from sim.verdict import Fidelity, Status
-from tests.unit.samples.drill_histories import failover
+from tests.unit.samples.histories.drill_histories import failover
 from tests.unit.samples.report_sample import sample_observations, sample_record, sample_topology
 
 _DRILL = ScenarioResult(

@@ -12,7 +12,7 @@ from sim.checks.statistics.histogram import Latencies
 from sim.checks.statistics.load_steps import Promise
 from sim.report.charts.scenario_charts import charts
 from sim.report.run.histograms import histogram_files, write_histograms
-from tests.unit.samples.load_histories import gateway_run, segment, stall, step
+from tests.unit.samples.histories.load_histories import gateway_run, segment, stall, step
 
 
 def _load_in_steps() -> list:  # type: ignore[type-arg]

@@ -14,7 +14,7 @@ from sim.history import Observation, Outcome
 from sim.report.charts import capacity_model, replicas
 from sim.report.charts.scenario_charts import charts
 from tests.unit.checks.capacity.levels_sample import at_rest, level, limits
-from tests.unit.samples.load_histories import segment
+from tests.unit.samples.histories.load_histories import segment
 
 _SVG = "{http://www.w3.org/2000/svg}"
 

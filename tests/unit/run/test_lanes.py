@@ -19,7 +19,7 @@ from sim.run.scenario_runner import ScenarioRunner
 from sim.run.session import Session
 from sim.scenario import Capability, HostLoad, Scenario, ScenarioContext
 from sim.verdict import passed
-from tests.unit.samples.plan_sample import packaged, plan
+from tests.unit.samples.topologies.plan_sample import packaged, plan
 
 _TIMEOUT_S = 60.0
 

@@ -23,7 +23,7 @@ from sim.run.selection import select
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.topology.load import topology_text
 from sim.verdict import Status, Verdict, failed, passed
-from tests.unit.samples.plan_sample import packaged
+from tests.unit.samples.topologies.plan_sample import packaged
 
 _CLOCK = ScaledClock(1000.0)
 

@@ -18,7 +18,7 @@ from sim.run.pipeline import RunRequest, run_scenarios
 from sim.scenario import Scenario
 from sim.servers.planning.pods import build_plan
 from sim.verdict import passed
-from tests.unit.samples.plan_sample import packaged
+from tests.unit.samples.topologies.plan_sample import packaged
 
 _SUBNET = str(next(RANGE.subnets(new_prefix=24)))
 

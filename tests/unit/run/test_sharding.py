@@ -19,7 +19,7 @@ from sim.run.sharding import split
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS
 from sim.support.shard_choice import ShardChoice
-from tests.unit.samples.plan_sample import packaged
+from tests.unit.samples.topologies.plan_sample import packaged
 
 _ANY = SCENARIOS["failover/broker-leader"]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from tests.unit.samples.verify_live_sample import Object, env, made
+from tests.unit.samples.verifications.verify_live_sample import Object, env, made
 
 PASSWORD = "opens-nothing-51c7"
 

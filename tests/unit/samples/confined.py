@@ -7,7 +7,7 @@ from sim.backends.kubernetes.ephemeral import egress
 from sim.manifests.discover.inventory import Inventory
 from sim.verify.deployment.adaptations import Adapted, Supply, adapt
 from sim.verify.deployment.confinement import Confinement, confine, namespaces_for
-from tests.unit.samples.verify_live_sample import Object, inventory_of, known, made
+from tests.unit.samples.verifications.verify_live_sample import Object, inventory_of, known, made
 
 RUN = "sim-deploy-000000"
 

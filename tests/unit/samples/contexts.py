@@ -16,7 +16,7 @@ from sim.errors import RigError
 from sim.history import History, Outcome
 from sim.scenario import HostLoad, Limits, OneOffResult, ScenarioContext, ServerState, Usage
 from sim.servers.planning.pods import build_plan
-from tests.unit.samples.drill_histories import topology
+from tests.unit.samples.histories.drill_histories import topology
 
 
 @dataclass

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from sim.actions.load.pacing import Pacer, Progress
 from sim.history import Observation, Outcome
-from tests.unit.samples.drill_histories import seen
+from tests.unit.samples.histories.drill_histories import seen
 
 ENDS_S = 9.0
 REDIAL_S = 0.01

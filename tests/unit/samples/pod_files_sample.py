@@ -13,7 +13,7 @@ from sim.backends.kubernetes.inspection.written_files import Listing, WrittenFil
 from sim.history import History
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.observers.storage.file_kinds import is_within
-from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, inventory_of
 
 STARTED_EPOCH_S = 1_800_000_000
 EMPTY_DIR, PVC = {"emptyDir": {}}, {"persistentVolumeClaim": {"claimName": "web"}}

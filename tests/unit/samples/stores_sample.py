@@ -5,7 +5,7 @@ from __future__ import annotations
 from types import SimpleNamespace
 
 from sim.manifests.audit.rules.data import RULES
-from tests.unit.samples.verify_live_sample import deployment, inventory_of
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of
 
 _ABOUT_DATA = ("data-not-persistent", "data-directory-not-empty", "database-replicas-diverge")
 

@@ -17,7 +17,7 @@ from sim.run.execution import Run
 from sim.run.workers.coordinator import Coordinator
 from sim.run.workers.messages import Assignment
 from sim.topology.load import topology_text
-from tests.unit.samples.plan_sample import packaged
+from tests.unit.samples.topologies.plan_sample import packaged
 from tests.unit.samples.worker_scenarios import TABLE
 
 CLOCK = ScaledClock(1000.0)

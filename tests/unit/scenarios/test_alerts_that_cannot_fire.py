@@ -16,8 +16,8 @@ from sim.scenario import Evidence
 from sim.topology.load import parse_topology, topology_remarks, topology_text
 from sim.topology.model import Topology
 from sim.verdict import Status, Verdict
-from tests.unit.samples.plan_sample import packaged
-from tests.unit.samples.topology_variants import Edit, variant
+from tests.unit.samples.topologies.plan_sample import packaged
+from tests.unit.samples.topologies.topology_variants import Edit, variant
 
 _AVAILABLE_METRICS = ["process_start_time_seconds", "mysql_up", "rabbitmq_queue_messages_ready"]
 _ALERTS = ("alerts/at-once", "alerts/crash-loop", "alerts/broker-backlog", "alerts/slow-answers")

@@ -9,7 +9,7 @@ from scenarios.isolation.checks.databases import Edge, expected_access, judge_ac
 from sim.checks.operations import CANARY, LOGIN
 from sim.history import Observation, Outcome
 from sim.verdict import Status
-from tests.unit.samples.drill_histories import evidence, seen, topology
+from tests.unit.samples.histories.drill_histories import evidence, seen, topology
 
 _OWN = Edge("auth_user", "auth-service-mysql", "auth_db")
 _FOREIGN = Edge("auth_user", "orders-service-mysql", "orders_db")

@@ -12,7 +12,7 @@ from sim.checks.alerted import judge_alerted
 from sim.checks.operations import ACTIVE_ALERTS, ALERT, FAULT, MEMORY, TOLD
 from sim.history import Observation
 from sim.verdict import Status
-from tests.unit.samples.drill_histories import evidence, seen, topology
+from tests.unit.samples.histories.drill_histories import evidence, seen, topology
 
 _ALERTS = ("HighMemoryUsage", "RabbitMQBacklog")
 _PROMETHEUS = ("prometheus-0", "prometheus-1")

@@ -29,7 +29,7 @@ from sim.servers.traefik.answers import GATEWAY, NO_ROUTE, NOBODY
 from sim.support.contention import Contention
 from sim.verdict import Status, Verdict
 from tests.unit.samples.contention import BUSY, BUSY_WORDS, QUIET, recorded
-from tests.unit.samples.drill_histories import evidence, seen, topology
+from tests.unit.samples.histories.drill_histories import evidence, seen, topology
 
 _SCANS = ban_for(topology(), 404)
 _LAST_S = 10.0

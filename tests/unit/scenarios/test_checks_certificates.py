@@ -20,7 +20,7 @@ from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict
 from tests.unit.samples.contention import QUIET
-from tests.unit.samples.drill_histories import evidence, seen
+from tests.unit.samples.histories.drill_histories import evidence, seen
 
 _HOST = "acme.dev.votredomaine.com"
 _EXPIRED = "certificate has expired"

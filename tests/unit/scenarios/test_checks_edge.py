@@ -9,7 +9,7 @@ from sim.checks.operations import FAULT, INGRESS_REQUEST
 from sim.history import Observation
 from sim.servers.traefik.answers import BREAKER, GATEWAY, UNREACHED
 from sim.verdict import Status
-from tests.unit.samples.drill_histories import evidence, seen
+from tests.unit.samples.histories.drill_histories import evidence, seen
 
 
 def _requests(phase: str, by: str, times_s: Iterable[float]) -> list[Observation]:

@@ -20,7 +20,7 @@ from sim.topology.plan.cluster import cluster_of
 from sim.topology.policy.objects import Cluster, Direction, Protocol
 from sim.topology.policy.verdict import oracle_of
 from sim.verdict import Status, Verdict
-from tests.unit.samples.plan_sample import packaged, plan
+from tests.unit.samples.topologies.plan_sample import packaged, plan
 
 _AUTH, _REDIS, _SAV = "e-commerce-dev/auth-service", "e-commerce-dev/redis", "e-commerce-dev/sav-service"
 _OPEN = Edge(_AUTH, _REDIS, Protocol.TCP, 6379)

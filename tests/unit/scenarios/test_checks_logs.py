@@ -20,7 +20,7 @@ from scenarios.observability.logs import SCENARIOS
 from sim.checks import operations as ops
 from sim.history import Observation, Outcome
 from sim.verdict import Status
-from tests.unit.samples.drill_histories import evidence, seen
+from tests.unit.samples.histories.drill_histories import evidence, seen
 
 _REDIS_DOWN = NumberedLines("although Redis was away")
 _AGENT_DOWN = NumberedLines("although the agent was dead", gap=True)

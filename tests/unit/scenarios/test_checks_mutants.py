@@ -7,7 +7,7 @@ from sim.checks.operations import INTENT, MUTANT, SEEN
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict, failed, passed, unknown
-from tests.unit.samples.drill_histories import evidence, seen
+from tests.unit.samples.histories.drill_histories import evidence, seen
 
 
 def _nobody_let_in(given: Evidence) -> Verdict:

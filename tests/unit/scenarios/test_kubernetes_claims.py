@@ -9,11 +9,11 @@ import pytest
 from scenarios.kubernetes.table import SCENARIOS
 from sim.history import Observation
 from sim.verdict import Status, Verdict
-from tests.unit.samples.drill_histories import evidence
-from tests.unit.samples.kubernetes_claims_certificate_histories import CERT_MANAGER
-from tests.unit.samples.kubernetes_claims_histories import ACCESS_AND_ADMISSION, FAILED, UNSURE, change
-from tests.unit.samples.kubernetes_claims_monitoring_histories import MONITORING
-from tests.unit.samples.kubernetes_claims_pod_histories import WITH_PODS
+from tests.unit.samples.histories.drill_histories import evidence
+from tests.unit.samples.histories.kubernetes_claims_certificate_histories import CERT_MANAGER
+from tests.unit.samples.histories.kubernetes_claims_histories import ACCESS_AND_ADMISSION, FAILED, UNSURE, change
+from tests.unit.samples.histories.kubernetes_claims_monitoring_histories import MONITORING
+from tests.unit.samples.histories.kubernetes_claims_pod_histories import WITH_PODS
 
 CASES = {**ACCESS_AND_ADMISSION, **WITH_PODS, **MONITORING, "cert-manager": CERT_MANAGER}
 _JUDGES = {scenario.name.removeprefix("kubernetes/"): scenario.judge for scenario in SCENARIOS}

@@ -11,7 +11,7 @@ import pytest
 from scenarios.kubernetes.monitoring import SCENARIOS
 from sim.scenario import Scenario, ScenarioContext
 from sim.verdict import Status
-from tests.unit.samples.drill_histories import evidence
+from tests.unit.samples.histories.drill_histories import evidence
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda each: each.name)

@@ -11,8 +11,8 @@ import yaml
 from sim.backends.containers.saved.secrets import stack_secrets
 from sim.servers.kinds import KINDS
 from sim.topology.plan.zones import zones
-from tests.unit.samples.plan_sample import file, packaged, plan
-from tests.unit.samples.topology_variants import variant
+from tests.unit.samples.topologies.plan_sample import file, packaged, plan
+from tests.unit.samples.topologies.topology_variants import variant
 
 _SERVER = "acme-server"
 _HOST = "acme.dev.votredomaine.com"

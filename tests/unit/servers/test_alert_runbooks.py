@@ -14,7 +14,7 @@ from sim.actions.faults.table import FAULTS
 from sim.run.selection import select
 from sim.servers.prometheus.plan import alert_rules
 from sim.topology.model import AlertRule
-from tests.unit.samples.plan_sample import packaged
+from tests.unit.samples.topologies.plan_sample import packaged
 
 _ROOT = Path(__file__).parents[3]
 _RULES = packaged().monitoring.prometheus.rules

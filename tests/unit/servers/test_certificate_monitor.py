@@ -20,8 +20,8 @@ from sim.servers.exposition import samples
 from sim.servers.traefik.certificate import issued
 from sim.verdict import Status
 from tests.unit.samples.contention import QUIET
-from tests.unit.samples.drill_histories import seen
-from tests.unit.samples.plan_sample import file, plan
+from tests.unit.samples.histories.drill_histories import seen
+from tests.unit.samples.topologies.plan_sample import file, plan
 
 
 def _certificate() -> bytes:

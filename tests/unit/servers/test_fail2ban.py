@@ -16,8 +16,8 @@ from sim.servers.planning.budget import expected_memory_bytes
 from sim.topology.cluster import Ban
 from sim.topology.plan.cluster import cluster_of, node_address
 from sim.topology.plan.zones import zones
-from tests.unit.samples.plan_sample import edited, file, packaged, plan
-from tests.unit.samples.topology_variants import variant
+from tests.unit.samples.topologies.plan_sample import edited, file, packaged, plan
+from tests.unit.samples.topologies.topology_variants import variant
 
 
 def test_fail2ban_shares_pod_address_and_folder_with_traefik() -> None:

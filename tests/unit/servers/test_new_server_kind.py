@@ -26,7 +26,7 @@ from sim.servers.readiness import ready_probe
 from sim.support.waiting import wait_until
 from sim.topology.model import Topology
 from tests.unit.samples.static_web.kind import STATIC_WEB
-from tests.unit.samples.topology_variants import variant
+from tests.unit.samples.topologies.topology_variants import variant
 
 KIND = STATIC_WEB.name
 

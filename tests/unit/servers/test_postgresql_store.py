@@ -7,7 +7,7 @@ import pytest
 from sim.servers.discovered.container import text_of
 from sim.verify.checks.accepted.accounts import account_results
 from tests.unit.samples.stores_sample import audited, on_pvc, server_of
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, outcomes, service
+from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of, outcomes, service
 
 
 @pytest.mark.parametrize(

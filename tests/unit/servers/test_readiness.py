@@ -15,8 +15,8 @@ from sim.servers.endpoint import Endpoint
 from sim.servers.mysql.readiness import is_handshake
 from sim.servers.rabbitmq.readiness import grown_probe
 from sim.servers.redis.readiness import is_loaded
-from tests.unit.samples.plan_sample import plan
 from tests.unit.samples.reserved_ports import reserved_port
+from tests.unit.samples.topologies.plan_sample import plan
 
 
 @pytest.fixture(autouse=True)

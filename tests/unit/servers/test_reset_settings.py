@@ -23,7 +23,7 @@ from sim.servers.mysql.settings import _statements
 from sim.servers.rabbitmq.settings import RabbitSettings, thresholds
 from sim.servers.redis.settings import RedisSettings, in_order
 from sim.servers.settings import Settings, changed
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 _MIB = 2**20
 _HOST = Host(cpus=4, memory_bytes=8192 * _MIB, kernel="", engine="", python="")

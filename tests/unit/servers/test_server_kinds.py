@@ -20,7 +20,7 @@ from sim.servers.kinds import KINDS
 from sim.servers.live import Live, live_of
 from sim.servers.stack_data import parts_of
 from sim.topology.plan.model import ServerSpec
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 _DRIVERS = ("docker", "pika", "pymysql", "minio", "redis", "requests")
 

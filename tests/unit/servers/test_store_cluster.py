@@ -22,7 +22,7 @@ from sim.servers.object_store_cluster.failover import FailoverClient
 from sim.servers.object_store_cluster.plan import KIND
 from sim.servers.planning.connections import stack_variables
 from sim.servers.protocol import ObjectAnswer
-from tests.unit.samples.plan_sample import edited, plan
+from tests.unit.samples.topologies.plan_sample import edited, plan
 
 
 def test_it_runs_on_request_only_and_changes_no_other_server() -> None:

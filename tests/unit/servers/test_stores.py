@@ -18,7 +18,15 @@ from sim.verify.checks.survives.data.durability import judge_ledger
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import DrillSubject
 from tests.unit.samples.stores_sample import audited, on_pvc, server_of
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, made, outcomes, seen, subject
+from tests.unit.samples.verifications.verify_live_sample import (
+    deployment,
+    env,
+    inventory_of,
+    made,
+    outcomes,
+    seen,
+    subject,
+)
 
 
 def _ports(*numbers):

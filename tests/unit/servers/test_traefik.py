@@ -17,8 +17,8 @@ from sim.servers.traefik.answers import GATEWAY, NOBODY, OWN_ANSWERS, answered_b
 from sim.servers.traefik.certificate import authority_of, issue
 from sim.topology.model import Topology
 from sim.topology.plan.model import ServerSpec
-from tests.unit.samples.plan_sample import edited, file, packaged, plan
-from tests.unit.samples.topology_variants import variant
+from tests.unit.samples.topologies.plan_sample import edited, file, packaged, plan
+from tests.unit.samples.topologies.topology_variants import variant
 
 _ROUTES, _STATIC, _CERTIFICATE = (
     f"/etc/traefik/{name}.yaml" for name in ("dynamic/routes", "traefik", "dynamic/certificate")

@@ -17,7 +17,7 @@ from sim.testing.locks import lock, try_lock
 from sim.testing.marks import names_of, request_for
 from sim.topology.plan.backing import with_one_broker_node
 from sim.topology.plan.model import Plan
-from tests.unit.samples.plan_sample import SUBNET, images, packaged
+from tests.unit.samples.topologies.plan_sample import SUBNET, images, packaged
 
 
 def backing_plan(*only: str) -> Plan:

@@ -22,7 +22,7 @@ from sim.topology.boards.units import units_of
 from sim.topology.load import load_topology
 from sim.topology.model import Topology
 from sim.topology.promql import expression_problem
-from tests.unit.samples.topology_variants import variant, without_optional_parts
+from tests.unit.samples.topologies.topology_variants import variant, without_optional_parts
 
 TOPOLOGY = load_topology()
 _PANELS = [(board.title, panel) for board in boards(TOPOLOGY) for panel in board.panels]

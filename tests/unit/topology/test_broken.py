@@ -11,7 +11,7 @@ import yaml
 from sim.errors import EXIT_BAD_INPUT, BadInput
 from sim.topology import marked_yaml
 from sim.topology.load import load_topology, parse_topology, topology_text
-from tests.unit.samples.topology_broken_files import BYTES, EDITS, TEXTS, Broken
+from tests.unit.samples.topologies.topology_broken_files import BYTES, EDITS, TEXTS, Broken
 
 MARK = "«"
 _JARGON = ("pydantic", "Traceback", "Input should", "type=", "ctx", "NoneType", "validation error", "YAMLError")

@@ -10,7 +10,7 @@ from sim.topology.fields import Frozen
 from sim.topology.load import load_topology
 from sim.topology.program import Program
 from tests.unit.samples.own_programs import EVERY_FIELD, extended
-from tests.unit.samples.topology_consequences import derive_everything
+from tests.unit.samples.topologies.topology_consequences import derive_everything
 
 _CLUSTER = "documents a cluster; nothing of it runs or is rendered here"
 _PROGRAMS = ("Program", "Gateway", "Service")

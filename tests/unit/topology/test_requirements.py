@@ -13,7 +13,7 @@ from sim.run.selection import applicable, select
 from sim.topology.model import Topology
 from sim.topology.plan.model import ServerKind
 from tests.changed_services import changed_topology
-from tests.unit.samples.plan_sample import edited, packaged
+from tests.unit.samples.topologies.plan_sample import edited, packaged
 
 
 def _kinds(topology: Topology) -> frozenset[ServerKind]:

@@ -14,7 +14,7 @@ from sim.topology.load import load_topology
 from sim.topology.plan.model import Plan
 from sim.topology.plan.resolver import by_deployment, fault_targets, pods_called, server_called, servers_to_start
 from sim.topology.plan.zones import zones
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 _USES: dict[str, Callable[[str, Plan], Iterable[str]]] = {
     "logs": lambda name, stack: [server.name for server in pods_called([name], stack)],

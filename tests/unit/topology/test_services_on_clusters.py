@@ -20,7 +20,7 @@ from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.model import Plan
 from sim.topology.policy.objects import Protocol
 from sim.topology.policy.verdict import oracle_of
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 _ALL = "mysql-cluster, redis-cluster, object-store-cluster"
 

@@ -8,9 +8,9 @@ from scenarios import scenarios_for
 from sim.checks.capacity.stations import deployments
 from sim.errors import BadInput
 from sim.topology.names import chosen_environment
-from tests.unit.samples import topology_variants as variants
-from tests.unit.samples.plan_sample import plan
-from tests.unit.samples.topology_variants import Edit, variant
+from tests.unit.samples.topologies import topology_variants as variants
+from tests.unit.samples.topologies.plan_sample import plan
+from tests.unit.samples.topologies.topology_variants import Edit, variant
 
 _VARIANTS: tuple[Edit, ...] = (
     variants.without_sections,

@@ -11,7 +11,7 @@ from sim.manifests.audit.audit import audit_set
 from sim.servers.discovered.mirrors import official_image_behind_mirror
 from sim.support.settings.project import find_project
 from sim.verify.images import notes_on_unmatched, wanted_image, with_repositories
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, known, made
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, known, made
 from tests.unit.verify.supplied.samples import unit_of
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.verify.images import needs_no_consent, notes_on_unmatched, wanted_image, with_repositories
-from tests.unit.samples.verify_live_sample import deployment, inventory_of
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of
 
 _WEB = deployment("web", "example.org/web:1")
 _WEB["spec"]["template"]["spec"]["initContainers"] = [

@@ -23,7 +23,7 @@ from sim.verify.events.event import COPY, DRILL_GROUP, Event
 from sim.verify.events.start import Start
 from sim.verify.saved.folder import EVIDENCE_FILE
 from tests.recordings.archive import RECORDINGS, SUFFIX, read_archive, recorded_names
-from tests.unit.samples.verify_live_sample import seen
+from tests.unit.samples.verifications.verify_live_sample import seen
 
 _MODULES = [import_module(f"{events.__name__}.{module.name}") for module in pkgutil.iter_modules(events.__path__)]
 _TYPES = {

@@ -16,7 +16,7 @@ from sim.verify.checks.starts.objects import NO_IMAGE
 from sim.verify.events import operations as ops
 from sim.verify.images import can_be_pulled, needs_no_consent, paired_builds
 from tests.unit.samples.repositories import deployment, write
-from tests.unit.samples.verify_sample import inventory_of
+from tests.unit.samples.verifications.verify_sample import inventory_of
 
 
 def test_only_official_images_and_servers_from_their_makers_need_no_consent():

@@ -12,7 +12,7 @@ import pytest
 from sim.verify.checks.survives.upgrade.judge import judge_upgrade
 from sim.verify.events import operations as ops
 from sim.verify.upgrade.missing_keys import find_missing_key
-from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of, made, seen
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, inventory_of, made, seen
 
 _FROM_SECRET = {"name": "URI", "valueFrom": {"secretKeyRef": {"name": "db", "key": "uri"}}}
 _WEB = deployment("web", env=[_FROM_SECRET])

@@ -7,7 +7,15 @@ import copy
 from sim.manifests.read.updates import immutable_changes, merge_patch
 from sim.verify.upgrade.logins import accounts_in_use, accounts_of
 from sim.verify.upgrade.release import as_released, generated_keys, mark_hidden_changes
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, known, made, service
+from tests.unit.samples.verifications.verify_live_sample import (
+    Object,
+    deployment,
+    env,
+    inventory_of,
+    known,
+    made,
+    service,
+)
 
 
 def job(name: str, image: str = "shop/app:1", hook: str = "") -> Object:

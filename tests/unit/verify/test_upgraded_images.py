@@ -7,7 +7,7 @@ import pytest
 from sim.backends.kubernetes.drilled import Provided
 from sim.verdict import Fidelity
 from sim.verify.upgrade.release import runs_own_build_of_a_new_image
-from tests.unit.samples.verify_live_sample import inventory_of
+from tests.unit.samples.verifications.verify_live_sample import inventory_of
 
 
 def _pod(**images):

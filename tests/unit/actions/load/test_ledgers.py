@@ -19,7 +19,7 @@ from sim.scenario import ScenarioContext
 from sim.servers.planning.pods import build_plan
 from sim.servers.protocols.messaging_protocol import ConsumerMode
 from tests.unit.samples.contexts import make_context
-from tests.unit.samples.drill_histories import topology
+from tests.unit.samples.histories.drill_histories import topology
 
 _PUBLISH_SPEC = PublishSpec("publish", "sim.q", "m", rate_per_s=100.0, body_bytes=64)
 

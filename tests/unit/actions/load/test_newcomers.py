@@ -13,7 +13,7 @@ from sim.checks.operations import ARRIVAL
 from sim.history import Observation, Outcome, only
 from sim.support.waiting import poll
 from tests.unit.samples.contexts import platform_context
-from tests.unit.samples.drill_histories import KILLED_S, evidence, failover, publish, seen
+from tests.unit.samples.histories.drill_histories import KILLED_S, evidence, failover, publish, seen
 
 _PUBLISHER_WAITS_S = 10.0
 

@@ -10,7 +10,7 @@ from sim.checks.statistics.load_history import loads
 from sim.checks.statistics.load_steps import Climb, Promise, carried, climb, decided, rate_text, step_name
 from sim.history import Observation
 from tests.unit.samples.contention import BUSY, QUIET
-from tests.unit.samples.load_histories import segment
+from tests.unit.samples.histories.load_histories import segment
 
 _TOO_SLOW = {"slow": 80}
 

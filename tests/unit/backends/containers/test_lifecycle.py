@@ -15,7 +15,7 @@ from sim.backends.containers.saved.state import StackState
 from sim.clock import SteppedClock
 from sim.errors import RigError, Unreachable
 from sim.servers.data_parts import RecordedContents
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 _NAME = "shop"
 _PLAN = plan(only=("redis",))

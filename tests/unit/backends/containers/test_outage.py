@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from sim.backends.containers import labels
 from sim.backends.containers.outage import Inspected, Outage, outage_of
 from sim.backends.undo import ActiveFault, UndoStep
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 _PLAN = plan(only=("redis",))
 _REDIS = ("redis",)

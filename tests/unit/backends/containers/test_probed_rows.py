@@ -21,7 +21,7 @@ from sim.backends.containers.stack import LiveStack, pod_settings
 from sim.backends.containers.stack_containers import StackContainers
 from sim.errors import RigError
 from sim.servers import readiness
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 _ALL = plan()
 _SERVERS = (_ALL.server("orders-service"), *_ALL.of_kind("traefik"), *_ALL.of_kind("fail2ban"))

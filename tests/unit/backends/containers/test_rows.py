@@ -6,7 +6,7 @@ import pytest
 
 from sim.backends.containers import rows
 from sim.servers.readiness import NO_GREETING
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 
 def _state(*reasons: str | None) -> str:

@@ -16,8 +16,8 @@ from sim.errors import NotReady, RigError
 from sim.scenario import ServerState
 from sim.servers.endpoint import Probe
 from sim.topology.plan.model import Plan, ServerSpec
-from tests.unit.samples.plan_sample import plan, server
 from tests.unit.samples.steady_starter import Creations, SteadyStarter
+from tests.unit.samples.topologies.plan_sample import plan, server
 
 
 class VirtualClock:

@@ -12,8 +12,8 @@ from sim.backends.kubernetes.documented_images import component_of
 from sim.errors import BadInput
 from sim.topology.software import component_images, software_of
 from sim.verdict import Fidelity
-from tests.unit.samples.plan_sample import packaged
-from tests.unit.samples.topology_variants import variant
+from tests.unit.samples.topologies.plan_sample import packaged
+from tests.unit.samples.topologies.topology_variants import variant
 
 _DIGEST = "sha256:" + "0123456789abcdef" * 4
 

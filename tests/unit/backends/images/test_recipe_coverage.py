@@ -15,13 +15,13 @@ from sim.backends.images.official import LAYOUTS
 from sim.backends.images.recipe import steps_before_files
 from sim.errors import RigError
 from tests.docker import shared_cluster
-from tests.docker.recipes import distinct_builds
+from tests.docker.builds.recipes import distinct_builds
 
 _LOCK = load_lock()
 
 
 def test_every_recipe_is_built_by_a_test(monkeypatch: pytest.MonkeyPatch) -> None:
-    """``tests/docker/test_recipes.py`` builds the base, these builds, and the layouts of their software."""
+    """``tests/docker/builds/test_recipes.py`` builds the base, these builds, and the layouts of their software."""
     monkeypatch.setattr(candidate, "machine", lambda: "x86_64")
     builds = [*_LOCK.base.build, *(way.build for way in distinct_builds(_LOCK).values())]
     software = {build.software for build in builds}

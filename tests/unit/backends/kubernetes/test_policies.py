@@ -6,7 +6,7 @@ from sim.backends.kubernetes.policies import policy_of
 from sim.backends.kubernetes.probing import own_pods
 from sim.topology.policy.objects import EVERYTHING, Cluster, Direction, LabelSelector, Namespace, Pod, Protocol
 from sim.topology.policy.verdict import oracle_of
-from tests.unit.samples.kubernetes_network_sample import policy
+from tests.unit.samples.policies.kubernetes_network_sample import policy
 
 _WEB = {"matchLabels": {"app": "web"}}
 

@@ -6,7 +6,7 @@ import pytest
 
 from sim.backends.kubernetes.ports.endpoints import service_ports
 from sim.backends.kubernetes.resources import Object
-from tests.unit.samples.kubernetes_network_sample import SUBNET, endpoint, endpoint_slice, service
+from tests.unit.samples.policies.kubernetes_network_sample import SUBNET, endpoint, endpoint_slice, service
 
 _DRAINING = endpoint(13, ready=False, terminating=True)
 _UNREADY = endpoint(14, ready=False, serving=False)

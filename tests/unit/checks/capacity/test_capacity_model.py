@@ -16,7 +16,7 @@ from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict
 from tests.unit.checks.capacity.levels_sample import IDLE_CORES, REQUEST_CPU_S, at_rest, level, limits, seen
 from tests.unit.samples.contention import BUSY, BUSY_WORDS, QUIET
-from tests.unit.samples.load_histories import segment
+from tests.unit.samples.histories.load_histories import segment
 
 _TOPOLOGY = load_topology()
 _CEILING_PER_S = (2 - IDLE_CORES) / REQUEST_CPU_S

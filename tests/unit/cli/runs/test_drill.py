@@ -19,7 +19,7 @@ from sim.history import Observation, Outcome
 from sim.record import Record, ScenarioResult, ServerRow
 from sim.report.runbook import as_html, as_markdown, runbook
 from sim.verdict import Fidelity, Status
-from tests.unit.samples.drill_histories import HEALED_S, KILLED_S, LEADER, OTHER, failover, seen, topology
+from tests.unit.samples.histories.drill_histories import HEALED_S, KILLED_S, LEADER, OTHER, failover, seen, topology
 from tests.unit.samples.program import Program
 from tests.unit.samples.report_sample import sample_record
 

@@ -15,7 +15,7 @@ from sim.servers.alert_sink.reading import to_plain_text
 from sim.servers.alertmanager.plan import SLACK_TEXT
 from sim.services.alert_sink import sink
 from sim.services.alert_sink.messages import Message, read_mail, read_slack
-from tests.unit.samples.plan_sample import file, packaged, plan
+from tests.unit.samples.topologies.plan_sample import file, packaged, plan
 
 _SUMMARY = "Fewer than 3 <b>nodes</b> & counting"
 _MAIL = """<html><head><title>no text</title></head><body><table><tr><td><strong>Labels</strong><br>

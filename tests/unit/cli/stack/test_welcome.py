@@ -14,7 +14,7 @@ from sim.backends.containers.saved.state import authority_file
 from sim.cli.stack.welcome import Welcome, welcome
 from sim.record import ServerRow
 from sim.topology.plan.model import Plan, ServerSpec
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 
 def _rows(full_plan: Plan, **states: str) -> list[ServerRow]:

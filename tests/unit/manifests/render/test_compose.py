@@ -15,7 +15,7 @@ from sim.manifests.render.documented import documented_images
 from sim.manifests.render.prometheus import render_prometheus
 from sim.servers.planning.pods import build_plan
 from sim.topology.plan.model import FileSpec, Plan, ServerSpec
-from tests.unit.samples.plan_sample import SUBNET, images, packaged, plan, server
+from tests.unit.samples.topologies.plan_sample import SUBNET, images, packaged, plan, server
 
 
 def _project(stack_plan: Plan, *, initialised: bool = True) -> dict[str, Any]:

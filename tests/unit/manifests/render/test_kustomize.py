@@ -34,7 +34,7 @@ from sim.topology.policy.matching import resolve
 from sim.topology.policy.table import expected_table
 from sim.topology.policy.verdict import Oracle
 from sim.topology.quantities import parse_memory_bytes
-from tests.unit.samples.topology_variants import other_environments, variant, without_cache
+from tests.unit.samples.topologies.topology_variants import other_environments, variant, without_cache
 
 SUBNET = "10.0.0.0/24"
 ENVIRONMENTS = ("development", "staging", "production")

@@ -24,7 +24,7 @@ from sim.services.framework.settings import DatabaseSettings
 from sim.services.framework.sql.database import Database
 from sim.topology.model import DatabaseCluster
 from tests.unit.samples.contention import QUIET
-from tests.unit.samples.plan_sample import SUBNET, edited, images, packaged, plan
+from tests.unit.samples.topologies.plan_sample import SUBNET, edited, images, packaged, plan
 
 _ONLY = ("mysql-cluster",)
 _LEFT_THE_GROUP, _READ_ONLY = 3100, 1290

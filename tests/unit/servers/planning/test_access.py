@@ -13,7 +13,7 @@ from sim.services.contract.events import EVENTS
 from sim.services.contract.queues import service_queues
 from sim.services.contract.shop import ASKS
 from sim.topology.plan.access import broker_users, cache_commands
-from tests.unit.samples.plan_sample import file, packaged, plan
+from tests.unit.samples.topologies.plan_sample import file, packaged, plan
 
 _OTHERS = ("orders-service", "orders-service.events", "orders-service.dead-letter", "ecommerce.dead-letter.queue")
 

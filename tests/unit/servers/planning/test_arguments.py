@@ -10,8 +10,8 @@ import yaml
 from sim.errors import BadInput
 from sim.servers.planning.pods import build_plan
 from sim.servers.redis.arguments import Arguments
-from tests.unit.samples.plan_sample import SUBNET, edited, file, images, packaged, plan
-from tests.unit.samples.topology_variants import variant
+from tests.unit.samples.topologies.plan_sample import SUBNET, edited, file, images, packaged, plan
+from tests.unit.samples.topologies.topology_variants import variant
 
 _CONFIG = "/etc/redis/sim.conf"
 _DOCUMENTED = ("redis-server", "--requirepass", "$(REDIS_PASSWORD)")

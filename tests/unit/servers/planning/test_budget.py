@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from sim.servers.planning.budget import budget, does_not_fit, expected_memory_bytes
 from sim.topology.plan.model import Limits
-from tests.unit.samples.plan_sample import plan, server
+from tests.unit.samples.topologies.plan_sample import plan, server
 
 _MIB = 2**20
 

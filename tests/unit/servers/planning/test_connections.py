@@ -9,7 +9,7 @@ from sim.backends.containers.saved.secrets import generate
 from sim.servers.planning.connections import server_variables, service_variables, stack_variables
 from sim.topology.plan.model import Plan
 from sim.topology.plan.resolver import server_called
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 
 def _ports(full_plan: Plan) -> dict[tuple[str, int], int]:

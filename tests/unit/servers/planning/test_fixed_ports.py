@@ -7,7 +7,7 @@ import pytest
 from sim.errors import BadInput
 from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
 from sim.topology.plan.replicas import pods_of, with_replicas
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 
 def test_chosen_host_port_is_used_for_the_servers_first_or_named_port() -> None:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import yaml
 
 from sim.servers.jaeger.plan import otlp_endpoint
-from tests.unit.samples.plan_sample import draft, file, plan
-from tests.unit.samples.topology_variants import variant
+from tests.unit.samples.topologies.plan_sample import draft, file, plan
+from tests.unit.samples.topologies.topology_variants import variant
 
 
 def test_documented_jaeger_image_is_configured_with_port_and_trace_limit() -> None:

@@ -6,7 +6,7 @@ import yaml
 
 from sim.backends.images.lock import load_lock
 from sim.topology.plan.model import Plan
-from tests.unit.samples.plan_sample import edited, file, plan
+from tests.unit.samples.topologies.plan_sample import edited, file, plan
 
 _KIND = "kube-state-metrics"
 

@@ -14,8 +14,8 @@ from sim.backends.containers.pod.pod_names import write_pod_names
 from sim.errors import BadInput
 from sim.manifests.render.compose import render_compose
 from sim.servers.protocols.log_protocol import level_of, trace_of
-from tests.unit.samples.plan_sample import file, packaged, plan
-from tests.unit.samples.topology_variants import variant
+from tests.unit.samples.topologies.plan_sample import file, packaged, plan
+from tests.unit.samples.topologies.topology_variants import variant
 
 _ID = "0123456789abcdef" * 2
 

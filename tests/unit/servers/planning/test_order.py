@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from sim.errors import BadInput
 from sim.topology.plan.order import start_order, with_dependencies
-from tests.unit.samples.plan_sample import server
+from tests.unit.samples.topologies.plan_sample import server
 
 
 def test_dependency_starts_first_even_if_its_dependent_takes_longer_to_start() -> None:

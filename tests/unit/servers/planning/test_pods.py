@@ -13,7 +13,7 @@ from sim.errors import BadInput
 from sim.topology.model import AlertRule, EnvironmentName
 from sim.topology.names import server_names
 from sim.topology.plan.model import Plan
-from tests.unit.samples.plan_sample import SUBNET, edited, images, packaged, plan
+from tests.unit.samples.topologies.plan_sample import SUBNET, edited, images, packaged, plan
 
 _PLACEHOLDER = re.compile(r"\$\{([A-Z][A-Z0-9_]*)\}")
 

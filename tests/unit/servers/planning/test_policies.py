@@ -12,7 +12,7 @@ from sim.topology.load import load_topology
 from sim.topology.plan.cluster import DNS_POD, cluster_of
 from sim.topology.policy.objects import Direction, NetworkPolicy, Protocol
 from sim.topology.policy.verdict import Oracle, oracle_of
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 MAIN, MESSAGING, MONITORING = "e-commerce-dev", "e-commerce-messaging", "monitoring"
 GATEWAY, AUTH, ORDERS = f"{MAIN}/api-gateway", f"{MAIN}/auth-service", f"{MAIN}/orders-service"

@@ -16,7 +16,7 @@ from sim.servers.planning.pods import COMPONENTS
 from sim.topology.model import AlertRule
 from sim.topology.names import deployment_names
 from sim.topology.plan.model import Plan
-from tests.unit.samples.plan_sample import draft, edited, file, images, packaged, plan
+from tests.unit.samples.topologies.plan_sample import draft, edited, file, images, packaged, plan
 
 _MIB = 2**20
 _REMOVED_FLAG = "--default-authentication-plugin=mysql_native_password"

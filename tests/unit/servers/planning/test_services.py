@@ -22,7 +22,7 @@ from sim.topology.names import deployment_names
 from sim.topology.plan.model import Plan
 from sim.verdict import Fidelity
 from tests.changed_services import changed_topology
-from tests.unit.samples.plan_sample import SUBNET, edited, file, images, packaged, plan
+from tests.unit.samples.topologies.plan_sample import SUBNET, edited, file, images, packaged, plan
 
 _MIB = 2**20
 _PLACEHOLDER = re.compile(r"\$\{[A-Z][A-Z0-9_]*\}")

@@ -8,8 +8,8 @@ from sim.backends.preparing import StackOptions, TopologyFile, check_names, comp
 from sim.errors import BadInput
 from sim.servers.planning.pods import build_plan, secret_names_of
 from sim.servers.vault.entries import entries, login_secret, operator_secret
-from tests.unit.samples.plan_sample import SUBNET, file, images, packaged, plan
-from tests.unit.samples.topology_variants import variant
+from tests.unit.samples.topologies.plan_sample import SUBNET, file, images, packaged, plan
+from tests.unit.samples.topologies.topology_variants import variant
 
 _FILE = TopologyFile("", packaged())
 

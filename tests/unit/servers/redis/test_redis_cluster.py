@@ -28,7 +28,7 @@ from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.zones import zones
 from sim.topology.policy.objects import Protocol
 from sim.topology.policy.verdict import oracle_of
-from tests.unit.samples.plan_sample import file, packaged, plan
+from tests.unit.samples.topologies.plan_sample import file, packaged, plan
 
 _ADDRESSES = {name: f"192.0.2.{number}" for number, name in enumerate("abcd", 1)}
 _WHOLE = {"a": "- 0 0 1 connected 0-8191", "b": "- 0 0 2 connected 8192-16383"}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, made
+from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of, made
 
 _COPIES = """#!/bin/bash
 # --appendonly no

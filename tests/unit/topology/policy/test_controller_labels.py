@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.samples.policy_sample import Manifest, loaded, policy
+from tests.unit.samples.policies.policy_sample import Manifest, loaded, policy
 
 _POD_NAME = "statefulset.kubernetes.io/pod-name"
 

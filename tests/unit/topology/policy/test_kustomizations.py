@@ -10,7 +10,7 @@ from sim.errors import BadInput
 from sim.manifests.read.policies import load_manifests
 from sim.topology.policy.loading import Manifests
 from sim.topology.policy.objects import LabelSelector
-from tests.unit.samples.policy_sample import folder
+from tests.unit.samples.policies.policy_sample import folder
 
 _TILL = """
     apiVersion: apps/v1

@@ -17,7 +17,7 @@ from sim.manifests.render.documented import documented_images
 from sim.manifests.render.policies import policy_files
 from sim.topology.policy import files
 from sim.topology.policy.objects import Cluster, Direction, Pod, PodPort, Protocol
-from tests.unit.samples.policy_sample import folder, loaded, namespace, pod, policy
+from tests.unit.samples.policies.policy_sample import folder, loaded, namespace, pod, policy
 
 
 def _names(cluster: Cluster) -> list[str]:

@@ -22,8 +22,8 @@ from sim.topology.policy.objects import (
     Requirement,
     Rule,
 )
-from tests.unit.samples.policy_refused import REFUSED, with_peer, with_port
-from tests.unit.samples.policy_sample import loaded, policy
+from tests.unit.samples.policies.policy_refused import REFUSED, with_peer, with_port
+from tests.unit.samples.policies.policy_sample import loaded, policy
 
 
 @pytest.mark.parametrize("name", REFUSED)

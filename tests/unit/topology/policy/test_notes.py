@@ -13,7 +13,7 @@ from sim.topology.policy.address_ranges import OUTSIDE
 from sim.topology.policy.matrix import matrix_text
 from sim.topology.policy.scalars import unquoted
 from sim.topology.policy.table import Table, expected_table, table_document
-from tests.unit.samples.policy_sample import Manifest, folder, loaded, namespace, pod, policy
+from tests.unit.samples.policies.policy_sample import Manifest, folder, loaded, namespace, pod, policy
 
 
 def _block(cidr: str, *excluded: str) -> dict[str, Any]:

@@ -12,8 +12,8 @@ from sim.topology.policy.manifests import read_policy
 from sim.topology.policy.objects import Cluster, Protocol
 from sim.topology.policy.verdict import oracle_of
 from sim.topology.policy.workloads import read_namespace_object, read_workload
-from tests.unit.samples.policy_naive import Connection, NaiveCluster
-from tests.unit.samples.policy_random import ASKED, NODE, OUTSIDE, Manifest, RandomCluster, random_cluster
+from tests.unit.samples.policies.policy_naive import Connection, NaiveCluster
+from tests.unit.samples.policies.policy_random import ASKED, NODE, OUTSIDE, Manifest, RandomCluster, random_cluster
 
 _SETS = 5_000
 _CHOICES = 160

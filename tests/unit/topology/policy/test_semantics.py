@@ -9,7 +9,7 @@ import pytest
 
 from sim.topology.policy.objects import Direction, Protocol, RuleRef
 from sim.topology.policy.verdict import ConnectionResult, Oracle, oracle_of
-from tests.unit.samples.policy_sample import Manifest, loaded, namespace, pod, policy, world
+from tests.unit.samples.policies.policy_sample import Manifest, loaded, namespace, pod, policy, world
 
 Case = tuple[list[Manifest], str, str]  # policies, allowed edges, denied edges
 

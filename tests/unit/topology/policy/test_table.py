@@ -15,7 +15,7 @@ from sim.topology.policy.matching import resolve
 from sim.topology.policy.matrix import matrix_text
 from sim.topology.policy.objects import IPBlock, LabelSelector, Operator, Peer, PortRule, Protocol, Requirement, Rule
 from sim.topology.policy.table import OUTSIDE, TablePort, asked_ports, expected_table, table_document
-from tests.unit.samples.policy_sample import Manifest, loaded, pod, policy
+from tests.unit.samples.policies.policy_sample import Manifest, loaded, pod, policy
 
 
 def _pod_with_ports(where: str, name: str, *ports: int) -> Manifest:

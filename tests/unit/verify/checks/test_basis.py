@@ -22,7 +22,7 @@ from sim.verify.report.model import Report
 from sim.verify.report.pictures.measured import measured_in
 from sim.verify.report.redacted_paths import with_redacted_paths
 from sim.verify.report.summary import verdict_sentence
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, made, seen, service, subject
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made, seen, service, subject
 
 WEB = deployment("web", ports=[{"containerPort": port} for port in (80, 7946, 9090, 50051)])
 WORKER, CLOCK, REDIS = deployment("worker"), deployment("clock"), deployment("redis", "redis:7")

@@ -17,7 +17,7 @@ from sim.verify.observers.http.request_paths import routes_of
 from sim.verify.options import LiveOptions
 from sim.verify.saved.inventory import Places, from_document, to_document
 from tests.unit.samples.cluster_manifests import broker, client, redis, sentinels, service, stateful_set
-from tests.unit.samples.verify_live_sample import env, inventory_of, made
+from tests.unit.samples.verifications.verify_live_sample import env, inventory_of, made
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,14 @@ from sim.verdict import Status
 from sim.verify.checks.fast import judge_fast
 from sim.verify.checks.outcome import overall_status, step_status
 from sim.verify.events import operations as ops
-from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of, outcomes, seen, service
+from tests.unit.samples.verifications.verify_live_sample import (
+    Object,
+    deployment,
+    inventory_of,
+    outcomes,
+    seen,
+    service,
+)
 
 DATABASE = deployment("db", "mysql:8.0")
 SHOP = inventory_of(DATABASE)

@@ -17,7 +17,7 @@ from sim.verify.checks.isolated.host_names import judge_needs
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
 from sim.verify.observers.servers.buckets import record_buckets_made
-from tests.unit.samples.verify_live_sample import (
+from tests.unit.samples.verifications.verify_live_sample import (
     Object,
     deployment,
     env,

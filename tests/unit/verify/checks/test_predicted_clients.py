@@ -11,7 +11,7 @@ from sim.verify.checks.predicted.liveness import predict_cascades
 from sim.verify.checks.predicted.readiness import predict_early_traffic
 from sim.verify.checks.predicted.sigterm import predict_sigterm
 from sim.verify.checks.predicted.start_order import predict_deadlocks, predict_jobs_giving_up
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, known, service
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, inventory_of, known, service
 
 STORE = (deployment("store", "redis:7"), service("store", 6379))
 

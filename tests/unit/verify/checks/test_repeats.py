@@ -14,7 +14,7 @@ from sim.verify.checks.repeats import DRILLS_OF, repeats_in
 from sim.verify.drills.table import DRILLS
 from sim.verify.events import operations as ops
 from sim.verify.report.repeat_command import Command
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, seen, subject
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, seen, subject
 
 WEB, OTHER, STORE = deployment("web"), deployment("other"), deployment("store", "redis:7")
 BROKER = deployment("broker", "rabbitmq:3.12")

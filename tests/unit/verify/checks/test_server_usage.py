@@ -18,8 +18,15 @@ from sim.verify.checks.survives.data.contents import ranked_by_contents
 from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.events import operations as ops
 from sim.verify.report.cause_wording import fix_of
-from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of, outcomes, seen, subject
-from tests.unit.verify.checks.test_clients import BUSY, SHOP, STORE, WEB, pod, request, turn
+from tests.unit.samples.verifications.verify_live_sample import (
+    Object,
+    deployment,
+    inventory_of,
+    outcomes,
+    seen,
+    subject,
+)
+from tests.unit.verify.checks.survives.test_clients import BUSY, SHOP, STORE, WEB, pod, request, turn
 
 _REJECTED: Object = {"server": subject(STORE), "count": 11, "during_s": 10.2, "pod": "web-0", "log": "WRONGPASS"}
 _RECONNECTED = seen(ops.RECONNECTED, WEB, at_s=29, server=subject(STORE))

@@ -19,7 +19,7 @@ from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.events import operations as ops
 from sim.verify.events.start import NotOperated
 from sim.verify.report.formats.causes_text import CausesText
-from tests.unit.samples.verify_live_sample import (
+from tests.unit.samples.verifications.verify_live_sample import (
     Object,
     deployment,
     env,

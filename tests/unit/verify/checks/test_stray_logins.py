@@ -6,7 +6,7 @@ import pytest
 
 from sim.verify.checks.accepted.stray_logins import stray_login_results
 from tests.unit.samples.repositories import deployment, made, service
-from tests.unit.samples.verify_sample import inventory_of
+from tests.unit.samples.verifications.verify_sample import inventory_of
 
 
 def _variables(**given):

@@ -17,7 +17,15 @@ from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.journeys.rules import LOSES_WRITES
 from sim.verify.events import operations as ops
 from sim.verify.report.supplied import SuppliedRow, settling_lines, supplied_sentence, with_users
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, outcomes, seen, service, subject
+from tests.unit.samples.verifications.verify_live_sample import (
+    deployment,
+    env,
+    inventory_of,
+    outcomes,
+    seen,
+    service,
+    subject,
+)
 
 WEB, GATEWAY, OTHER = deployment("web"), deployment("gateway", env=env(API_URL="http://web")), deployment("other")
 SERVER = deployment("supplied-mysql", "mysql:8.4")

@@ -16,7 +16,7 @@ from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.checks.predicted.upgrade import upgrade_results
 from sim.verify.checks.survives.upgrade.judge import judge_upgrade
 from sim.verify.events import operations as ops
-from tests.unit.samples.verify_live_sample import (
+from tests.unit.samples.verifications.verify_live_sample import (
     Object,
     deployment,
     env,

@@ -27,8 +27,8 @@ from sim.verify.deployment.applying import Manifests
 from sim.verify.deployment.operators.absent import is_operators_host, made_by_operators
 from sim.verify.events import operations as ops
 from sim.verify.observers.host_names import is_udp
-from tests.unit.samples.verify_cluster_sample import Sample
-from tests.unit.samples.verify_live_sample import (
+from tests.unit.samples.verifications.verify_cluster_sample import Sample
+from tests.unit.samples.verifications.verify_live_sample import (
     Object,
     deployment,
     env,
@@ -39,9 +39,9 @@ from tests.unit.samples.verify_live_sample import (
     seen,
     service,
 )
+from tests.unit.verify.checks.survives.test_survives import DATABASE, WEB, drill, with_ledger
 from tests.unit.verify.checks.test_isolated import CANARY, host_name, probe
 from tests.unit.verify.checks.test_starts import start
-from tests.unit.verify.checks.test_survives import DATABASE, WEB, drill, with_ledger
 
 _PORT: Object = {"port": 80, "message": "", "stand_in": True}
 _CILIUM = made("CiliumNetworkPolicy", "db", "cilium.io/v2")

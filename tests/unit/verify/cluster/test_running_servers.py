@@ -19,7 +19,15 @@ from sim.verify.cluster.server_processes import server_at
 from sim.verify.events import operations as ops
 from sim.verify.saved.inventory import Places, reduced
 from tests.unit.samples.stores_sample import on_pvc
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, made, outcomes, seen, service
+from tests.unit.samples.verifications.verify_live_sample import (
+    deployment,
+    env,
+    inventory_of,
+    made,
+    outcomes,
+    seen,
+    service,
+)
 
 _REDIS = Process(name="redis-server", ports=(7001,), ports_of_pod=(7001,), mount_points=("/",))
 _OWN_IMAGE = on_pvc("shop/sessions:1", "/srv")

@@ -15,7 +15,7 @@ from sim.verify.drills.faults import delete, drain
 from sim.verify.drills.plan import Planned
 from sim.verify.drills.shards import plan_of_shard
 from sim.verify.drills.table import DRILLS
-from tests.unit.samples.verify_live_sample import deployment, inventory_of
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of
 
 _GIB = 2**30
 _SHOP = Footprint(

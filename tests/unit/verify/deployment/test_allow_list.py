@@ -19,7 +19,7 @@ from sim.verify.deployment.allow_list import KINDS
 from sim.verify.deployment.confinement import namespaces_for, with_applied_labels
 from sim.verify.sources import read_rendered
 from tests.unit.samples.confined import RUN, applied, confined, confined_inventory, rabbitmq_cluster
-from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of, known, made
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, inventory_of, known, made
 
 _MULTUS = "k8s.v1.cni.cncf.io/networks"
 _HOST_NAME = {"external-dns.alpha.kubernetes.io/hostname": "mq.example.org"}

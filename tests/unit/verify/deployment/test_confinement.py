@@ -20,7 +20,7 @@ from sim.verify.drills.exemptions import reason_to_spare
 from sim.verify.drills.faults import delete, hang, kill
 from sim.verify.drills.survey import Survey
 from tests.unit.samples.confined import confined
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, known, made, service
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, known, made, service
 
 WEB = deployment("web")
 

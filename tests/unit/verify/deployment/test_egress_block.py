@@ -17,7 +17,7 @@ from sim.errors import RigError
 from sim.verify.deployment.egress_block import block_egress, require_one_interface, start_listener
 from tests.unit.samples.api_server_stub import Request
 from tests.unit.samples.stored_cluster import StoredCluster, stored_cluster
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, made
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made
 
 _WORKLOADS = inventory_of(deployment("web"), deployment("api"), deployment("db")).workloads
 

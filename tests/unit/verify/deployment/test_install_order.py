@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from sim.verify.deployment.install_order import stages_of
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, made, service
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, inventory_of, made, service
 
 HOOK, WEIGHT = "helm.sh/hook", "helm.sh/hook-weight"
 PHASE, WAVE = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"

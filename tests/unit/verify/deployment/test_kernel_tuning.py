@@ -7,7 +7,7 @@ import pytest
 from sim.backends.kubernetes.drilled import STAND_IN, Provided
 from sim.verdict import Fidelity
 from sim.verify.deployment.adaptations import Supply, adapt
-from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of, known
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, inventory_of, known
 
 PRIVILEGED = {"securityContext": {"privileged": True}}
 SYSCTL = {"command": ["sysctl", "-w", "vm.max_map_count=262144"]}

@@ -33,8 +33,17 @@ from sim.verify.events import operations as ops
 from sim.verify.events.drill_names import DRAINED
 from sim.verify.options import LiveOptions
 from sim.verify.saved.inventory import Places, reduced
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, known, made, outcomes, seen, service
-from tests.unit.verify.checks.test_survives import drill
+from tests.unit.samples.verifications.verify_live_sample import (
+    deployment,
+    env,
+    inventory_of,
+    known,
+    made,
+    outcomes,
+    seen,
+    service,
+)
+from tests.unit.verify.checks.survives.test_survives import drill
 from tests.unit.verify.supplied.samples import object_of, supplied, web
 
 GROUP = "postgresql.cnpg.io"

@@ -23,7 +23,7 @@ from sim.verify.deployment.cluster_source import drilled_cluster
 from sim.verify.deployment.requested_claims import requested_claims
 from tests.unit.samples.confined import confined_inventory, rabbitmq_cluster
 from tests.unit.samples.stored_cluster import StoredCluster, stored_cluster
-from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of, made
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, inventory_of, made
 
 _LOCAL_PATH, _NFS, _EFS = "rancher.io/local-path", "nfs.csi.k8s.io", "efs.csi.aws.com"
 _IS_DEFAULT = {"annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}

@@ -16,7 +16,7 @@ from sim.clock import SteppedClock
 from sim.errors import Refused
 from sim.verify.deployment.reuse import Earlier
 from tests.unit.samples.stored_cluster import StoredCluster, stored_cluster
-from tests.unit.samples.verify_live_sample import known, made
+from tests.unit.samples.verifications.verify_live_sample import known, made
 
 _RESOURCES = {resource.kind: resource for resource in (CLAIMS, CONFIG_MAPS)}
 

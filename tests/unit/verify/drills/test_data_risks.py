@@ -23,7 +23,7 @@ from sim.verify.drills.survey import Survey
 from sim.verify.dry_run import plan_lines
 from sim.verify.observers.servers import persistence as observer
 from sim.verify.permissions import activities_of
-from tests.unit.samples.verify_cluster_sample import Sample, consent
+from tests.unit.samples.verifications.verify_cluster_sample import Sample, consent
 from tests.unit.verify.drills.test_plan import DRAIN, DRILLS, KILL, ROLLOUT, hits, stored, with_spec
 
 _ALL = [KILL, DRAIN, ROLLOUT]

@@ -25,8 +25,8 @@ from sim.verify.events import operations as ops
 from sim.verify.observers.host_names import names_to_try
 from sim.verify.observers.servers import buckets
 from sim.verify.steps.isolated import why_not_probed_from
-from tests.unit.samples.verify_cluster_sample import NODE, Sample, consent, pod_of, unschedulable
-from tests.unit.samples.verify_live_sample import Object, deployment, service
+from tests.unit.samples.verifications.verify_cluster_sample import NODE, Sample, consent, pod_of, unschedulable
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, service
 
 WEB = deployment("web")
 _BY_PDB = "Cannot evict pod as it would violate the pod's disruption budget."

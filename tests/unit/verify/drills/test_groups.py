@@ -15,8 +15,8 @@ from sim.verify.deployment.placement import fits_on_any_node
 from sim.verify.drills.groups import Grouping, group_name
 from sim.verify.drills.restart_limit import RestartLimit
 from sim.verify.events.clients import WorksAgain
-from tests.unit.samples.verify_cluster_sample import Sample, Time, pod_of
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, known, service
+from tests.unit.samples.verifications.verify_cluster_sample import Sample, Time, pod_of
+from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of, known, service
 
 _APART, _TOGETHER = ["blog", "shop"], ["blog, shop"]
 _BLOG = deployment("blog") | {"metadata": {"name": "blog", "namespace": "blog"}}

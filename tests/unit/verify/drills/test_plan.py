@@ -20,8 +20,8 @@ from sim.verify.drills.table import chosen_drills
 from sim.verify.dry_run import plan_lines
 from sim.verify.events import operations as ops
 from sim.verify.permissions import activities_of
-from tests.unit.samples.verify_cluster_sample import NODE, Sample, consent
-from tests.unit.samples.verify_live_sample import Object, deployment, made, seen
+from tests.unit.samples.verifications.verify_cluster_sample import NODE, Sample, consent
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, made, seen
 
 DRILLS = [each for each in chosen_drills(()) if each.permissions]
 """Those that may run in a cluster of the user's."""

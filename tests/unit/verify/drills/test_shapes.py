@@ -18,8 +18,16 @@ from sim.verify.drills.shapes import representatives
 from sim.verify.drills.survey import Pdb, Survey
 from sim.verify.drills.table import chosen_drills
 from sim.verify.observers.clients import needs_of
-from tests.unit.samples.verify_cluster_sample import NODE, Sample
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, known, made, service
+from tests.unit.samples.verifications.verify_cluster_sample import NODE, Sample
+from tests.unit.samples.verifications.verify_live_sample import (
+    Object,
+    deployment,
+    env,
+    inventory_of,
+    known,
+    made,
+    service,
+)
 
 _PROBE = {"exec": {"command": ["mysqladmin", "ping"]}, "initialDelaySeconds": 45}
 

@@ -20,8 +20,8 @@ from sim.verify.drills.faults.restarts import prompting_kubelets
 from sim.verify.drills.loads import Loads
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drills import Held, TurnEnd
-from tests.unit.samples.verify_cluster_sample import Sample, pod_of
-from tests.unit.samples.verify_live_sample import deployment
+from tests.unit.samples.verifications.verify_cluster_sample import Sample, pod_of
+from tests.unit.samples.verifications.verify_live_sample import deployment
 
 _WEB = deployment("web", replicas=2, livenessProbe={"httpGet": {"path": "/live", "port": 80}})
 _EARLY_S, _FULL_S = 14, 34

@@ -9,7 +9,7 @@ import pytest
 from sim.verify.checks.survives.availability import INTERRUPTED
 from sim.verify.fixes.change import Finding, NoPatchError, Verb
 from sim.verify.fixes.rules.table import FIXES
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, known, made
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, inventory_of, known, made
 
 _ON_EMPTY_DIR = {"volumeMounts": [{"name": "data", "mountPath": "/var/lib/mysql"}]}
 _NO_SURGE = {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": "100%"}}

@@ -7,7 +7,7 @@ import random
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
-from tests.unit.samples.verify_live_sample import Object, made
+from tests.unit.samples.verifications.verify_live_sample import Object, made
 
 _NAMESPACES = ("north", "south")
 

@@ -21,7 +21,16 @@ from sim.verify.incremental.digests import Digests, Signer, package_digest, stab
 from sim.verify.incremental.relations import Relations
 from sim.verify.saved.inputs import Inputs
 from sim.verify.scope import Scope
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, known, made, service, subject
+from tests.unit.samples.verifications.verify_live_sample import (
+    Object,
+    deployment,
+    env,
+    inventory_of,
+    known,
+    made,
+    service,
+    subject,
+)
 from tests.unit.verify.incremental.random_platforms import EDITS, Platform
 
 _DRILLING = (Step.STARTS, Step.ISOLATED, Step.SURVIVES)

@@ -26,7 +26,7 @@ from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.journeys.settling import Settler
 from sim.verify.observers.journeys.trial import try_journey
 from sim.verify.observers.journeys.writer import Writer
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, service
+from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of, service
 
 WEB, WORKER, STORE = (f"Deployment shop/{name}" for name in ("web", "worker", "store"))
 INVENTORY = inventory_of(

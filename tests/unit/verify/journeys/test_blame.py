@@ -11,7 +11,7 @@ from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.journeys.accounting import TurnBalance
 from sim.verify.checks.survives.journeys.blame import Suspects
 from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyTried
-from tests.unit.samples.verify_live_sample import deployment, inventory_of
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of
 from tests.unit.verify.journeys.shop import JOBS, STORE, WEB, WORKER, Drilled, Shop
 
 _CACHE, _DATABASE = "Deployment shop/cache", "Deployment shop/db"

@@ -21,8 +21,8 @@ from sim.verify.observers.journeys.path import path_of
 from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.journeys.trial import try_journey
 from sim.verify.observers.journeys.writer import Writer
-from tests.unit.samples.verify_cluster_sample import Sample
-from tests.unit.samples.verify_live_sample import deployment
+from tests.unit.samples.verifications.verify_cluster_sample import Sample
+from tests.unit.samples.verifications.verify_live_sample import deployment
 from tests.unit.verify.journeys.shop import INVENTORY, ORDERS, STORE, WEB, WORKER, WRITE, Shop
 
 _READ = {"read": {"url": "http://web.shop/orders?note={id}"}}

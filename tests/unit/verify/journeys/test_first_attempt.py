@@ -14,7 +14,7 @@ from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.entrances import Approach, Entrances
 from sim.verify.observers.journeys.path import path_of
 from sim.verify.observers.journeys.session import Session
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, made, service
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made, service
 from tests.unit.verify.journeys.shop import WRITE, Shop
 
 

@@ -9,7 +9,7 @@ from sim.support.settings.journeys import Journey, Request
 from sim.verify.incremental.relations import Relations
 from sim.verify.observers.journeys.confidential import values_from_secrets
 from sim.verify.observers.journeys.path import path_of
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, made, service
+from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of, made, service
 
 _SHOP = inventory_of(
     deployment("web", env=env(API_URL="http://api")),

@@ -15,8 +15,8 @@ from sim.support.settings.journeys import Journey, Request
 from sim.verify.observers.journeys.path import path_of
 from sim.verify.observers.journeys.reach import Reach, refusal_of
 from sim.verify.observers.journeys.surroundings import read_surroundings
-from tests.unit.samples.verify_cluster_sample import Sample, consent
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, made, service
+from tests.unit.samples.verifications.verify_cluster_sample import Sample, consent
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, inventory_of, made, service
 
 _RESOURCES = {resource.kind: resource for resource in (CONFIG_MAPS, ENDPOINT_SLICES, SECRETS, SERVICES)}
 _JOURNEY = Journey(name="order", write=Request(url="http://web.shop/orders"))

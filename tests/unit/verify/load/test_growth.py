@@ -6,7 +6,7 @@ from sim.history import Outcome
 from sim.verify.checks.load.growth import judge_growth
 from sim.verify.checks.predicted.eviction import predict_eviction
 from sim.verify.events.application_load import Gauge, Growth, Holding
-from tests.docker.client_manifests import _object, mysql, web
+from tests.docker.programs.client_manifests import _object, mysql, web
 from tests.unit.verify.checks.conditions.histories import verdicts
 from tests.unit.verify.load.histories import MIB, WEB, inventory_of, judged
 

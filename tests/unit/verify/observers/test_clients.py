@@ -23,8 +23,8 @@ from sim.verify.observers.http.request_paths import routes_of, unusable_urls
 from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
 from sim.verify.options import LiveOptions
-from tests.unit.samples.verify_cluster_sample import Sample, pod_of
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, made, service
+from tests.unit.samples.verifications.verify_cluster_sample import Sample, pod_of
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, inventory_of, made, service
 
 _PROBE = {"httpGet": {"path": "/healthz", "port": 80}}
 WEB = deployment("web", readinessProbe=_PROBE, env=env(API_URL="http://api"))

@@ -27,7 +27,7 @@ from sim.verify.observers.servers.cluster_membership import Rejoining
 from sim.verify.observers.servers.failover import Takeover
 from sim.verify.observers.servers.ledgers import open_ledger, try_ledger
 from tests.unit.samples.cluster_manifests import broker, redis, sentinels, stateful_set
-from tests.unit.samples.verify_cluster_sample import Sample
+from tests.unit.samples.verifications.verify_cluster_sample import Sample
 
 
 @dataclass

@@ -18,7 +18,7 @@ from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.events import operations as ops
 from sim.verify.observers.journey_drafts.site import Site
 from sim.verify.report.journey_drafts import drafts_in
-from tests.unit.samples.verify_live_sample import seen
+from tests.unit.samples.verifications.verify_live_sample import seen
 
 
 def _draft(pages: dict[str, str]) -> tuple[Any, list[str]]:

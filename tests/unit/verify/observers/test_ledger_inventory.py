@@ -11,7 +11,7 @@ from sim.servers.object_store.s3.bulk import bodies
 from sim.verify.events.servers import LedgerRead
 from sim.verify.observers.servers.ledgers import take_inventory
 from tests.unit.samples.pod_files_sample import Pods
-from tests.unit.samples.verify_live_sample import deployment
+from tests.unit.samples.verifications.verify_live_sample import deployment
 
 
 @pytest.mark.parametrize(("replicas", "whole_after_s", "broken"), [(4, 13, ()), (4, 600, ("a",)), (1, 13, ("a",))])

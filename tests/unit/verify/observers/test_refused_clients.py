@@ -19,8 +19,8 @@ from sim.verify.checks.survives.journeys.rules import JOURNEY_FAILS
 from sim.verify.checks.symptoms.refused_clients import judge_refused_clients
 from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.refused_clients import record_refused_clients
-from tests.unit.samples.verify_cluster_sample import Sample, pod_of
-from tests.unit.samples.verify_live_sample import deployment, env, service
+from tests.unit.samples.verifications.verify_cluster_sample import Sample, pod_of
+from tests.unit.samples.verifications.verify_live_sample import deployment, env, service
 
 _WEB = "Deployment shop/web"
 _DENIED = "ERROR Access denied for user 'web'@'10.0.0.8'"

@@ -19,8 +19,8 @@ from sim.verify.observers.clients import needs_of
 from sim.verify.observers.reconnection import Reconnecting
 from sim.verify.observers.turn_observer import Disturbance
 from sim.verify.observers.workers import watch_workers
-from tests.unit.samples.verify_cluster_sample import Sample, pod_of
-from tests.unit.samples.verify_live_sample import Object, deployment, env, service
+from tests.unit.samples.verifications.verify_cluster_sample import Sample, pod_of
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, service
 
 _ADDRESS = "10.0.0.9"
 _RUNNING = [{"name": "main", "restartCount": 0, "started": True, "state": {"running": {}}}]

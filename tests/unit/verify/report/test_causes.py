@@ -33,7 +33,7 @@ from sim.verify.report.formats.terminal import View
 from sim.verify.report.model import Against, Report
 from sim.verify.report.repeat_command import Command
 from sim.verify.report.rows import ServerRow
-from tests.bench.causes import large_report
+from tests.bench.manifests.causes import large_report
 
 _WEB, _DB, _POLICY = "Deployment shop/web", "Deployment shop/db", "NetworkPolicy shop/open"
 _AUDIT = {rule.name: rule for rule in RULES}

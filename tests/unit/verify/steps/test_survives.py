@@ -20,8 +20,8 @@ from sim.verify.events import operations as ops
 from sim.verify.options import LiveOptions
 from sim.verify.steps.drill_site import still_running
 from sim.verify.steps.survives import notes_on_shapes
-from tests.unit.samples.verify_cluster_sample import Sample, pod_of
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, seen
+from tests.unit.samples.verifications.verify_cluster_sample import Sample, pod_of
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, seen
 
 WEB = deployment("web")
 

@@ -11,7 +11,7 @@ from sim.manifests.units.finding import Unit, find_units
 from sim.support.settings.project import find_project
 from sim.verify.supplied.model import Supplies
 from sim.verify.supplied.supplies import supplies_for
-from tests.unit.samples.verify_live_sample import Object, deployment, env
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env
 
 
 def reading(**references: str) -> list[Object]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.verify.supplied.authority import authority_certificate
-from tests.unit.samples.verify_live_sample import made
+from tests.unit.samples.verifications.verify_live_sample import made
 from tests.unit.verify.supplied.samples import object_of, supplied, titles, variables_of, web
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from sim.manifests.audit.audit import audit_units
 from sim.manifests.discover.connections.spelling import misspelling_of
-from tests.unit.samples.verify_live_sample import deployment, made
+from tests.unit.samples.verifications.verify_live_sample import deployment, made
 from tests.unit.verify.supplied.samples import object_of, supplied, titles, unit_of, variables_of, web
 
 

@@ -14,7 +14,7 @@ from sim.manifests.discover.connections.dependencies import dependencies
 from sim.support.settings.supply_settings import SERVER_KINDS
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.supplied.guessing import MANAGED
-from tests.unit.samples.verify_live_sample import deployment, env, made, service
+from tests.unit.samples.verifications.verify_live_sample import deployment, env, made, service
 from tests.unit.verify.checks.test_starts import start
 from tests.unit.verify.supplied.samples import object_of, supplied, titles, variables_of, web
 

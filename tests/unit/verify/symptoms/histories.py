@@ -9,7 +9,7 @@ from sim.verdict import Fidelity, Status
 from sim.verify.checks.starts.running import Running
 from sim.verify.events import operations as ops
 from sim.verify.events.start import Start
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, service
+from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of, service
 
 WEB, DB, BLOG = (f"Deployment shop/{name}" for name in ("web", "db", "blog"))
 INVENTORY = inventory_of(

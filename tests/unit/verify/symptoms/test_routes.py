@@ -8,7 +8,7 @@ from sim.history import Outcome
 from sim.manifests.discover.connections.ingress_routes import ingress_routes
 from sim.verify.checks.symptoms.routes import judge_routes
 from sim.verify.events.routes import Reply, RouteChecked, Source
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, made, service
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made, service
 from tests.unit.verify.symptoms.histories import WEB, history_of, not_passed, running_in
 
 _NGINX = "nginx.ingress.kubernetes.io/"

@@ -13,8 +13,8 @@ from sim.verify.cluster.not_ready import cause_of
 from sim.verify.events.symptoms import Kind, Symptom
 from sim.verify.observers.http.http_requests import Routes
 from sim.verify.observers.last_look import take_last_look
-from tests.unit.samples.verify_cluster_sample import Sample, pod_of
-from tests.unit.samples.verify_live_sample import deployment, made
+from tests.unit.samples.verifications.verify_cluster_sample import Sample, pod_of
+from tests.unit.samples.verifications.verify_live_sample import deployment, made
 
 WEB = deployment("web", readinessProbe={"tcpSocket": {"port": 80}})
 

@@ -50,8 +50,8 @@ from sim.verify.options import LiveOptions
 from sim.verify.supplied.model import Supplies
 from sim.verify.upgrade import drill
 from sim.verify.upgrade.sides import Upgrade
-from tests.unit.samples.verify_cluster_sample import Sample, pod_of
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, made, seen
+from tests.unit.samples.verifications.verify_cluster_sample import Sample, pod_of
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, inventory_of, made, seen
 
 CRASHES = "shop/crashes:2"
 ANSWERS_500 = "shop/500:2"

@@ -6,7 +6,7 @@ import pytest
 
 from sim.backends.kubernetes.resources import name_of
 from sim.verify.events.upgrade import UpgradeBegan
-from tests.unit.samples.verify_live_sample import Object, deployment, env, outcomes, service
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, outcomes, service
 from tests.unit.verify.upgrade.cluster import UNAVAILABLE, database, with_spec
 
 _LOSES_DATA = "upgrade-loses-data"

@@ -8,7 +8,7 @@ from sim.errors import RigError
 from sim.result import Step, unfinished
 from sim.verdict import Status
 from sim.verify.events import operations as ops
-from tests.unit.samples.verify_live_sample import Object, deployment, made, outcomes, seen, service
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, made, outcomes, seen, service
 from tests.unit.verify.upgrade.cluster import CRASHES, database, hook, with_spec
 
 _WEB = deployment("web")

@@ -11,8 +11,8 @@ from sim.clock import SystemClock
 from sim.support.waiting import poll
 from sim.verify.events.upgrade import UpgradeBegan
 from sim.verify.upgrade import services
-from tests.unit.samples.verify_cluster_sample import Sample
-from tests.unit.samples.verify_live_sample import Object, deployment, env, made, outcomes, service
+from tests.unit.samples.verifications.verify_cluster_sample import Sample
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, made, outcomes, service
 from tests.unit.verify.upgrade.cluster import ANSWERS_404, ANSWERS_500, CRASHES, UNAVAILABLE, database, with_spec
 
 _SERVICE = service("web", 80)

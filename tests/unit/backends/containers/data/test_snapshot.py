@@ -19,7 +19,7 @@ from sim.backends.preparing import StackOptions, fake_stack
 from sim.backends.undo import ActiveFault
 from sim.clock import SteppedClock
 from sim.errors import BadInput, RigError
-from tests.unit.samples.plan_sample import packaged
+from tests.unit.samples.topologies.plan_sample import packaged
 
 _KINDS: Any = frozenset({"redis", "mysql", "rabbitmq", "service"})
 

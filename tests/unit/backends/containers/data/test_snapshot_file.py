@@ -16,7 +16,7 @@ from sim.backends.containers.data.snapshot_file import opened, write_snapshot
 from sim.backends.containers.saved.secrets import generate
 from sim.backends.containers.saved.state import StackState
 from sim.errors import BadInput, RigError
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 _DATA = os.urandom(300_000)
 

@@ -17,7 +17,7 @@ from sim.backends.containers.pod.pod_names import write_pod_names
 from sim.errors import RigError
 from sim.services.alert_sink.restarts import PODS
 from sim.topology.plan.model import Plan
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 _SERVERS = ("alert-sink", "redis")
 

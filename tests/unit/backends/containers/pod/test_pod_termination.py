@@ -12,7 +12,7 @@ from requests.exceptions import ReadTimeout
 
 from sim.backends.containers.pod.pod_termination import terminate
 from sim.errors import RigError
-from tests.unit.samples.plan_sample import plan, server
+from tests.unit.samples.topologies.plan_sample import plan, server
 
 _WEEK_S = 604_800.0
 

@@ -14,7 +14,7 @@ from sim.errors import RigError
 from sim.support.waiting import wait_until
 from sim.topology.plan.model import PLACEHOLDER, Limits
 from tests.unit.backends.containers.test_startup import VirtualClock
-from tests.unit.samples.plan_sample import plan, server
+from tests.unit.samples.topologies.plan_sample import plan, server
 
 
 def test_every_placeholder_in_a_text_is_replaced() -> None:

@@ -9,7 +9,7 @@ from sim.backends.memory.platform import FakePlatform
 from sim.backends.preparing import StackOptions, fake_stack
 from sim.clock import SteppedClock
 from sim.errors import BadInput, NotReady
-from tests.unit.samples.plan_sample import packaged
+from tests.unit.samples.topologies.plan_sample import packaged
 
 
 @pytest.fixture

@@ -18,7 +18,7 @@ import pytest
 from sim.backends.containers.saved import state
 from sim.backends.containers.saved.state import Span, StackState
 from sim.errors import BadInput, RigError
-from tests.unit.samples.plan_sample import plan
+from tests.unit.samples.topologies.plan_sample import plan
 
 _OWNER_SCRIPT = """
 import sys

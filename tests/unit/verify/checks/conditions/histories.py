@@ -9,7 +9,7 @@ from sim.history import Observation, Outcome
 from sim.result import Result
 from sim.verdict import Status
 from sim.verify.events import operations as ops
-from tests.unit.samples.verify_live_sample import NOT_READY
+from tests.unit.samples.verifications.verify_live_sample import NOT_READY
 
 
 def changed(

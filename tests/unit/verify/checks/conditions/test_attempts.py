@@ -13,7 +13,7 @@ from sim.support.contention import Contention, Period
 from sim.verify.checks.survives.attempts import judge_all_attempts, last_attempts, part_of
 from sim.verify.checks.survives.dropped_requests import DROPPED
 from sim.verify.events import operations as ops
-from tests.unit.samples.verify_live_sample import seen
+from tests.unit.samples.verifications.verify_live_sample import seen
 from tests.unit.verify.checks.conditions.histories import verdicts
 
 _PASS = DROPPED.passed("web", "none")

@@ -21,11 +21,11 @@ from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_names import PARTITION
 from tests.unit.samples.pod_files_sample import EMPTY_DIR, web
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, seen, subject
-from tests.unit.verify.checks import test_power_loss as power
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, seen, subject
 from tests.unit.verify.checks.conditions.histories import changed, in_drill, not_recovered, verdicts
-from tests.unit.verify.checks.test_files import EMPTY, FILLED, ORDERS, journey, replaced
-from tests.unit.verify.checks.test_survives import DATABASE, SHOP, unread, with_ledger
+from tests.unit.verify.checks.survives import test_power_loss as power
+from tests.unit.verify.checks.survives.test_files import EMPTY, FILLED, ORDERS, journey, replaced
+from tests.unit.verify.checks.survives.test_survives import DATABASE, SHOP, unread, with_ledger
 
 _KEPT = with_ledger(loses=False)
 _LOST = with_ledger(loses=True)

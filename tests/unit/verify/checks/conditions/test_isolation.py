@@ -12,7 +12,15 @@ from sim.verify.checks.isolated.buckets import judge_buckets
 from sim.verify.checks.isolated.connections import judge_isolated
 from sim.verify.checks.isolated.host_names import judge_needs
 from sim.verify.events import operations as ops
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, made, seen, service, subject
+from tests.unit.samples.verifications.verify_live_sample import (
+    deployment,
+    env,
+    inventory_of,
+    made,
+    seen,
+    service,
+    subject,
+)
 from tests.unit.verify.checks.conditions.histories import verdicts
 from tests.unit.verify.checks.test_isolated import (
     AUTH,

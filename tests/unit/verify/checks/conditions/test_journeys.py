@@ -9,7 +9,7 @@ from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.checks.survives.journeys.rules import IN_DRILLS
 from sim.verify.checks.survives.written import writes_by_entry
 from sim.verify.events import operations as ops
-from tests.unit.samples.verify_live_sample import Object, seen
+from tests.unit.samples.verifications.verify_live_sample import Object, seen
 from tests.unit.verify.checks.conditions.histories import changed, verdicts
 from tests.unit.verify.checks.test_starts import start
 from tests.unit.verify.journeys.shop import INVENTORY, STORE, WEB, WORKER

@@ -15,7 +15,15 @@ from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.starts.running import Running
 from sim.verify.deployment.operators.ignored import ignored_fields
 from sim.verify.events import operations as ops
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, made, seen, service, subject
+from tests.unit.samples.verifications.verify_live_sample import (
+    deployment,
+    env,
+    inventory_of,
+    made,
+    seen,
+    service,
+    subject,
+)
 from tests.unit.verify.checks.conditions.histories import verdicts
 from tests.unit.verify.checks.test_starts import start
 

@@ -11,9 +11,9 @@ from sim.history import Outcome
 from sim.verify.checks.survives.upgrade.judge import judge_upgrade
 from sim.verify.events import operations as ops
 from sim.verify.events.files import DataFiles, MountAfterUpgrade
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, seen
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, seen
 from tests.unit.verify.checks.conditions.histories import changed, verdicts
-from tests.unit.verify.checks.test_clients import BUSY, request
+from tests.unit.verify.checks.survives.test_clients import BUSY, request
 from tests.unit.verify.checks.test_upgrade import DB, SERVICE, WEB, judged, login, read
 
 

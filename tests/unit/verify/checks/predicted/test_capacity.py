@@ -7,7 +7,15 @@ import pytest
 from sim.result import Result
 from sim.verify.checks.predicted.connection_pools import connection_pool_results
 from sim.verify.checks.predicted.log_retention import log_retention_results
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, made, outcomes, service
+from tests.unit.samples.verifications.verify_live_sample import (
+    Object,
+    deployment,
+    env,
+    inventory_of,
+    made,
+    outcomes,
+    service,
+)
 
 _HPA = made(
     "HorizontalPodAutoscaler",

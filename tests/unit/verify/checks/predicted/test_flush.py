@@ -6,7 +6,7 @@ import pytest
 
 from sim.verify.checks.predicted.flush import predict_unsafe_flush
 from tests.unit.samples.stores_sample import on_pvc
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, made
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made
 
 _PATHS = {"mysql": "/var/lib/mysql", "mariadb": "/var/lib/mysql", "postgres": "/var/lib/postgresql/data"}
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.verify.checks.predicted.memory import predict_outgrown_limit
-from tests.unit.samples.verify_live_sample import deployment, env, inventory_of
+from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of
 
 _LIMITED = {"resources": {"limits": {"memory": "256Mi"}}}
 

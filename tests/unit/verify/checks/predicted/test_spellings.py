@@ -10,7 +10,15 @@ from sim.manifests.discover.connections.dependencies import dependencies, is_pro
 from sim.verify.checks.predicted.table import PREDICTIONS
 from tests.unit.samples.cluster_manifests import broker, client, stateful_set
 from tests.unit.samples.cluster_manifests import service as selecting
-from tests.unit.samples.verify_live_sample import Object, deployment, env, inventory_of, known, made, service
+from tests.unit.samples.verifications.verify_live_sample import (
+    Object,
+    deployment,
+    env,
+    inventory_of,
+    known,
+    made,
+    service,
+)
 
 _STORE = (deployment("store", "redis:7"), service("store", 6379))
 _LIMITED = {"limits": {"memory": "1Gi"}}

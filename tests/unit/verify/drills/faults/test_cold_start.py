@@ -15,8 +15,8 @@ from sim.verify.drills.plan import plan
 from sim.verify.drills.survey import Survey
 from sim.verify.events import operations as ops
 from sim.verify.observers.clients import needs_of
-from tests.unit.samples.verify_cluster_sample import Sample, pod_of
-from tests.unit.samples.verify_live_sample import Object, deployment, env, known, outcomes, seen, service
+from tests.unit.samples.verifications.verify_cluster_sample import Sample, pod_of
+from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, known, outcomes, seen, service
 
 _PVC = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
 DB = deployment("db", "mysql:8.0", pod=_PVC, volumeMounts=[{"name": "data", "mountPath": "/var/lib/mysql"}])

@@ -14,7 +14,7 @@ from sim.servers.ledger_store import Fullness
 from sim.verify.drills.drill import Attempt, Target
 from sim.verify.drills.faults import memory, power_loss
 from tests.unit.samples.stores_sample import on_pvc, server_of
-from tests.unit.samples.verify_live_sample import deployment
+from tests.unit.samples.verifications.verify_live_sample import deployment
 
 _LOG = ["--appendonly", "yes"]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.verify.observers.http.dead_ends import dead_end_of
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, service
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, service
 
 _SOUND = service("web", 80)
 _NO_SELECTOR = _SOUND | {"spec": {"ports": [{"port": 80}]}}

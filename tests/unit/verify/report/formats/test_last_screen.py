@@ -30,7 +30,7 @@ from sim.verify.report.formats.page import render_page
 from sim.verify.report.formats.terminal import View
 from sim.verify.report.model import Against, Report
 from sim.verify.report.summary import step_lines, verdict_sentence
-from tests.unit.samples.verify_live_sample import deployment, inventory_of, seen
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, seen
 
 WEB = "Deployment shop/web"
 API = "Deployment shop/api"

@@ -20,8 +20,8 @@ from sim.verify.report.formats.page import render_page
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.connections import Connection, connections_in
 from sim.verify.report.pictures.workloads import short_names
-from tests.unit.samples.verify_live_sample import inventory_of, made, seen, subject
-from tests.unit.samples.verify_page_sample import MARKUP, Shop
+from tests.unit.samples.verifications.verify_live_sample import inventory_of, made, seen, subject
+from tests.unit.samples.verifications.verify_page_sample import MARKUP, Shop
 
 SHOP = Shop()
 WHOLE = SHOP.whole()

@@ -1,0 +1,1 @@
+"""The bare programs that sim's own are compared with."""

@@ -1,0 +1,1 @@
+"""Images: how they are built, pulled and archived."""

@@ -1,0 +1,328 @@
+"""What real servers tell of their use: where ids are, what they hold, who is connected and whose login fails."""
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+import socket
+import zlib
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+
+from sim.errors import Refused
+from sim.servers.discovered.container import Value
+from sim.servers.discovered.login import Credentials
+from sim.servers.discovered.usage import IdSearch, Location, Role
+from sim.servers.discovered.usage_access import LogLine, PodAccess, Rejections, Waits
+from sim.servers.kinds import STORES
+from sim.servers.object_store.ledger import s3_server
+from sim.servers.postgresql.ledger import open_session as postgresql_session
+from sim.servers.rabbitmq.messaging.amqp import AmqpLogin, dial
+from sim.servers.redis.discovered.connection import Connection
+from tests.docker.builds.test_official_images import _answer, _started
+from tests.docker.builds.test_official_ledgers import _ledger
+from tests.docker.builds.test_official_persistence import _login, _on_loopback, _published, _soon
+from tests.docker.deadlines import DEADLINE_S
+
+_PASSWORD = "opens-nothing-41c7"
+_SEARCH = IdSearch(prefix="simab")
+
+
+def _id(number):
+    return f"simab{number:05}"
+
+
+def _usage(software):
+    return STORES[software].ledger.access.usage
+
+
+def _pod(container, login):
+    def command(argv):
+        code, output = container.exec_run(list(argv))
+        return code, output.decode()
+
+    def log():
+        lines = (line.partition(" ") for line in container.logs(timestamps=True).decode().splitlines())
+        return [LogLine(stamp, 0.0, text) for stamp, _, text in lines]
+
+    return PodAccess(login=login, endpoint_at=lambda port: _published(container, port), command=command, log=log)
+
+
+def _found(software, login, **changes):
+    """By location and role, the number of each id, as often as it is there."""
+    result = _usage(software).search(login, replace(_SEARCH, **changes))
+    assert result.is_complete
+    return {
+        (str(location), location.role): sorted(int(entry[-5:]) for entry in counts.elements())
+        for location, counts in result.counts.items()
+    }
+
+
+def _fail_to_log_in(software, login):
+    """Returns the error, which a client would log."""
+    wrong = replace(login.account, password=Value("wrong"), root_password=Value("wrong"))
+    with pytest.raises(Refused) as refusal:
+        STORES[software].ledger.access.open(replace(login, account=wrong), "test").clear()
+    return str(refusal.value.__cause__ or refusal.value.evidence)
+
+
+def _is_recognised(software, error):
+    return bool(re.search(_usage(software).rejection_text, error))
+
+
+def test_redis_tells_its_queues_from_its_stores_and_caches():
+    usage = _usage("redis")
+    with _ledger("redis", "redis:7-alpine", {}) as (server, login, ledger), closing(Connection(login)) as client:
+        pod = _pod(server, login)
+        ledger.write(_id(99))
+        client.ask_all([("SET", f"page:{_id(1)}", "", "EX", 600), ("SET", "page:2", "", "EX", 600)])
+        cache = usage.contents(pod)
+        assert (cache.counts, cache.all_expires, cache.queue_signs) == ({"expiring key": 2}, True, ())
+
+        task = {"body": base64.b64encode(_id(4).encode()).decode(), "delivery_tag": "", "delivery_info": {}}
+        replies = client.ask_all(
+            [
+                ("RPUSH", "done", _id(2), _id(2), f"{_id(3)} {_id(3)}"),
+                ("RPUSH", "emails", json.dumps(task)),
+                ("HSET", "unacked", "tag", json.dumps([task, "", "emails"])),
+                ("HSET", "rq:job:3f2a", "status", "started", "data", zlib.compress(_id(5).encode() * 9)),
+                ("HSET", "rq:job:77c1", "status", "finished", "description", _id(6)),
+                *(("XADD", "events", f"1-{number}", "note", _id(number)) for number in (7, 8, 9)),
+                ("XGROUP", "CREATE", "events", "mailers", "1-7"),
+                ("XREADGROUP", "GROUP", "mailers", "one", "COUNT", 1, "STREAMS", "events", ">"),
+                ("SELECT", 3),
+                ("HSET", f"order:{_id(10)}", "note", _id(10), "title", _id(10)),
+                ("SADD", "order:all", _id(10)),
+            ]
+        )
+        assert None not in replies
+        assert _found("redis", login) == {
+            ("keys page:*", Role.TRANSIENT): [1],
+            ("list done", Role.STORED): [2, 2, 3],
+            ("list emails", Role.QUEUED): [4],
+            ("hash unacked", Role.IN_FLIGHT): [4],
+            ("keys rq:job:*", Role.IN_FLIGHT): [5],
+            ("keys rq:job:*", Role.TRANSIENT): [6],
+            ("stream events", Role.TRANSIENT): [7],
+            ("stream events", Role.IN_FLIGHT): [8],
+            ("stream events", Role.QUEUED): [9],
+            ("keys order:* in db 3", Role.STORED): [10],
+            ("set order:all in db 3", Role.STORED): [10],
+        }
+        only = [("keys", "order:* in db 3"), ("keys", "page:*"), ("list", "done"), ("list", "gone")]
+        found = _found("redis", login, only=[Location(*named, Role.STORED) for named in only])
+        assert list(found.values()) == [[10], [1], [2, 2, 3], []]
+        assert not usage.search(login, replace(_SEARCH, max_bytes=100)).is_complete
+        assert "it has the key unacked" in usage.contents(pod).queue_signs
+
+
+def test_redis_tells_its_consumers_from_its_rejected_clients():
+    usage = _usage("redis")
+    with _started("redis:7-alpine", command=["--requirepass", _PASSWORD], **_on_loopback(6379)) as server:
+        login = replace(_login(server, 6379), account=Credentials(password=Value(_PASSWORD)))
+        pod, endpoint = _pod(server, login), login.route()
+        assert _soon(lambda: usage.rejections(pod)) == Rejections([])
+        with (
+            socket.create_connection((endpoint.host, endpoint.port)) as worker,
+            socket.create_connection((endpoint.host, endpoint.port)) as stranger,
+        ):
+            before = len(usage.sessions(pod))
+            worker.sendall(f"AUTH {_PASSWORD}\r\nBLPOP nothing 0\r\n".encode())
+            stranger.sendall(b"GET a\r\n")
+            assert _is_recognised("redis", stranger.recv(100).decode())
+            sessions = _soon(lambda: usage.sessions(pod), lambda found: len(found) > before)
+            assert [session.waits for session in sessions].count(Waits.JOBS) == len(sessions) - before == 1
+            assert usage.contents(pod).queue_signs == ("its clients take entries with BLPOP",)
+        assert _is_recognised("redis", _fail_to_log_in("redis", login))
+        assert [rejection.address for rejection in usage.rejections(pod).known] == [sessions[0].address]
+
+        server.exec_run(["redis-cli", "-a", _PASSWORD, "-r", "100", "-i", "0.1", "get", "a"], detach=True)
+        assert usage.overhear(login, 2.0) == {"127.0.0.1"}
+
+        with usage.watch_pushes(login, _SEARCH) as pushed_to:
+            for command in (f"-n 2 rpush jobs {_id(1)}", "-n 2 lpop jobs", "rpush others 1", f"set kept {_id(1)}"):
+                server.exec_run(["redis-cli", "-a", _PASSWORD, *command.split()])
+        assert pushed_to == {Location("list", "jobs in db 2", Role.QUEUED)}
+
+
+def test_each_shard_of_a_redis_cluster_is_searched():
+    ports = (7000, 7001, 7002)
+    start = "redis-server --port $p --cluster-enabled yes --cluster-config-file $p.conf"
+    command = ["sh", "-c", f"for p in {' '.join(map(str, ports))}; do {start} & done; wait"]
+    with _started("redis:7-alpine", command=command, **_on_loopback(*ports)) as nodes:
+        for port in ports:
+            _answer(nodes, "redis-cli", "-p", str(port), "ping")
+        nodes.exec_run(["redis-cli", "--cluster", "create", *(f"127.0.0.1:{port}" for port in ports), "--cluster-yes"])
+        for port in ports:
+            assert _soon(lambda port=port: ":ok" in _answer(nodes, "redis-cli", "-p", str(port), "cluster", "info"))
+        writes = "; ".join(f"redis-cli -c -p 7000 set order:{_id(number)} 1" for number in range(12))
+        _answer(nodes, "sh", "-c", writes)
+        login = replace(_login(nodes, ports[0]), peers=lambda _: [_published(nodes, port) for port in ports])
+        assert _found("redis", login) == {("keys order:*", Role.STORED): list(range(12))}
+
+
+_TABLES = f"""
+CREATE TABLE orders (id int, note varchar(40), extra json, scan {{binary}});
+INSERT INTO orders VALUES (1, '{_id(1)} {_id(1)}', NULL, NULL), (2, '{_id(1)}', '["{_id(2)}"]', '{_id(3)}');
+CREATE VIEW recent AS SELECT note FROM orders;
+CREATE TABLE audit_log (line text);
+INSERT INTO audit_log VALUES ('{_id(1)}');
+CREATE TABLE jobs (payload text, state varchar(20));
+INSERT INTO jobs VALUES ('{_id(4)}', 'new'), ('{_id(5)}', 'running'), ('{_id(6)}', 'completed');
+CREATE TABLE counters (id int);
+"""  # noqa: S608 - constants
+
+
+def _assert_tables_are_searched(software, server, login):
+    assert _found(software, login) == {
+        ("table other.orders", Role.STORED): [1, 1, 2, 3],
+        ("table other.audit_log", Role.TRANSIENT): [1],
+        ("table other.jobs", Role.QUEUED): [4],
+        ("table other.jobs", Role.IN_FLIGHT): [5],
+        ("table other.jobs", Role.TRANSIENT): [6],
+    }
+    only = [Location("table", name, Role.STORED) for name in ("other.jobs", "other.gone", "gone.orders")]
+    assert list(_found(software, login, only=only).values()) == [[4, 5, 6], [], []]
+    assert not _usage(software).search(login, replace(_SEARCH, max_bytes=100)).is_complete
+    assert _usage(software).contents(_pod(server, login)).counts == {"table": 4, "row": 6}
+
+
+@pytest.mark.parametrize(("software", "reference"), [("mysql", "mysql:8.0"), ("mariadb", "mariadb:11.4")])
+def test_mysql_is_searched_in_every_schema_and_tells_of_its_clients(software, reference):
+    variables = {f"MYSQL_{name}": "till" for name in ("USER", "DATABASE")}
+    variables |= {"MYSQL_PASSWORD": _PASSWORD, "MYSQL_ROOT_PASSWORD": _PASSWORD}
+    files = {
+        "docker-entrypoint-initdb.d/1.sql": f"CREATE DATABASE other; USE other; {_TABLES}".format(
+            binary="blob"
+        ).encode()
+    }
+    with _ledger(software, reference, variables, files) as (server, login, ledger):
+        usage, pod = _usage(software), _pod(server, login)
+        ledger.write(_id(99))
+        _assert_tables_are_searched(software, server, login)
+        sessions = _soon(lambda: usage.sessions(pod), lambda found: any(session.idle_s >= 1 for session in found))
+        assert len(sessions) == 2
+
+        assert _is_recognised(software, _fail_to_log_in(software, login))
+        rejections = usage.rejections(pod)
+        assert rejections.may_be_more
+        assert (sessions[0].address in {rejection.address for rejection in rejections.known}) is (software == "mariadb")
+
+
+def test_postgresql_is_searched_in_every_database_and_tells_of_its_clients():
+    script = f"CREATE DATABASE other;\n\\c other\n{_TABLES}".format(binary="bytea")
+    files = {"docker-entrypoint-initdb.d/1.sql": script.encode()}
+    with _ledger("postgresql", "postgres:16-alpine", {"POSTGRES_PASSWORD": _PASSWORD}, files) as (
+        server,
+        login,
+        ledger,
+    ):
+        usage, pod = _usage("postgresql"), _pod(server, login)
+        ledger.write(_id(99))
+        _assert_tables_are_searched("postgresql", server, login)
+        with postgresql_session(login, "") as fetch:
+            fetch("LISTEN jobs")
+            assert [session.waits for session in usage.sessions(pod)].count(Waits.NOTIFICATIONS) == 1
+
+        assert usage.rejections(pod) == Rejections([])
+        assert _is_recognised("postgresql", _fail_to_log_in("postgresql", login))
+        assert _soon(lambda: usage.rejections(pod).may_be_more)
+        with postgresql_session(login, "") as fetch:
+            fetch("ALTER SYSTEM SET log_line_prefix = '%m [%p] %r '")
+            fetch("SELECT pg_reload_conf()")
+        known = _soon(lambda: _fail_to_log_in("postgresql", login) and usage.rejections(pod).known)
+        assert known[0].address == usage.sessions(pod)[0].address
+
+
+def _counts(backlogs):
+    return {backlog.queue: (backlog.waiting, backlog.in_flight, backlog.consumers) for backlog in backlogs}
+
+
+def _positions(backlogs):
+    return {backlog.queue: backlog.position for backlog in backlogs}
+
+
+@pytest.mark.parametrize("reference", ["rabbitmq:3.12-management", "rabbitmq:4.0-management"])
+def test_rabbitmq_tells_its_backlogs_at_once_and_who_consumes_them(reference):
+    usage = _usage("rabbitmq")
+    variables = {"RABBITMQ_DEFAULT_USER": "till", "RABBITMQ_DEFAULT_PASS": _PASSWORD}
+    with _started(reference, environment=variables, **_on_loopback(5672, 15672)) as server:
+        account = Credentials(Value("till"), Value(_PASSWORD))
+        login = replace(_login(server, 5672), account=account)
+        pod, amqp = _pod(server, login), AmqpLogin("till", _PASSWORD, "/")
+        with closing(_soon(lambda: dial("broker", login.route(), amqp, DEADLINE_S))) as link:
+            for queue, kind in (("classic", "classic"), ("quorum", "quorum"), ("sim_verify_test", "classic")):
+                link.declare_queue(queue, {"x-queue-type": kind}, timeout_s=DEADLINE_S)
+                for _ in range(3):
+                    link.send("", queue, b"", persistent=True, headers=None)
+            assert [session.waits for session in usage.sessions(pod)] == [Waits.NOTHING]
+            for queue in ("classic", "quorum"):
+                link.consume(queue, prefetch=1, timeout_s=DEADLINE_S)
+            assert link.pump(lambda: len(link.received) == 2, DEADLINE_S)
+
+            backlogs = {"classic": (2, 1, 1), "quorum": (2, 1, 1)}
+            assert _counts(usage.backlogs(pod)) == backlogs
+            (session,) = usage.sessions(pod)
+            assert (session.waits, session.queues, session.heartbeat_s) == (Waits.JOBS, ("classic", "quorum"), 60)
+            assert usage.contents(pod).counts == {"queue": 2, "message": 6}
+
+            by_api = replace(pod, command=None)
+            assert _soon(lambda: _counts(usage.backlogs(by_api)) == backlogs)
+            assert _soon(
+                lambda: [(one.port, one.queues) for one in usage.sessions(by_api)] == [(session.port, session.queues)]
+            )
+
+            for queue in backlogs:
+                before = _positions(usage.backlogs(pod))
+                link.send("", queue, b"", persistent=True, headers=None)
+                assert link.pump(lambda before=before: _positions(usage.backlogs(pod)) != before, DEADLINE_S)
+                assert _positions(usage.backlogs(pod)) == before | {queue: before[queue] + 1}
+            assert _soon(lambda: _positions(usage.backlogs(by_api)) == {"classic": 4, "quorum": 4})
+            link._channel.basic_consume("classic", lambda *_: None, auto_ack=True)
+            assert link.pump(lambda: _positions(usage.backlogs(pod))["classic"] is None, DEADLINE_S)
+
+        assert not usage.rejections(pod).known
+        assert _is_recognised("rabbitmq", _fail_to_log_in("rabbitmq", login))
+        assert [rejection.address for rejection in _soon(lambda: usage.rejections(pod).known)] == [session.address]
+
+
+def test_the_names_and_the_contents_of_objects_are_searched():
+    variables = {"MINIO_ROOT_USER": "till", "MINIO_ROOT_PASSWORD": _PASSWORD}
+    with _ledger("object-store", "minio/minio", variables, command=["server", "/data"]) as (server, login, ledger):
+        ledger.write(_id(99))
+        store = s3_server(login)
+        store.make_bucket("uploads")
+        for key, body in ((f"3f/{_id(1)}.txt", _id(1)), ("b", _id(2)), ("c", _id(2)), ("logs/today", _id(1))):
+            store.put("uploads", key, body.encode())
+        assert _found("object-store", login) == {
+            ("bucket uploads", Role.STORED): [1, 2, 2],
+            ("bucket uploads/logs", Role.TRANSIENT): [1],
+        }
+        only = [Location("bucket", name, Role.STORED) for name in ("uploads", "gone")]
+        assert list(_found("object-store", login, only=only).values()) == [[1, 2, 2], []]
+        assert _usage("object-store").contents(_pod(server, login)).counts == {"bucket": 1, "object": 4}
+        assert _is_recognised("object-store", _fail_to_log_in("object-store", login))
+
+
+@pytest.mark.parametrize("image", ["mysql:8.0", "mariadb:11.4"])
+def test_mysql_tells_whom_it_rejects_while_it_is_watched(image):
+    software = image.partition(":")[0]
+    variables = {"MYSQL_RANDOM_ROOT_PASSWORD": "yes", "MYSQL_USER": "shop", "MYSQL_PASSWORD": _PASSWORD}
+    with _started(image, environment=variables | {"MYSQL_DATABASE": "shop"}, **_on_loopback(3306)) as server:
+        account = Credentials(Value("shop"), Value(_PASSWORD), Value("shop"), root_user=Value("root"))
+        pod = _pod(server, replace(_login(server, 3306), account=account))
+        _soon(lambda: _usage(software).rejections(pod))
+
+        def rejections_of(user, statement):
+            with _usage(software).watch_rejections(pod) as rejections:
+                server.exec_run([software, "-h127.0.0.1", f"-u{user}", f"-p{_PASSWORD}", "-e", statement])
+            return {(rejection.address, rejection.text) for rejection in rejections}
+
+        denied = "Access denied for user 'web'@'127.0.0.1' (using password: YES)"
+        assert rejections_of("web", "USE shop") == {("127.0.0.1", denied)}
+        denied = "Access denied for user 'shop'@'%' to database 'blog'"
+        assert rejections_of("shop", "USE blog") == {("127.0.0.1", denied)}
+        assert rejections_of("shop", "USE shop") == set()

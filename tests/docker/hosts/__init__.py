@@ -1,0 +1,1 @@
+"""Other engines, users and machines."""

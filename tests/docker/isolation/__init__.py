@@ -1,0 +1,1 @@
+"""A stack's networks, and its NetworkPolicies in the kernel."""

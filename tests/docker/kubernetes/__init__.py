@@ -1,0 +1,1 @@
+"""sim's own cluster, its operators, and ``--context``."""

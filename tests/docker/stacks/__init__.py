@@ -1,0 +1,1 @@
+"""Stacks of the documented platform: their start, faults and runs."""

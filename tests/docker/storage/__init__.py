@@ -1,0 +1,1 @@
+"""Data through backups, resets, reboots and the loss of nodes."""

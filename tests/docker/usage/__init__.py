@@ -1,0 +1,1 @@
+"""What developers do: the manual's commands, pytest, their own services and manifests."""

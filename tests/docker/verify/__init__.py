@@ -1,0 +1,1 @@
+"""``sim verify`` on sim's own cluster, or with ``--deploy``."""

@@ -1,0 +1,96 @@
+"""Journeys through real programs: each mistake costs orders, and its healthy twin loses and repeats none."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.docker.judged_again import assert_judged_alike
+from tests.docker.kept import SIM
+from tests.docker.programs.client_manifests import Object
+from tests.docker.programs.journey_manifests import PASSWORD, journey_in, shop_with_sqlite, shop_with_worker
+from tests.recordings.kept_runs import keep_run
+
+
+def _verify(folder: Path, objects: list[Object], journeys: list[str], *options: str) -> list[Object]:
+    (folder / "all.yaml").write_text(yaml.safe_dump_all(objects))
+    (folder / "sim.toml").write_text("\n".join(journeys))
+    command = [*SIM, "verify", "all.yaml", "--no-topology", "--no-server", "--only", "3,5", "--json", *options]
+    environment = {name: value for name, value in os.environ.items() if name != "SIM_PROJECT"}
+    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 1, done.stderr
+    assert_judged_alike(folder / "reports/verify/latest", 1, PASSWORD)
+    return [result for result in json.loads(done.stdout)["results"] if _is_about_journeys(result)]
+
+
+def _is_about_journeys(result: Object) -> bool:
+    return result["aspect"].startswith("journey") or (result["rule"], result["status"]) == (
+        "does-not-reconnect",
+        "FAIL",
+    )
+
+
+def _not_passed(results: list[Object]) -> set[tuple[str, str]]:
+    return {(result["rule"], result["subject"]) for result in results if result["status"] != "PASS"}
+
+
+@pytest.mark.gate
+@pytest.mark.alone  # beside another test a write takes longer than its job, so no worker gets a backlog
+def test_orders_that_are_lost_or_done_twice(tmp_path: Path) -> None:
+    objects = [
+        *shop_with_worker("early", "takes-jobs-early"),
+        *shop_with_worker("twice", "is-not-idempotent"),
+        *shop_with_worker("healthy", ""),
+        *shop_with_sqlite("forgetful", {"emptyDir": {}}),
+        *shop_with_sqlite("lasting", {"persistentVolumeClaim": {"claimName": "data"}}),
+    ]
+    journeys = [
+        journey_in(name, reads=name == "twice") for name in ("early", "twice", "healthy", "forgetful", "lasting")
+    ]
+
+    results = _verify(tmp_path, objects, journeys, "--drills", "kill,delete")
+    keep_run("journeys", tmp_path / "reports/verify/latest")
+
+    assert _not_passed(results) == {
+        ("journey-loses-writes", "Deployment early/worker"),
+        ("journey-repeats-writes", "Deployment twice/worker"),
+        ("journey-loses-writes", "Deployment forgetful/web"),
+    }
+    passed = {result["subject"]: result for result in results if result["status"] == "PASS"}
+    assert passed["Deployment healthy/worker"]["facts"]["drills"] == ["pod killed", "pod deleted"]
+    assert passed["Deployment healthy/worker"]["evidence"][0].endswith("list orders of cache")
+    assert passed["Deployment lasting/web"]["evidence"][0].endswith("table orders in /data/shop.db of web")
+
+
+def test_a_web_server_that_answers_gets_but_takes_no_more_orders(tmp_path: Path) -> None:
+    objects = [*shop_with_worker("stuck", "gives-up"), *shop_with_worker("healthy", "")]
+    journeys = [journey_in(name, reads=False) for name in ("stuck", "healthy")]
+
+    results = _verify(tmp_path, objects, journeys, "--drills", "outage")
+
+    assert _not_passed(results) == {("does-not-reconnect", "Deployment stuck/web")}
+    (stuck,) = (result for result in results if result["status"] == "FAIL")
+    assert (stuck["severity"], stuck["evidence"][0]) == (
+        "error",
+        "no write was acknowledged: POST /orders answered 503",
+    )
+
+
+def test_orders_across_an_upgrade(tmp_path: Path) -> None:
+    pvc = {"persistentVolumeClaim": {"claimName": "data"}}
+    old = [*shop_with_sqlite("forgetful", pvc), *shop_with_sqlite("lasting", pvc)]
+    new = [*shop_with_sqlite("forgetful", {"emptyDir": {}}), *shop_with_sqlite("lasting", pvc)]
+    for deployment in (each for each in new if each["kind"] == "Deployment"):
+        deployment["spec"]["template"]["metadata"]["annotations"] = {"version": "2"}
+    (tmp_path / "old.yaml").write_text(yaml.safe_dump_all(old))
+    journeys = [journey_in(name, reads=False) for name in ("forgetful", "lasting")]
+
+    results = _verify(tmp_path, new, journeys, "--against", "old.yaml", "--drills", "upgrade")
+
+    assert _not_passed(results) == {("upgrade-loses-data", "Deployment forgetful/web")}
+    assert ("upgrade-loses-data", "Deployment lasting/web") in {(each["rule"], each["subject"]) for each in results}

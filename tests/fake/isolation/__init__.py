@@ -1,0 +1,1 @@
+"""The isolation scenarios in memory."""

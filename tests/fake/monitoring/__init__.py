@@ -1,0 +1,1 @@
+"""The scenarios about alerts, boards, logs and traces in memory."""

@@ -1,0 +1,1 @@
+"""The nodes' files, images and registry."""

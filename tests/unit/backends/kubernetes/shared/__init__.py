@@ -1,0 +1,1 @@
+"""A cluster of the user's: consent, the gate and the Lease."""

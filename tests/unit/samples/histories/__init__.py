@@ -1,0 +1,1 @@
+"""Histories for the checks to judge."""

@@ -1,0 +1,1 @@
+"""NetworkPolicies and their tables."""

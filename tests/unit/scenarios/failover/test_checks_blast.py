@@ -1,0 +1,177 @@
+"""Which services a fault affects, and whether the platform recovers afterwards: histories with one defect each."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from itertools import count
+from typing import Any
+
+import pytest
+
+from scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS, check_restored
+from sim.checks.blast_radius import KINDS, BlastLimits, dependent_services, judge_blast_radius
+from sim.checks.operations import CALL, REST
+from sim.history import Observation, Outcome
+from sim.verdict import Status, failed, passed, unknown
+from tests.unit.samples.histories.drill_histories import evidence, seen, topology, without, without_sales
+
+_DATABASE = "orders-service-mysql"
+_DIES_S, _STARTS_S = 10.0, 14.0
+
+
+def _calls(outages: Mapping[str, tuple[float, float]]) -> list[Observation]:
+    """Four requests a second of every kind from 5 s to 25 s, which fail during the ``outages`` of their kind."""
+    return [
+        seen(
+            t + 0.01,
+            CALL,
+            kind,
+            Outcome.INDETERMINATE if kind in outages and outages[kind][0] <= t < outages[kind][1] else Outcome.OK,
+            intended_s=t,
+            status=200,
+        )
+        for kind in KINDS
+        for t in (5.0 + n / 4 for n in range(80))
+    ]
+
+
+def _history(outages: Mapping[str, tuple[float, float]], *, sold: int = 2, orders: int = 2) -> list[Observation]:
+    accepted = [f"o-{n}" for n in range(2)]
+    there = accepted[:orders]
+    movements = [{"reference": o, "kind": "sold", "quantity": 1} for o in there[:sold]]
+    return [
+        *_calls(outages),
+        *(seen(25.1, "load", kind, of=CALL) for kind in KINDS),
+        *(seen(6.0, "checkout", order_id=o, status=201) for o in accepted),
+        seen(_DIES_S, "fault", _DATABASE, name="kill -9", phase="inject", evidence="container exited"),
+        seen(_STARTS_S, "fault", _DATABASE, name="kill -9", phase="heal", evidence="serving"),
+        seen(26, "orders", items=[{"order_id": o, "state": "confirmed", "settled": True} for o in there]),
+        seen(26, "deliveries", items=[{"order_id": o, "delivery_id": f"d-{o}", "state": "x"} for o in there]),
+        seen(4, "stock", phase="before", on_hand=10, reserved=0, movements=[]),
+        seen(26, "stock", phase="after", on_hand=10 - len(movements), reserved=0, movements=movements),
+    ]
+
+
+_AS_DOCUMENTED = {"orders": (_DIES_S, 16.0)}
+
+
+def test_fault_that_affects_only_the_databases_owner_passes() -> None:
+    """The owner's recovery time is reported; gaps of other services are no more than noise."""
+    verdict = judge_blast_radius(BlastLimits(2.0))(evidence(_history(_AS_DOCUMENTED)))
+    assert verdict.status is Status.PASS, verdict.reason
+    resolution_ms = verdict.numbers["rto_orders_resolution_ms"]
+    assert resolution_ms == pytest.approx(125, abs=10)
+    assert verdict.numbers["rto_orders_ms"] == pytest.approx(6000, abs=resolution_ms)
+    assert verdict.numbers["rto_products_ms"] == 0
+    assert verdict.numbers["services_that_suffered"] == 1
+    assert (verdict.numbers["lost"], verdict.numbers["rpo_ms"]) == (0, 0)
+
+
+@pytest.mark.parametrize(
+    ("history", "expected_message"),
+    [
+        (_history({**_AS_DOCUMENTED, "sav": (11.0, 14.0)}), "sav had no successful response for"),
+        (_history(_AS_DOCUMENTED, sold=1), "moved stock 0 times"),
+        (_history(_AS_DOCUMENTED, orders=1), "there is no such order: o-1"),
+    ],
+)
+def test_unrelated_service_affected_or_order_not_processed_once_fails(
+    history: list[Observation], expected_message: str
+) -> None:
+    verdict = judge_blast_radius(BlastLimits(2.0))(evidence(history))
+    assert verdict.status is Status.FAIL
+    assert any(expected_message in line for line in verdict.evidence), verdict.evidence
+
+
+def test_lost_order_is_counted_and_its_age_is_the_rpo() -> None:
+    numbers = judge_blast_radius(BlastLimits(2.0))(evidence(_history(_AS_DOCUMENTED, orders=1))).numbers
+    assert (numbers["lost"], numbers["rpo_ms"]) == (1, 4000)
+
+
+def test_error_share_above_the_objective_fails_if_a_budget_is_required() -> None:
+    """The objective allows 1 % of errors. The owner's outage of six seconds causes more."""
+    history = _history(_AS_DOCUMENTED)
+    verdict = judge_blast_radius(BlastLimits(2.0, budget=True))(evidence(history))
+    assert verdict.status is Status.FAIL
+    assert "the objective allows 1.00%" in verdict.reason
+    assert judge_blast_radius(BlastLimits(2.0, budget=True))(evidence(_history({}))).status is Status.PASS
+
+
+def test_service_that_never_recovers_fails_only_after_60_s_of_requests() -> None:
+    """A shorter observation is UNKNOWN."""
+    gone = _history({"orders": (_DIES_S, 99.0)})
+    assert judge_blast_radius(BlastLimits(2.0))(evidence(gone)).status is Status.UNKNOWN
+    late = seen(_DIES_S + 61, CALL, "orders", Outcome.INDETERMINATE, intended_s=_DIES_S + 60, status=0)
+    verdict = judge_blast_radius(BlastLimits(2.0))(evidence([*gone, late]))
+    assert verdict.status is Status.FAIL
+    assert "orders did not recover within 60 s" in verdict.reason
+
+
+@pytest.mark.parametrize("op", [CALL, "load", "fault", "checkout", "orders", "deliveries", "stock"])
+def test_missing_any_kind_of_observation_is_unknown(op: str) -> None:
+    judge = judge_blast_radius(BlastLimits(2.0))
+    assert judge(evidence([])).status is Status.UNKNOWN
+    assert judge(evidence(without(_history(_AS_DOCUMENTED), op))).status is Status.UNKNOWN
+
+
+def test_dependent_services_follow_from_the_topology_and_the_contract() -> None:
+    """A database affects its owner and the owner's callers, the gateway all services, a broker node and Redis none."""
+    dependents = {
+        server: sorted(dependent_services(topology(), server))
+        for server in (_DATABASE, "products-service-mysql", "redis")
+    }
+    assert dependents == {
+        _DATABASE: ["orders"],
+        "products-service-mysql": ["baskets", "orders", "products"],
+        "redis": [],
+    }
+    assert dependent_services(topology(), "orders-service-1") == {"orders"}
+    assert dependent_services(topology(), "rabbitmq-cluster-server-0") == frozenset()
+    assert len(dependent_services(topology(), "api-gateway")) == 13
+
+
+def _recovery(**outcomes: Outcome) -> list[Observation]:
+    times = count(30)
+    return [
+        seen(next(times), REST, what, outcomes.get(what, Outcome.OK), took_s=0.2, message="x holds 3")
+        for what in (SERVERS, CLUSTER, QUEUES)
+    ]
+
+
+@pytest.mark.parametrize(
+    ("drill_verdict", "recovery", "status"),
+    [
+        (passed("fine"), _recovery(), Status.PASS),
+        (passed("fine"), _recovery(queues=Outcome.FAILED), Status.FAIL),
+        (passed("fine"), _recovery(cluster=Outcome.INDETERMINATE), Status.UNKNOWN),
+        (passed("fine"), [], Status.UNKNOWN),
+        (unknown("open"), _recovery(queues=Outcome.FAILED), Status.UNKNOWN),
+        (failed("lost"), [], Status.FAIL),
+    ],
+)
+def test_platform_that_does_not_recover_after_the_drill_cannot_pass(
+    drill_verdict: Any, recovery: list[Observation], status: Status
+) -> None:
+    """Any other verdict of the drill stays as it is."""
+    verdict = check_restored(lambda _: drill_verdict)(evidence(recovery))
+    assert verdict.status is status
+    assert verdict.numbers["rest_ms"] == pytest.approx(200 * len(recovery))
+
+
+def test_evidence_of_the_drills_own_verdict_is_kept() -> None:
+    verdict = check_restored(lambda _: replace(passed("fine"), evidence=("seen",)))(
+        evidence(_recovery(queues=Outcome.FAILED))
+    )
+    assert verdict.evidence[-1] == "seen"
+    assert "x holds 3" in verdict.reason
+
+
+def test_service_that_already_failed_before_the_fault_is_unknown() -> None:
+    verdict = judge_blast_radius(BlastLimits(2.0))(evidence(_history({"orders": (7.0, 16.0)})))
+    assert (verdict.status, verdict.reason) == (Status.UNKNOWN, "orders was not in a steady state before the fault")
+
+
+def test_shop_that_sold_nothing_is_unknown() -> None:
+    verdict = judge_blast_radius(BlastLimits(2.0))(evidence(without_sales(_history(_AS_DOCUMENTED))))
+    assert (verdict.status, verdict.reason) == (Status.UNKNOWN, "no checkout was accepted")

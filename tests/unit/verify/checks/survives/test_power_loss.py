@@ -1,0 +1,143 @@
+"""Step 5: a power loss and the settings of the running server, from histories."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, replace
+
+import pytest
+
+from sim.checks import operations as ledger
+from sim.history import Outcome
+from sim.verify.checks.survives.data.power_loss import judge_power_loss
+from sim.verify.checks.survives.workloads import judge_survives
+from sim.verify.drills.faults import kill, power_loss
+from sim.verify.events import operations as ops
+from tests.unit.samples.stores_sample import on_pvc
+from tests.unit.samples.verifications.verify_live_sample import NOT_READY, inventory_of, seen
+
+MYSQL, POSTGRES = on_pvc("mysql:8.0", "/var/lib/mysql"), on_pvc("postgres:16", "/var/lib/postgresql/data")
+REDIS = on_pvc("redis:7", "/data", args=["--appendonly", "yes"])
+MINIO = on_pvc("minio/minio", "/data", args=["server", "/data"])
+REPAIRED = on_pvc("mysql:8.0", "/var/lib/mysql")
+REPAIRED["spec"]["template"]["spec"]["initContainers"] = [{"name": "repair", "image": "busybox"}]
+SAFE, ONCE_A_SECOND = ({"innodb_flush_log_at_trx_commit": each} for each in "12")
+
+
+def history(server, settings, *, lost=0, broken=(), drill=power_loss.DRILL, **injected):
+    """Ten writes a second, and the fault after the fortieth."""
+    part, fault = drill.name, {"name": drill.name, "evidence": "", "by_budget": False, "facts": asdict(drill.facts)}
+    times_s = [n / 10 for n in (*range(40), *range(80, 100))]
+    writes = [seen(ledger.WRITE, server, at_s=t, part=part, id=str(t), latency_s=0.001, intended_s=t) for t in times_s]
+    kept = [str(each) for each in (*times_s[: 40 - lost], *times_s[40:]) if str(each) not in broken]
+    before = {"wanted": 1, "fidelity": "documented", "service": "", "real_server": True}
+    return [
+        seen(ops.SUBJECT, server, part=ops.SURVIVES, **before),
+        seen(ops.LEDGER, server, part=ops.SURVIVES, message=""),
+        seen(ledger.CONTROL_WRITE, server, part=ops.SURVIVES, id="control"),
+        seen(ledger.CONTROL_INVENTORY, server, part=ops.SURVIVES, whole=[], broken=[]),
+        seen(ops.SETTINGS, server, part=ops.SURVIVES, settings=settings),
+        *writes,
+        seen(ledger.FAULT, server, at_s=4, part=part, phase="inject", **fault | injected),
+        seen(ledger.FAULT, server, at_s=8, part=part, phase="heal", name=part),
+        seen(ledger.LOAD, server, part=part, of=ledger.WRITE, attempted=len(writes), rate_per_s=10),
+        seen(ledger.INVENTORY, server, part=part, whole=kept, broken=list(broken)),
+    ]
+
+
+def judged(server, observations):
+    results = [
+        each for check in (judge_survives, judge_power_loss) for each in check(observations, inventory_of(server))
+    ]
+    return {each.rule.name: each for each in results if each.rule.name in {"writes-lost", "unsafe-flush"}}
+
+
+def outcome(results):
+    return {name: each.severity if each.status == "FAIL" else each.status for name, each in results.items()}
+
+
+@pytest.mark.parametrize(
+    ("server", "settings", "loss", "expected"),
+    [
+        (MYSQL, SAFE, {}, {"writes-lost": "PASS", "unsafe-flush": "PASS"}),
+        (MYSQL, SAFE, {"lost": 1}, {"writes-lost": "critical"}),
+        (MYSQL, ONCE_A_SECOND, {"lost": 7}, {"unsafe-flush": "warning"}),
+        (MYSQL, ONCE_A_SECOND, {"lost": 35}, {"unsafe-flush": "warning"}),
+        (MYSQL, ONCE_A_SECOND, {}, {"unsafe-flush": "warning"}),
+        (MYSQL, ONCE_A_SECOND, {"lost": 7, "broken": ["0.1"]}, {"writes-lost": "critical", "unsafe-flush": "warning"}),
+        (POSTGRES, {"fsync": "off"}, {"lost": 40}, {"unsafe-flush": "critical"}),
+        (POSTGRES, {"fsync": "off"}, {}, {"unsafe-flush": "warning"}),
+        (REDIS, {"appendonly": "yes", "appendfsync": "everysec"}, {"lost": 7}, {"unsafe-flush": "warning"}),
+        (REDIS, {"appendonly": "yes", "appendfsync": "everysec"}, {}, {"unsafe-flush": "warning"}),
+        (MINIO, {}, {"lost": 1}, {"unsafe-flush": "warning"}),
+        (REDIS, {"appendonly": "yes", "appendfsync": "always"}, {"lost": 7}, {"writes-lost": "warning"}),
+    ],
+)
+def test_a_loss_inside_a_configured_window_is_a_warning_and_any_other_is_not(server, settings, loss, expected):
+    assert outcome(judged(server, history(server, settings, **loss))) == expected
+
+
+@pytest.mark.parametrize(
+    ("server", "settings", "expected"),
+    [
+        (REDIS, {"appendonly": "yes", "appendfsync": "everysec"}, {("unsafe-flush", "warning")}),
+        (REDIS, {"appendonly": "yes", "appendfsync": "always"}, {("does-not-recover", "error")}),
+        (REPAIRED, SAFE, set()),
+        (POSTGRES, {"fsync": "off"}, {("unsafe-flush", "critical")}),
+        (MYSQL, ONCE_A_SECOND, {("does-not-recover", "error"), ("unsafe-flush", "warning")}),
+    ],
+)
+def test_a_server_that_does_not_start_again_is_an_error_unless_its_unsynced_log_explains_it(server, settings, expected):
+    cause = {"reason": "CrashLoopBackOff", "message": "", "definite": True}
+    down = [
+        replace(each, outcome=Outcome.FAILED, detail={**each.detail, **NOT_READY, **cause})
+        if each.detail.get("phase") == "heal"
+        else each
+        for each in history(server, settings)[:-1]
+    ]
+    results = [each for check in (judge_survives, judge_power_loss) for each in check(down, inventory_of(server))]
+    assert {(each.rule.name, each.severity) for each in results if each.status == "FAIL"} == expected
+
+
+def test_the_finding_has_the_count_and_the_setting():
+    found = judged(MYSQL, history(MYSQL, ONCE_A_SECOND, lost=7))["unsafe-flush"]
+    assert (
+        found.message == "7 of 60 acknowledged rows were lost in a power loss, with innodb_flush_log_at_trx_commit=2."
+    )
+    assert (found.numbers["lost"], found.mend) == (7, "Set innodb_flush_log_at_trx_commit to 1.")
+
+
+def test_without_evidence_nothing_passes():
+    def unless(op):
+        observations = history(MYSQL, SAFE)
+        index = [observation.op for observation in observations].index(op)
+        observations[index] = replace(observations[index], outcome=Outcome.INDETERMINATE)
+        return outcome(judged(MYSQL, observations))
+
+    assert not list(judge_power_loss((), inventory_of(MYSQL)))
+    assert "writes-lost" not in unless(ledger.FAULT)
+    assert "unsafe-flush" not in unless(ops.SETTINGS)
+    assert outcome(judged(MYSQL, history(MYSQL, SAFE)[:-1]))["writes-lost"] == "UNKNOWN"
+
+
+def test_a_kill_that_loses_nothing_is_no_proof_and_withdraws_nothing():
+    found = judged(MYSQL, history(MYSQL, ONCE_A_SECOND, drill=kill.DRILL))
+    assert outcome(found) == {"writes-lost": "PASS", "unsafe-flush": "warning"}
+    assert "says nothing about a power loss" in found["writes-lost"].message
+
+
+@pytest.mark.parametrize(("running", "is_passed"), [("no", False), ("yes", True)])
+def test_a_redis_that_runs_without_the_log_of_its_manifest_is_not_said_to_sync(running, is_passed):
+    before = history(REDIS, {"appendonly": running, "appendfsync": "always"})[:5]
+    assert [each.status for each in judge_power_loss(before, inventory_of(REDIS))] == ["PASS"] * is_passed
+
+
+@pytest.mark.parametrize(
+    ("tag", "queue_type", "severity"),
+    [("3.13", "classic", "warning"), ("4.1", "classic", "critical"), ("3.13", "quorum", "critical")],
+)
+def test_a_classic_queue_of_another_major_version_shows_only_a_likely_loss(tag, queue_type, severity):
+    broker = on_pvc(f"rabbitmq:{tag}", "/var/lib/rabbitmq")
+    versions = {broker["spec"]["template"]["spec"]["containers"][0]["name"]: "4.0.5"}
+    start = seen(ops.START, broker, part=ops.STARTS, stand_ins=[], versions=versions)
+    model = seen(ops.QUEUE_MODEL, broker, part=ops.SURVIVES, queue="jobs", type=queue_type)
+    assert outcome(judged(broker, [start, model, *history(broker, {}, lost=7)])) == {"writes-lost": severity}
