@@ -22,6 +22,7 @@ _AS_A_HOST = re.compile(
     rf"""(?:://|@|\s-h\s?|nslookup\s|(?i:host|hostname|server)["']?\s?[=:\s]\s?["']?){_NAME}"""
     rf"""|(?<![\w./-]){_NAME}["']?(?::|,?\s)\d{{2,5}}\b"""
 )
+_ONE_WORD = re.compile(r"[\w.-]+\n?")
 _VARIABLE = re.compile(r"\$[{(]?(\w+)")
 _COMMENT = re.compile(r"^[ \t]*#.*", re.MULTILINE)
 _OWN_URL = re.compile(r"(?:localhost|127\.0\.0\.1)(?::[\w${}()]+)?(/[\w./-]*)")
@@ -138,7 +139,10 @@ def reachable(start: str, edges: Mapping[str, Collection[str]]) -> set[str]:
 def _texts(workload: Workload) -> Iterable[str]:
     for container in workload.containers:
         yield container.command_line
-        yield from (_COMMENT.sub("", text_of(file)) for file in container.files.values())
+        for path, file in container.files.items():
+            text = _COMMENT.sub("", text_of(file))
+            # The name of a mounted key says what its value is, as in a service binding.
+            yield f"{path.rpartition('/')[2]}={text}" if _ONE_WORD.fullmatch(text) else text
         yield from (probe_text(container, probe) for probe in _PROBES)
         yield from (variable.text or "" for variable in container.variables.values())
 
