@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from sim.cli.runs.judge import judge
 from sim.record import HISTORY_FILE
 from sim.verify.drills.table import DRILLS
 from sim.verify.events.operations import UPGRADED
@@ -37,6 +38,17 @@ def test_a_recording_is_judged_as_pinned_and_leaks_nothing(name: str) -> None:
     files = _files(name)
     assert pins_of(files).splitlines() == _pins(name).splitlines()
     assert leaks_in("\n".join(files.values())) == []
+
+
+def test_the_rates_that_held_are_listed_once(tmp_path: Path) -> None:
+    for name, text in _files("gate-growth").items():
+        (tmp_path / name).write_text(text, encoding="utf-8")
+
+    printed = CliRunner().invoke(judge, [str(tmp_path), "--all"], catch_exceptions=False).stdout
+
+    assert printed.splitlines().count("Measured") == 1
+    assert " held " in printed
+    assert "\n  : " not in printed
 
 
 def test_no_pins_are_left_without_their_recording() -> None:

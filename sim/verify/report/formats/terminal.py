@@ -70,7 +70,6 @@ class View:
         if not report.against:
             section.groups(report.accepted, "accepted")
         section.circumstances(report)
-        section.capacities(report)
         section.applications(report)
         section.time_spent(report)
         section.journey_drafts(report)
@@ -84,7 +83,8 @@ class View:
         listed = self._entries(report, entries, dict.fromkeys(range(len(entries)), Detail.REPEAT), with_evidence=True)
         others = self._section()
         others.groups(report.better, "better")
-        others.capacities(report)
+        capacities = self._section()
+        capacities.capacities(report)
         circumstances = self._section()
         circumstances.circumstances(report)
         first = (listed, self._space(entries), others)
@@ -93,8 +93,8 @@ class View:
         screens = (
             (*first, circumstances, *with_table),
             (*first, circumstances, *without_table),
-            (*first, *with_table),
-            (*first, *without_table),
+            (*first, capacities, *with_table),
+            (*first, capacities, *without_table),
         )
         return next(filter(_fit_on_screen, screens), None)
 

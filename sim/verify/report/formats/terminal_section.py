@@ -88,7 +88,9 @@ class Section(CausesText):
 
     def circumstances(self, report: Report) -> None:
         """Adds what was not checked, what step 6 measured, and which images were replaced."""
-        if not report.against:
+        if report.against:
+            self.capacities(report)
+        else:
             self.listing("Not checked", _not_checked_lines(report.unchecked_results))
             self.measurements(report)
         self.listing("Replaced", [f"{wanted} by {used} ({why})" for wanted, used, why in replacement_rows(report)])
@@ -119,7 +121,9 @@ class Section(CausesText):
         """Adds the slow recoveries that have passed, and the figures of step 6."""
         passed = [result for result in report.results if result.status is Status.PASS]
         shown = [result for result in passed if result.numbers.get("recovery_s", 0) >= _SLOW_RECOVERY_S]
-        shown += [result for result in passed if result.rule.step is Step.FAST and result.rule != GROWS]
+        # The account of symptoms has no subject, and belongs to step 6 if that is the only live step.
+        of_step_6 = (result for result in passed if result.rule.step is Step.FAST and result.subject)
+        shown += [result for result in of_step_6 if result.rule != GROWS]
         self.listing("Measured", [_measurement_line(result) for result in shown])
 
     def capacities(self, report: Report) -> None:
