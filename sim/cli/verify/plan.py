@@ -151,8 +151,7 @@ def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Projec
         complete=options.complete or bool(options.workloads),
         jobs=options.jobs,
         shard=None if options.shard is None else ShardChoice.parse(options.shard),
-        # A journey's setup may create what a URL shows, and only step 5 sends it.
-        urls=project.urls if Step.SURVIVES in steps or not any(journey.setup for journey in project.journeys) else (),
+        urls=() if _leaves_out_a_setup(options, steps, project) else project.urls,
         journeys=project.journeys if Step.SURVIVES in steps else (),
         project=project,
         url=options.url,
@@ -161,6 +160,13 @@ def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Projec
         objectives=project.objectives,
         load=project.load,
     )
+
+
+def _leaves_out_a_setup(options: VerifyOptions, steps: Sequence[Step], project: Project) -> bool:
+    """A journey's setup may create what a URL shows. Step 5 sends it, and so does step 6 before its load."""
+    is_narrowed = options.context_name or options.stack or options.since
+    sends_load = Step.FAST in steps and project.load.max_rate_per_s != 0 and not is_narrowed
+    return any(journey.setup for journey in project.journeys) and not (Step.SURVIVES in steps or sends_load)
 
 
 def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:

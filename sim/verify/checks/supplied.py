@@ -83,7 +83,9 @@ def users_of_supplied(observations: Sequence[Observation], inventory: Inventory)
     needs = {program.target: program.on for program in Depends.all_in(observations)}
     for journey in JourneyTried.all_in(observations):
         for server in (place.workload for place in (*journey.queues, *journey.stores)):
-            users[server] = users[server] or {program for program in journey.path if server in needs.get(program, ())}
+            clients = {program for program in journey.path if server in needs.get(program, ())}
+            # What the programs need is not recorded with --drills none.
+            users[server] = users[server] or clients or set(journey.entries)
     for turn in turns_in(drill_observations(observations), inventory):
         for program, needed in needs.items():
             hit = [workload for workload in turn.hit if workload in needed or workload == program]

@@ -169,10 +169,14 @@ class Clients:
         record_disturbance(self.platform, watch.fault_s, hit, is_routine=facts.is_routine)
 
 
-def explore(platform: Deployed, recorder: Recorder, options: LiveOptions, needs: Needs) -> None:
-    """Records what the programs need, and drafts journeys. Raises RigError when the relay fails."""
+def record_needs(recorder: Recorder, needs: Needs) -> None:
     for program, needed in needs.items():
         recorder.record(Depends(target=str(program), outcome=Outcome.OK, on=tuple(map(str, needed))))
+
+
+def explore(platform: Deployed, recorder: Recorder, options: LiveOptions, needs: Needs) -> None:
+    """Records what the programs need, and drafts journeys. Raises RigError when the relay fails."""
+    record_needs(recorder, needs)
     if not options.journeys:
         draft_journeys(platform, recorder, options, needs)
 

@@ -18,6 +18,7 @@ class Phase(StrEnum):
     FAULT = "fault"
     RECOVERY = "recovery"
     QUEUED = "queued"
+    LOAD = "load"
     CLEANUP = "cleanup"
 
 
@@ -28,6 +29,7 @@ PHASE_LABELS = {
     Phase.FAULT: "injecting and holding faults",
     Phase.RECOVERY: "waiting for recovery",
     Phase.QUEUED: "waiting for other drills",
+    Phase.LOAD: "loading the applications",
     Phase.CLEANUP: "cleaning up",
 }
 

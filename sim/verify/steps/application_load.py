@@ -23,8 +23,10 @@ from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
 from sim.verify.events.application_load import AfterLoad, Climb
+from sim.verify.events.clients import Depends
 from sim.verify.events.drills import TurnEnd
 from sim.verify.events.journeys import JourneyTried, journey_name
+from sim.verify.observers.clients import needs_of, record_needs
 from sim.verify.observers.http.http_load import target_of
 from sim.verify.observers.load.aftermath import await_recovery, restarts_since
 from sim.verify.observers.load.batches import Batches
@@ -35,6 +37,7 @@ from sim.verify.observers.load.gauges import Gauges
 from sim.verify.observers.load.stages import StageRunner
 from sim.verify.observers.turn_observer import record_disturbance
 from sim.verify.options import NO_DRILLS, LiveOptions
+from sim.verify.report.time_spent import Phase
 from sim.verify.steps.account import working_journeys, working_routes
 from sim.verify.steps.results import judged_so_far
 
@@ -52,12 +55,15 @@ def load_applications(context: Verification, recorder: Recorder) -> None:
     platform = context.once(deployed)
     if not _may_send(context.options) or not platform.programs():
         return
+    if not Depends.all_in(recorder.history):  # without drills, it tells which worker the writes have passed
+        record_needs(recorder, needs_of(platform))
     balancer = Balancer(platform)
     with closing(balancer.pool):
         flows = _chosen(context, _flows(context, balancer, recorder), _MAX_FLOWS, "no load was sent to")
         flows = [flow for flow in flows if _works(context, recorder, flow)]
         if not flows:
             return
+        platform.stopwatch.begin(Phase.LOAD, "batches and rising rates")
         began_s = recorder.clock.now_s()
         try:
             _send(context, recorder, balancer, flows)

@@ -112,11 +112,19 @@ def test_the_lines_for_the_settings_are_toml_with_the_key_of_the_log_first():
     assert lines.index("token") < lines.index("licence")
 
 
+def journey_into(store):
+    place = {"workload": subject(store), "location": {"kind": "table", "name": "orders", "role": "stored"}}
+    path = [subject(WEB), subject(SERVER)]
+    return seen(ops.JOURNEY, "Journey order", part="survives", entries=[subject(WEB)], path=path, stores=[place])
+
+
 @pytest.mark.parametrize(
     ("observations", "sentence"),
     [
         ([seen(ops.CONNECTED, WEB, part="survives", server=subject(SERVER))], "Supplied: 1 server."),
         ([seen(ops.DEPENDS, WEB, part="survives", on=[subject(SERVER)])], "Supplied: 1 server (1 unused)."),
+        ([journey_into(SERVER)], "Supplied: 1 server."),
+        ([journey_into(WEB)], "Supplied: 1 server (1 unused)."),
     ],
 )
 def test_a_server_counts_as_used_only_if_an_application_was_seen_there(observations, sentence):
