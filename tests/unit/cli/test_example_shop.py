@@ -6,6 +6,8 @@ import json
 import tomllib
 from pathlib import Path
 
+import pytest
+
 from sim.result import Step
 from sim.verify import pipeline
 from sim.verify.steps import table as steps
@@ -51,6 +53,25 @@ def test_settings_beside_a_path_describe_it_but_give_no_consent(sim: Program, mo
 
     Path("sim.toml").write_text("compare = false\n")
     assert sim(*command).returncode == 2, "the current folder's settings come first, and build nothing"
+
+
+@pytest.mark.parametrize(
+    ("step", "load", "urls"),
+    [("6", "", ("http://orders/",)), ("6", "load = {max_rate_per_s = 0}", ()), ("3", "", ())],
+)
+def test_urls_are_requested_only_if_a_journeys_setup_is_sent(sim: Program, monkeypatch, step, load, urls):
+    sim("init", "--example", "shop")
+    journey = '{name = "order", setup = [{url = "http://orders/install"}], write = {url = "http://orders/?n={id}"}}'
+    Path("sim.toml").write_text(f'urls = ["http://orders/"]\njourneys = [{journey}]\n{load}')
+    seen = []
+    note_options = dict.fromkeys((Step.STARTS, Step.FAST), lambda context: seen.append(context.options) or [])
+    monkeypatch.setattr(steps, "STEPS", note_options)
+    monkeypatch.setattr(pipeline, "_tracker", lambda *_: None)
+    monkeypatch.setattr("sim.cli.verify.elsewhere.kind_commands", lambda _: "")
+
+    sim("verify", "shop/base/orders.yaml", "--only", step)
+
+    assert [options.urls for options in seen] == [urls]
 
 
 def test_a_copy_replaces_nothing(sim: Program):
