@@ -31,6 +31,7 @@ _MAX_MISSED_READS = 60
 """Writes that a read has shown and then missed this often are not on their way: it depends on who answers."""
 _UTILISATION = 0.8
 _MIN_RATE_PER_S = 0.05
+_CHECK_ANSWER = "If that answer is a refusal, add a login to its setup or correct the write. Otherwise give it a read."
 _CHECK_REQUESTS = "Correct that request in sim.toml. Try it again in seconds with --drills none --keep --reuse."
 
 
@@ -106,7 +107,7 @@ def try_journey(
     stores = _without_caches(arrivals.resting_places(), caches)
     sources: Sequence[Source] = [None] if reader else stores
     if not arrivals.have_arrived():
-        error = arrivals.failure(acknowledged_as)
+        error = arrivals.failure(acknowledged_as, has_workers=has_workers)
         error.are_queued = arrivals.are_queued(backlogs_before)
         error.are_unfinished = arrivals.are_unfinished(backlogs_before)
         error.are_stored = bool(stores)
@@ -322,7 +323,7 @@ class _Arrivals:
                 return True
         return self.are_queued(before)
 
-    def failure(self, acknowledged_as: str) -> NotArrivedError:
+    def failure(self, acknowledged_as: str, *, has_workers: bool) -> NotArrivedError:
         """Says that the writes did not arrive, and where they were seen."""
         evidence = [acknowledged_as]
         if self.reader:
@@ -338,7 +339,8 @@ class _Arrivals:
         first_writes = f"its first {counted(len(self.ids), 'write')}"
         if self.reader is None:
             what = f"sim found no table, key, object or file in which {first_writes} came to rest"
-            return NotArrivedError(what, evidence="\n".join(evidence), next_step="Check its worker, or give it a read.")
+            next_step = "Check its worker, or give it a read." if has_workers else _CHECK_ANSWER
+            return NotArrivedError(what, evidence="\n".join(evidence), next_step=next_step)
         what = f"its read shows {first_writes} {_times(self.counts.get(None, ()))}"
         return NotArrivedError(what, evidence="\n".join(evidence), next_step=_CHECK_REQUESTS)
 

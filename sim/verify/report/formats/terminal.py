@@ -176,7 +176,7 @@ class View:
         if any(fix.is_in_patch for fix in report.fixes):
             return _git_apply(folder / PATCH_FILE, report.patch_root)
         can_fix = bool(self._command) and not (report.fixes or report.against or report.shards or report.transcripts)
-        if can_fix and not all(cause.is_hygiene for cause in causes):
+        if can_fix and report.status is not Status.UNKNOWN and not all(cause.is_hygiene for cause in causes):
             return f"{self._command} --fix"
         if self._everything:
             return ""

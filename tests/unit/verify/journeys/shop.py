@@ -138,7 +138,7 @@ class Drilled:
         self.shop, self.secrets = shop, set()
         self.recorder = Recorder(History(), shop, 0.0, self.secrets, ops.SURVIVES)
         self.writer = Writer(Session(Browser(shop, journey, self.secrets)))
-        self.baseline = try_journey(self.writer, self.recorder, has_workers=True, caches=())
+        self.baseline = try_journey(self.writer, self.recorder, has_workers=bool(workers), caches=())
         self.settler = Settler(self.writer, self.baseline)
         self.settler.accept_first_writes()
         self.recorder.record(

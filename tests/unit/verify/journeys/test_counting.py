@@ -163,6 +163,13 @@ def test_a_journey_without_its_login_says_what_came_back():
     assert "POST /orders answered 302 and redirected to https://login.example/" in failure.value.evidence
 
 
+@pytest.mark.parametrize(("workers", "advice"), [((), "add a login"), ((WORKER,), "Check its worker")])
+def test_a_worker_is_suspected_only_where_there_is_one(workers, advice):
+    with pytest.raises(SimError, match="came to rest") as failure:
+        Drilled(Shop(sessions=set()), workers=workers)
+    assert advice in failure.value.next_step
+
+
 def test_a_loss_after_sim_has_run_the_jobs_again_is_not_checked():
     drilled = Drilled(Shop())
     job = {"run": "early", "state": "", "backoff_limit": 0, "in_place": False, "helm_hook": False}

@@ -200,6 +200,13 @@ def test_the_verdict_counts_the_writes_that_met_a_fault(history: list, sentence:
     assert verdict_sentence(report_of(DRILLED, history=[start(WEB), *history])).endswith(sentence)
 
 
+def test_no_fix_is_proposed_while_the_verdict_is_unknown() -> None:
+    warning = replace(LOSS, severity=Severity.WARNING)
+    written = [start(WEB), *journey({"a": 1})]
+    assert "--fix" in screen(report_of(DRILLED, warning, history=written))
+    assert "--fix" not in screen(report_of(UNREAD, warning, history=written))
+
+
 def test_without_a_write_the_next_step_is_a_journey() -> None:
     report = report_of(DRILLED, *WARNINGS)
     assert "Next: add a journey to sim.toml" in screen(report)
