@@ -93,8 +93,10 @@ def _cpu_limit(stage: Stage, climb: Climb) -> Bottleneck | None:
     easy = [other for other in climb.stages if has_held(other) and other.rate_per_s < stage.rate_per_s / 2]
     always = {(use.workload, use.container) for other in easy[:1] for use in _throttled(other)}
     suspects = [use for use in _throttled(stage) if (use.workload, use.container) not in always]
-    if not suspects:
-        return None
+    return _at_its_cpu_limit(suspects, climb) if suspects else None
+
+
+def _at_its_cpu_limit(suspects: Sequence[ContainerUse], climb: Climb) -> Bottleneck:
     use = max(suspects, key=lambda use: (use.workload == climb.target, use.throttled_share))
     what = f"{_container(use)} reached its CPU limit of {use.limit_cores * 1000:.0f}m"
     return Bottleneck(Limit.CPU, what, f"Raise resources.limits.cpu of {_container(use)}.")
@@ -155,5 +157,8 @@ def _worker(stage: Stage, climb: Climb) -> Bottleneck | None:
 
 
 def _in_the_application(stage: Stage, climb: Climb) -> Bottleneck:
+    """Without another cause, the workload that takes the requests counts also if it was throttled at any rate."""
+    if own := [use for use in _throttled(stage) if use.workload == climb.target]:
+        return _at_its_cpu_limit(own, climb)
     what = f"requests {'failed' if has_errors(stage) else 'waited'}, below every limit that sim reads"
     return Bottleneck(Limit.APPLICATION, what, f"Look at the threads, pools and locks of {_name(climb.target)}.")

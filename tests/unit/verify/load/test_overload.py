@@ -77,6 +77,14 @@ def test_what_gave_out_is_named_and_is_no_failure(shown, limit):
     assert ("at least" in result.message) is (limit in {"none", "machine"})
 
 
+@pytest.mark.parametrize(("workload", "limit"), [(WEB, "cpu-limit"), (DB, "application")])
+def test_a_container_that_is_throttled_at_any_rate_is_named_only_if_it_takes_the_requests(workload, limit):
+    busy = {"containers": use(workload, cores=0.1, limit_cores=0.1, throttled_share=1.0)}
+    stages = stage(10, **busy), stage(20, **busy), stage(24, **SLOW | busy)
+    (result,) = judged(judge_overload, climb(*stages), after())
+    assert result.facts.values == (limit,)
+
+
 @pytest.mark.parametrize(
     ("end", "expected"),
     [
