@@ -424,7 +424,7 @@ def lock(session: nox.Session) -> None:
 
 @nox.session
 def docs(session: nox.Session) -> None:
-    """Derived files: the Compose project, the services' contract, the scenario table."""
+    """Derived files: the Compose project, the services' contract, and the reference's tables and thresholds."""
     _install(session)
     session.run("sim", "render", "compose", "compose")
     session.run("sim", "render", "contract", "compose")
@@ -432,3 +432,4 @@ def docs(session: nox.Session) -> None:
     session.run("sim", "render", "fields", "docs/reference")
     session.run("sim", "render", "scenarios", "docs/reference/scenarios")
     session.run("sim", "render", "audit-rules", "docs/reference")
+    session.run("python", "-m", "tests.thresholds")

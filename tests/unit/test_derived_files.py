@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from scenarios import SCENARIOS
 from sim.backends.preparing import StackOptions, planner, read_topology_file
 from sim.cli.app import cli
@@ -19,6 +21,8 @@ from sim.services.contract.events import EVENTS
 from sim.services.contract.queues import service_queues
 from sim.services.contract.signals import SERVICE_SIGNALS
 from sim.verify.checks.rules import rule_groups
+from tests.thresholds.filling import REFERENCE, filled
+from tests.thresholds.phrases import PHRASES
 
 ROOT = Path(__file__).parents[2]
 
@@ -64,3 +68,21 @@ def test_committed_audit_rules_are_up_to_date() -> None:
 
 def test_committed_command_reference_is_up_to_date() -> None:
     assert (ROOT / "docs/reference/commands.md").read_text() == command_reference(cli)
+
+
+@pytest.mark.parametrize("name", PHRASES)
+def test_thresholds_in_the_reference_are_those_of_the_code(name: str) -> None:
+    page = (REFERENCE / name).read_text()
+    assert page == filled(page, PHRASES[name])
+
+
+def test_a_changed_threshold_is_written_across_a_line_break_and_nowhere_else() -> None:
+    page = "It waits 5 s. It sends at most 9 writes\nin 2.5 s, or 9 reads."
+    expected = "It waits 5 s. It sends at most 1,200 writes\nin 3 s, or 9 reads."
+    assert filled(page, ["at most 1,200 writes in 3 s"]) == expected
+
+
+@pytest.mark.parametrize("page", ["It sends up to 9 writes.", "at most 9 writes, or at most 5 writes"])
+def test_a_phrase_that_a_page_does_not_have_once_is_refused(page: str) -> None:
+    with pytest.raises(LookupError, match="at most 7 writes"):
+        filled(page, ["at most 7 writes"])

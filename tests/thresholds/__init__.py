@@ -1,0 +1,1 @@
+"""The thresholds in the reference, written from the constants that sim works with."""
