@@ -42,8 +42,12 @@ _QUEUE, _TABLE, _PREFIX = "sim.recovery", "sim_recovery", "sim.recovery."
 
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
-    """One service with its database, the gateway, the broker, the store and the cache, up for this module."""
-    with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", "questions,api-gateway,minio,redis") as found:
+    """One service with its database, the gateway, the broker, the store and the cache, up for this module.
+
+    Without limits: the writes can take all of MinIO's 200m, and a throttled server stands still without any fault.
+    """
+    options = "--only", "questions,api-gateway,minio,redis", "--limits", "none"
+    with kept_stack(tmp_path_factory.mktemp("state"), STACK, *options) as found:
         yield found
 
 
