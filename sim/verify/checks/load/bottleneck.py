@@ -157,8 +157,18 @@ def _worker(stage: Stage, climb: Climb) -> Bottleneck | None:
 
 
 def _in_the_application(stage: Stage, climb: Climb) -> Bottleneck:
-    """Without another cause, the workload that takes the requests counts also if it was throttled at any rate."""
-    if own := [use for use in _throttled(stage) if use.workload == climb.target]:
+    """Without another cause, the workload that takes the requests counts also if it was throttled at any rate.
+
+    Another that was may have no part in the requests, so it is mentioned and not blamed.
+    """
+    throttled = _throttled(stage)
+    if own := [use for use in throttled if use.workload == climb.target]:
         return _at_its_cpu_limit(own, climb)
-    what = f"requests {'failed' if has_errors(stage) else 'waited'}, below every limit that sim reads"
-    return Bottleneck(Limit.APPLICATION, what, f"Look at the threads, pools and locks of {_name(climb.target)}.")
+    symptom = f"requests {'failed' if has_errors(stage) else 'waited'}"
+    inside = f"the threads, pools and locks of {_name(climb.target)}"
+    if not throttled:
+        return Bottleneck(Limit.APPLICATION, f"{symptom}, below every limit that sim reads", f"Look at {inside}.")
+    name = _container(max(throttled, key=lambda use: use.throttled_share))
+    what = f"{symptom}, and {name} was at its CPU limit, as it was at a low rate"
+    fix = f"If the requests need {name}, raise its resources.limits.cpu. Otherwise look at {inside}."
+    return Bottleneck(Limit.APPLICATION, what, fix)

@@ -86,6 +86,17 @@ def test_a_container_that_is_throttled_at_any_rate_is_named_only_if_it_takes_the
 
 
 @pytest.mark.parametrize(
+    ("throttled_share", "said"),
+    [(1.0, "db (container main) was at its CPU limit"), (0.0, "below every limit that sim reads")],
+)
+def test_a_server_that_is_throttled_at_any_rate_is_not_called_below_its_limits(throttled_share, said):
+    busy = {"containers": use(DB, cores=0.1, limit_cores=0.1, throttled_share=throttled_share)}
+    stages = stage(10, **busy), stage(20, **busy), stage(24, **SLOW | busy)
+    (result,) = judged(judge_overload, climb(*stages), after())
+    assert said in result.message
+
+
+@pytest.mark.parametrize(
     ("end", "expected"),
     [
         (after(writes=WriteCount(examined=9)), "PASS"),
