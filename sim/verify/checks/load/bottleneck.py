@@ -159,7 +159,7 @@ def _worker(stage: Stage, climb: Climb) -> Bottleneck | None:
 def _in_the_application(stage: Stage, climb: Climb) -> Bottleneck:
     """Without another cause, the workload that takes the requests counts also if it was throttled at any rate.
 
-    Another that was may have no part in the requests, so it is mentioned and not blamed.
+    Any other throttled workload may have no part in the requests, so it is mentioned and not blamed.
     """
     throttled = _throttled(stage)
     if own := [use for use in throttled if use.workload == climb.target]:
