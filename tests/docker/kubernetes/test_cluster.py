@@ -139,16 +139,26 @@ def test_top_shows_the_selected_pods_and_every_node(cluster: RunningCluster) -> 
     assert [line.split()[0] for line in nodes] == list(cluster.cluster.nodes)
 
 
-def test_nodes_are_not_privileged_and_only_the_api_server_has_a_port_of_the_machine(cluster: RunningCluster) -> None:
+def test_nodes_are_not_privileged_and_only_the_api_server_and_the_relays_have_ports_on_loopback(
+    cluster: RunningCluster,
+) -> None:
     api = connect().api
     found = [
         api.inspect_container(each) for each in api.containers(filters={"label": f"sim.stack={cluster.cluster.id}"})
     ]
     assert not any(each["HostConfig"]["Privileged"] or each["HostConfig"]["NetworkMode"] == "host" for each in found)
-    published = [
-        port for each in found for ports in (each["HostConfig"]["PortBindings"] or {}).values() for port in ports
-    ]
-    assert published == [{"HostIp": "127.0.0.1", "HostPort": str(cluster.cluster.api_port)}]
+    published = {}
+    for container in found:
+        if bindings := container["HostConfig"]["PortBindings"]:
+            name = container["Name"].removeprefix(f"/sim-{cluster.cluster.id}-")
+            published[name] = [port for ports in bindings.values() for port in ports]
+    any_port = {"HostIp": "127.0.0.1", "HostPort": ""}
+    assert published.pop("kube-apiserver") == [{"HostIp": "127.0.0.1", "HostPort": str(cluster.cluster.api_port)}]
+    assert published.pop("registry") == [any_port]
+    # These exist only if an earlier test has connected to a pod of the shared cluster.
+    for name, ports in published.items():
+        assert re.fullmatch(r"ports-\d", name)
+        assert ports == [any_port] * len(ports)
 
 
 def test_kubectl_neither_reads_nor_writes_the_users_configuration(
