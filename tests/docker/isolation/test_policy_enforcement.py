@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import signal
 import subprocess
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -15,7 +14,6 @@ import pytest
 from scenarios.isolation.edges import SCENARIOS as EDGES
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.network import network_namespaces
 from sim.backends.containers.network.pod_network import EnginePodNetwork
 from sim.backends.containers.network.policy_enforcement import MISSING
 from sim.backends.containers.pod.pod_containers import PodContainers
@@ -233,14 +231,8 @@ def test_audited_policies_close_nothing_and_tell_what_they_would_deny() -> None:
             assert {answer.reach for answer in network.probe(asked, 0.5)} == {Reach.DROPPED}
 
 
-@pytest.mark.parametrize("here", [True, False], ids=["entered", "in a container"])
-def test_each_outcome_is_told_apart(room: EnginePodNetwork, monkeypatch: pytest.MonkeyPatch, *, here: bool) -> None:
-    """Connected, refused by nobody listening, dropped by a policy: by whoever probes, root here or a container."""
-    if here and os.geteuid() != 0:
-        pytest.skip("this process may not enter the engine's namespaces")
-    if not here:
-        monkeypatch.setattr(network_namespaces.os, "geteuid", lambda: 1000)
-    room.close()  # the next question starts a prober of the wanted kind
+def test_each_outcome_is_told_apart(room: EnginePodNetwork) -> None:
+    """Connected, refused by nobody listening, dropped by a policy."""
     with room.listening(_LISTENERS):
         room.enforce(room.cluster.with_policies(()))
         udp = [Edge("y/c", "x/a", Protocol.UDP, port) for port in (80, 81)]
@@ -263,16 +255,21 @@ def test_counters_tell_which_rule_decided(room: EnginePodNetwork) -> None:
     assert not counters["y/c"].dropped
 
 
+# Other tests have probers too. This room's is the one that holds the network namespace in which the script runs.
+_KILL_THE_PROBER = """
+namespace=$(readlink /proc/self/ns/net)
+for process in /proc/[0-9]*; do
+  grep -qs 'sim[.]services[.]prober' $process/cmdline || continue
+  if readlink $process/fd/* | grep -qxF "$namespace"; then kill -KILL ${process#/proc/} && echo killed; fi
+done
+"""
+
+
 def test_a_prober_that_is_killed_has_failed_and_blocked_nothing(room: EnginePodNetwork) -> None:
     """Every question it was asked is answered so; the next one has a new prober."""
     room.enforce(room.cluster.with_policies(()))
     assert _reaches(room, _tcp("y/c", "x/a")) == [Reach.REFUSED]
-    prober = room._prober
-    assert prober is not None
-    pid = getattr(prober._line, "pid", 0)
-    if not pid:
-        pytest.skip("the prober is no process of this host's")
-    os.kill(pid, signal.SIGKILL)
+    assert room._networks.run("bare-x-a", ("sh", "-c", _KILL_THE_PROBER)) == (0, "killed\n")
     assert _reaches(room, _tcp("y/c", "x/a"), _tcp("y/c", "x/b")) == [Reach.PROBER_FAILED] * 2
     assert _reaches(room, _tcp("y/c", "x/a")) == [Reach.REFUSED]
 

@@ -65,7 +65,7 @@ def _audit(api: KubernetesApi, folder: Path, text: str) -> Audit:
         ("manifest-refused", "env[0].value: expected string", workload("web", "env: [{name: PORT, value: 80}]")),
         ("manifest-refused", "data.port: expected string", manifest("ConfigMap", "a", "data: {a: b, port: 80}")),
         ("manifest-refused", "data.key: not base64", manifest("Secret", "a", "data: {key: sesame!}")),
-        ("manifest-refused", "no matches for kind", manifest("Servise", "a")),
+        ("manifest-refused", "did you mean 'Service'", manifest("Servise", "a")),
         ("manifest-refused", "spec.lanes", _DEFINITION + _TILL % ("v1", "lanes: many")),
         ("manifest-refused", "no matches for kind", _DEFINITION + _TILL % ("v2", "lanes: 1")),
         ("server-warning", "fractional byte", workload("web", "resources: {limits: {memory: 100m}}")),
