@@ -7,9 +7,15 @@ import json
 import secrets
 from pathlib import Path
 
+import docker
+
 from sim.backends.containers.engine import connect
+from sim.backends.containers.host_helper import is_helper
 from sim.backends.images.lock import load_lock
+from sim.clock import SystemClock
+from sim.support.waiting import poll
 from tests.docker.builds.look_alikes import LOOK_ALIKES, engine_with_look_alikes, hub_name
+from tests.docker.deadlines import DEADLINE_S
 from tests.docker.hosts.throwaway_engine import needs_a_second_engine
 
 _DOCUMENTED = {"mysql": "8.0.", "rabbitmq": "3.12.", "redis": "7.4.", "object-store": "RELEASE."}
@@ -23,6 +29,12 @@ def _assert_the_controls_worked(numbers: dict[str, dict[str, float]]) -> None:
     assert drill["rto_ms"] > 0
     assert load["samples"] >= 299
     assert load["control_max_ms"] >= 0.9 * load["control_stall_ms"]
+
+
+def _assert_no_container_stays(api: docker.APIClient) -> None:
+    """Only the helper is there after sim has exited: that exit closes its input, and the engine then removes it."""
+    assert [found["Labels"] for found in api.containers(all=True) if not is_helper(found["Labels"])] == []
+    assert poll(lambda: not api.containers(all=True), SystemClock(), deadline_s=DEADLINE_S)
 
 
 @needs_a_second_engine
@@ -40,7 +52,7 @@ def test_the_main_job_passes_on_pulled_images(tmp_path: Path) -> None:
         print(shown)  # noqa: T201 - shown when the test fails, and with -s
         assert run.returncode == 0
         pulled = {name: engine.client.api.inspect_image(hub_name(lock, name))["Id"] for name in LOOK_ALIKES}
-        assert engine.client.api.containers(all=True) == []
+        _assert_no_container_stays(engine.client.api)
         assert not engine.client.api.volumes()["Volumes"], "each VOLUME of an image makes one"
 
     report = tmp_path / "reports" / "latest"
