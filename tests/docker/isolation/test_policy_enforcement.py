@@ -177,6 +177,18 @@ def test_visitors_come_and_go(stack: LiveStack) -> None:
     assert not [container.name for container in running if "guest" in container.name]
 
 
+@pytest.mark.parametrize("name", ["guest", "other"])
+def test_a_visitor_is_independent_of_the_pods_of_a_test_network(stack: LiveStack, name: str) -> None:
+    """The test network outlives its scenario, and a later one may give its own pod the same name."""
+    try:
+        with stack.control.bare_network([Pod(name, "default"), Pod("peer", "default")]) as separate:
+            with stack.control.network([Pod("guest", "default")]) as network:
+                assert _are_dropped(network, _tcp("default/guest", "e-commerce-dev/redis", 6379))
+            assert _reaches(separate, _tcp(f"default/{name}", "default/peer")) == [Reach.REFUSED]
+    finally:
+        stack.control.release()
+
+
 def test_neither_the_engines_rules_nor_the_hosts_are_touched(stack: LiveStack) -> None:
     """In the pod the engine's own address translation stays; on the host nothing changes at all."""
     listed = ("nft", "-s", "list", "table", "ip", "nat")

@@ -134,7 +134,7 @@ class StackNetworking:
         hosts = ipaddress.ip_network(self._plan.subnet)
         placed = tuple(replace(pod, addresses=(str(hosts[FIRST_FREE_HOST + i]),)) for i, pod in enumerate(extra_pods))
         with ExitStack() as undo:
-            keys = undo.enter_context(self._builder.bare_pods(self._network_name, placed))
+            keys = undo.enter_context(self._builder.bare_pods(self._network_name, placed, prefix="extra"))
             undo.callback(self.namespaces.forget, keys.values())
             pods = {**self._pods, **keys}
             enforcer = PolicyEnforcer(self.namespaces, with_pods(self._own.cluster, placed), pods)

@@ -47,9 +47,12 @@ class BarePodBuilder:
         return {labels.STACK: self.stack_id, labels.STATE: str(state_root())}
 
     @contextmanager
-    def bare_pods(self, network: str, pods: Sequence[Pod]) -> Iterator[Mapping[str, str]]:
-        """Create ``pods``, which have addresses, on that network; yields ``namespace/name`` → the key of each."""
-        keys = {pod.full_name: f"bare-{pod.namespace}-{pod.name}" for pod in pods}
+    def bare_pods(self, network: str, pods: Sequence[Pod], *, prefix: str) -> Iterator[Mapping[str, str]]:
+        """Create ``pods``, which have addresses, on that network; yields ``namespace/name`` → the key of each.
+
+        The keys name the containers, and begin with ``prefix``: two networks may each have a pod of the same name.
+        """
+        keys = {pod.full_name: f"{prefix}-{pod.namespace}-{pod.name}" for pod in pods}
         made: list[str] = []
         try:
             with ThreadPoolExecutor(_PARALLEL, thread_name_prefix="bare") as pool:
@@ -105,7 +108,7 @@ class BarePodBuilder:
         try:
             hosts = ipaddress.ip_network(subnet)
             placed = [replace(pod, addresses=(str(hosts[_FIRST_HOST + i]),)) for i, pod in enumerate(pods)]
-            with self.bare_pods(name, placed) as keys:
+            with self.bare_pods(name, placed, prefix="bare") as keys:
                 networks = self.networks()
                 found = EnginePodNetwork(networks, PolicyEnforcer(networks, cluster_on(subnet, placed, ()), keys), keys)
                 try:
