@@ -90,12 +90,14 @@ class Containers(Backend):
         from sim.backends.containers.data import freshness
         from sim.backends.containers.engine import connect
         from sim.backends.containers.stack import open_and_heal_stack
+        from sim.backends.containers.sweeping import remove_bare_pods
         from sim.backends.containers.watchdog import start_watchdog
 
         stack = open_and_heal_stack(connect(), found.name)
         freshness.refuse_half_reset(stack.id)
         # If this process dies, the watchdog heals its faults; the stack stays up.
         with state.ownership(stack.id), start_watchdog(stack.id) as watchdog:
+            remove_bare_pods(connect(), stack.id)  # an earlier run may have died together with its watchdog
             yield stack
             watchdog.release()
 

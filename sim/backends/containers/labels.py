@@ -42,3 +42,7 @@ def shared_volume_name(stack_id: str, pod: str) -> str:
 
 def network_name(stack_id: str) -> str:
     return f"sim-{stack_id}"
+
+
+def bare_network_name(stack_id: str) -> str:
+    return f"sim-{stack_id}-room"

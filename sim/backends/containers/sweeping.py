@@ -16,10 +16,15 @@ from requests.exceptions import RequestException
 
 from sim.backends.containers import labels
 from sim.backends.containers.container.container_limits import remove_variants
-from sim.backends.containers.engine import connect
+from sim.backends.containers.engine import connect, no_answer
 from sim.backends.containers.saved import cluster_state, state
+from sim.clock import SystemClock
 from sim.errors import BadInput, RigError
+from sim.support.waiting import wait_until
 
+QUIET_S = 1.5
+"""How long the engine may take to complete a creation whose client has died."""
+_DEADLINE_S = 60.0
 _PARALLEL_REMOVALS = 8
 _POLL_S = 0.2
 
@@ -98,7 +103,9 @@ def _remove_if_present(remove: Callable[..., object], name: str, **options: bool
     return 0
 
 
-def sweep(client: docker.DockerClient, stack_id: str, *, deadline_s: float = 60.0, quiet_s: float = 0.0) -> Swept:
+def sweep(
+    client: docker.DockerClient, stack_id: str, *, deadline_s: float = _DEADLINE_S, quiet_s: float = 0.0
+) -> Swept:
     """Remove a stack until nothing of it is left, then delete its saved state.
 
     ``quiet_s``: how long it must stay empty, because the engine may still complete a creation whose client has died.
@@ -136,6 +143,38 @@ def _sweep_until_empty(client: docker.DockerClient, stack_id: str, deadline_s: f
                 next_step="sim sweep --all, or restart the engine",
             )
         time.sleep(_POLL_S)
+
+
+def remove_bare_pods(client: docker.DockerClient, stack_id: str) -> None:
+    """Remove the test pods and their network that a dead sim process left on a kept stack.
+
+    The caller holds the stack's lock. Raises RigError naming what is left at the deadline.
+    """
+    try:
+        wait_until(
+            lambda: ", ".join(_remove_bare_pods_once(client, stack_id)) or None,
+            f"Removing an earlier run's test pods from stack {stack_id}",
+            SystemClock(),
+            deadline_s=_DEADLINE_S,
+            poll_s=QUIET_S,
+            next_step="sim doctor",
+        )
+    except (DockerException, RequestException) as error:
+        raise no_answer(error) from error
+
+
+def _remove_bare_pods_once(client: docker.DockerClient, stack_id: str) -> list[str]:
+    """Remove the test pods and their network as they exist now, and return what it found."""
+    found = []
+    bare = {"label": [f"{labels.STACK}={stack_id}", f"{labels.ROLE}={labels.ROLE_BARE}"]}
+    for container in client.api.containers(all=True, filters=bare):
+        found.append(container["Id"][:12])
+        _remove_if_present(client.api.remove_container, container["Id"], force=True)
+    for network in client.api.networks(filters=_label(stack_id)):
+        if network["Name"] == labels.bare_network_name(stack_id):
+            found.append(network["Name"])
+            _remove_if_present(client.api.remove_network, network["Id"])
+    return found
 
 
 def orphans(client: docker.DockerClient) -> frozenset[str]:

@@ -1,6 +1,6 @@
 """Removes a stack when the sim process that owns it dies.
 
-A stack that was kept stays: only the faults that the dead process left on it are healed.
+A stack that was kept stays: the faults that the dead process left on it are healed, and its test pods removed.
 
 ``python -m sim.backends.containers.watchdog STACK_ID`` runs in a separate session with a pipe's read end as its
 standard input. The kernel closes the write end when the sim process ends, even if it is killed. If the line ``release``
@@ -21,7 +21,6 @@ from typing import IO
 from sim.support.pipes import child_environment
 
 _RELEASE = b"release\n"
-_QUIET_S = 1.5
 _DEADLINE_S = 120.0
 _RETRY_S = 0.5
 _STOP_TIMEOUT_S = 1.0
@@ -86,7 +85,7 @@ def _sweep_with_retries(stack_id: str) -> None:
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.saved import cluster_state, state  # noqa: PLC0415 - slow to load
     from sim.backends.containers.stack import heal_orphaned_faults  # noqa: PLC0415
-    from sim.backends.containers.sweeping import sweep  # noqa: PLC0415
+    from sim.backends.containers.sweeping import QUIET_S, remove_bare_pods, sweep  # noqa: PLC0415
     from sim.clock import SystemClock  # noqa: PLC0415 - nothing heavy before it is needed
     from sim.errors import SimError  # noqa: PLC0415
     from sim.support.waiting import poll  # noqa: PLC0415
@@ -95,8 +94,9 @@ def _sweep_with_retries(stack_id: str) -> None:
         with state.ownership(stack_id):
             if _kept(stack_id):
                 heal_orphaned_faults(connect(), stack_id)
+                remove_bare_pods(connect(), stack_id)
             elif not cluster_state.is_kept(stack_id):
-                sweep(connect(), stack_id, quiet_s=_QUIET_S)
+                sweep(connect(), stack_id, quiet_s=QUIET_S)
         return True
 
     try:

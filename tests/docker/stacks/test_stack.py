@@ -19,14 +19,18 @@ from pathlib import Path
 from typing import Any
 
 import docker
+import psutil
 import pytest
 from docker.errors import DockerException
 
 from sim.backends.containers import labels
+from sim.clock import SystemClock
+from sim.support.waiting import poll
 from sim.topology.load import topology_text
 from tests.docker.deadlines import DEADLINE_S
 
 _SEED = int(os.environ.get("SIM_TEST_SEED", "3"))
+_WATCHDOG = "sim.backends.containers.watchdog"
 
 
 @pytest.fixture(scope="module")
@@ -379,6 +383,31 @@ def test_a_dead_rigs_name_can_be_used_at_once(rig: Rig) -> None:
     assert "already up" not in up.stderr
     time.sleep(4)  # longer than the dead rig's watchdog needs
     assert rig.run("status", "--stack", stack).returncode == 0
+
+
+@pytest.mark.parametrize("killed", ["nothing", "sim", "sim and its watchdog"])
+def test_a_run_leaves_no_test_pods_on_a_kept_stack(rig: Rig, tmp_path: Path, killed: str) -> None:
+    """They would hold the names and addresses that the next run needs."""
+    stack = rig.name("pods")
+    assert rig.up(stack).returncode == 0
+    before = set(rig.left(stack))
+    arguments = ("run", "isolation/policy-both-ends", "--reuse", "--stack", stack, "--report", str(tmp_path))
+
+    with rig.start(*arguments) as process:
+        assert poll(lambda: "-bare-" in " ".join(rig.left(stack)), SystemClock(), deadline_s=DEADLINE_S)
+        (watchdog,) = (child for child in psutil.Process(process.pid).children() if _WATCHDOG in child.cmdline())
+        if killed == "sim and its watchdog":
+            watchdog.kill()
+        if killed != "nothing":
+            process.kill()
+        process.communicate(timeout=DEADLINE_S)
+    watchdog.wait(DEADLINE_S)
+    if killed != "sim and its watchdog":
+        assert set(rig.left(stack)) == before
+
+    again = rig.run(*arguments)
+    assert again.returncode == 0, again.stdout + again.stderr
+    assert set(rig.left(stack)) == before
 
 
 def test_sweep_removes_orphans_and_nothing_else(rig: Rig) -> None:

@@ -103,7 +103,7 @@ class BarePodBuilder:
     @contextmanager
     def bare_network(self, pods: Sequence[Pod]) -> Iterator[EnginePodNetwork]:
         """A separate network with these pods and no policies yet. The pods' addresses are assigned here."""
-        name = f"{labels.network_name(self.stack_id)}-room"
+        name = labels.bare_network_name(self.stack_id)
         subnet = self._create_network(name)
         try:
             hosts = ipaddress.ip_network(subnet)
