@@ -21,6 +21,7 @@ from sim.backends.containers.saved import cluster_state, state
 from sim.clock import SystemClock
 from sim.errors import BadInput, RigError
 from sim.support.waiting import wait_until
+from sim.support.wording import counted
 
 QUIET_S = 1.5
 """How long the engine may take to complete a creation whose client has died."""
@@ -39,6 +40,10 @@ class Swept:
 
     def __add__(self, other: Swept) -> Swept:
         return Swept(self.containers + other.containers, self.networks + other.networks, self.volumes + other.volumes)
+
+    def __str__(self) -> str:
+        counts = {"container": self.containers, "network": self.networks, "volume": self.volumes}
+        return ", ".join(counted(count, noun) for noun, count in counts.items())
 
     @property
     def nothing(self) -> bool:
@@ -207,5 +212,4 @@ def remove_owned(stack_id: str) -> str:
     """Remove a stack or a cluster that no other process uses; returns how much that was."""
     client = connect()
     with state.ownership(stack_id):
-        swept = sweep(client, stack_id)
-    return f"{swept.containers} containers, {swept.networks} networks, {swept.volumes} volumes"
+        return str(sweep(client, stack_id))

@@ -102,4 +102,4 @@ def sweep(*, everything: bool) -> None:
     if swept.nothing:
         click.echo("nothing to sweep")
     else:
-        click.echo(f"swept {swept.containers} containers, {swept.networks} networks, {swept.volumes} volumes")
+        click.echo(f"swept {swept}")

@@ -141,7 +141,7 @@ def test_up_status_logs_down(rig: Rig) -> None:
     assert len(rig.run("logs", "redis", "--stack", stack, "--tail", "2").stdout.splitlines()) == 2
     down = rig.run("down", "--stack", stack)
     assert down.returncode == 0, down.stderr
-    assert "2 containers, 1 networks" in down.stdout
+    assert "2 containers, 1 network, " in down.stdout
     assert rig.left(stack) == []
     assert rig.run("status", "--stack", stack).returncode == 2
 
