@@ -85,7 +85,7 @@ def refuse_misuse(name: str | None, others: Iterable[str]) -> None:
 
 
 def print_role(namespaces: Iterable[str], activities: Collection[Work]) -> None:
-    from sim.backends.kubernetes.shared.rights import smallest_roles  # noqa: PLC0415 - loads the client
+    from sim.backends.kubernetes.shared.roles import smallest_roles  # noqa: PLC0415 - loads the client
 
     roles = smallest_roles(namespaces, activities)
     click.echo(yaml.safe_dump_all(roles, sort_keys=False, default_flow_style=None), nl=False)

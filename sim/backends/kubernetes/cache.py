@@ -68,7 +68,7 @@ class Store:
 class Cache:
     """Starts a kind's watch when its store is first asked for. The watches end with ``stopping``.
 
-    With ``namespaces`` it sees only those, and needs no right beyond them.
+    With ``namespaces`` it sees only those, and needs no permission beyond them.
     """
 
     def __init__(self, api: KubernetesApi, stopping: threading.Event, namespaces: Collection[str] = ("",)) -> None:

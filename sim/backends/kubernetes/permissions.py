@@ -8,7 +8,7 @@ RBAC = "rbac.authorization.k8s.io"
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Right:
+class Permission:
     group: str
     resource: str
     verb: str
@@ -18,8 +18,10 @@ class Right:
         return f"{self.verb} {self.resource}"
 
 
-def permissions(group: str, resources: str, verbs: str, *, cluster_wide: bool = False) -> tuple[Right, ...]:
-    return tuple(Right(group, resource, verb, cluster_wide) for resource in resources.split() for verb in verbs.split())
+def permissions(group: str, resources: str, verbs: str, *, cluster_wide: bool = False) -> tuple[Permission, ...]:
+    return tuple(
+        Permission(group, resource, verb, cluster_wide) for resource in resources.split() for verb in verbs.split()
+    )
 
 
 # A stream is opened with GET, and newer servers ask for create as well.
@@ -31,8 +33,8 @@ class Disruption:
     """A drill as consent sees it. ``undoing``: what the guard needs for its undo. ``cordons``: it needs a node."""
 
     what: str
-    needs: tuple[Right, ...]
-    undoing: tuple[Right, ...] = ()
+    needs: tuple[Permission, ...]
+    undoing: tuple[Permission, ...] = ()
     cordons: bool = False
 
     def __str__(self) -> str:

@@ -26,7 +26,7 @@ class ClusterUnderTest(Protocol):
 
     @property
     def api(self) -> KubernetesApi:
-        """The API, with the administrator's rights."""
+        """The API, with the administrator's permissions."""
         ...
 
     @property

@@ -20,7 +20,7 @@ from sim.backends.kubernetes.shared import guarding, lease
 from sim.backends.kubernetes.shared.cluster import Remit, SharedCluster
 from sim.backends.kubernetes.shared.consent import ALLOWED, LABEL, Consent
 from sim.backends.kubernetes.shared.gate import Gate
-from sim.backends.kubernetes.shared.rights import rules_of
+from sim.backends.kubernetes.shared.roles import rules_of
 from sim.errors import BadInput, Refused, RigError
 
 POD_SECURITY = "pod-security.kubernetes.io/enforce"

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.drilled import Activity
-from sim.backends.kubernetes.permissions import RBAC, Disruption, Right, permissions
+from sim.backends.kubernetes.permissions import RBAC, Disruption, Permission, permissions
 from sim.backends.kubernetes.resources import Object
-from sim.backends.kubernetes.shared.consent import lacking, lacking_rights
-from sim.backends.kubernetes.shared.rights import NEEDS, rules_of
+from sim.backends.kubernetes.shared.consent import lacking, lacking_permissions
+from sim.backends.kubernetes.shared.roles import NEEDS, rules_of
 from sim.errors import BadInput
 
 _CORE = "pods services configmaps secrets serviceaccounts persistentvolumeclaims limitranges resourcequotas"
-_RIGHTS: tuple[Right, ...] = (
+_PERMISSIONS: tuple[Permission, ...] = (
     *(
-        right
+        permission
         for activity in Activity
         if activity not in {Activity.COMMANDS, Activity.SETTINGS}
-        for right in NEEDS[activity]
+        for permission in NEEDS[activity]
     ),
     *permissions("", "namespaces", "get list create delete", cluster_wide=True),
     *permissions("", "nodes", "list", cluster_wide=True),
@@ -30,7 +30,7 @@ _RIGHTS: tuple[Right, ...] = (
     *permissions("policy", "poddisruptionbudgets", "create list"),
     *permissions(RBAC, "roles rolebindings", "create"),
 )
-_OPTIONAL_RIGHTS = (
+_OPTIONAL_PERMISSIONS = (
     *permissions("", "persistentvolumes", "list", cluster_wide=True),
     *permissions("rabbitmq.com", "rabbitmqclusters", "create"),
 )
@@ -40,13 +40,13 @@ _OPTIONAL_RIGHTS = (
 def cluster_role() -> Object:
     """The namespaces do not exist yet, so no Role could give these."""
     metadata = {"name": "sim-deploy"}
-    rules = rules_of((*_RIGHTS, *_OPTIONAL_RIGHTS))
+    rules = rules_of((*_PERMISSIONS, *_OPTIONAL_PERMISSIONS))
     return {"apiVersion": f"{RBAC}/v1", "kind": "ClusterRole", "metadata": metadata, "rules": rules}
 
 
 def require_permissions(api: KubernetesApi) -> None:
     """Checks that the account may deploy. Raises BadInput."""
-    for missing in lacking_rights(api, "", [Disruption("deploy", _RIGHTS)]).values():
+    for missing in lacking_permissions(api, "", [Disruption("deploy", _PERMISSIONS)]).values():
         raise BadInput(
             f"sim may not deploy in the context {api.context.name}: {lacking(missing)}.",
             next_step="sim verify PATH --deploy --print-role prints the permissions that it needs",

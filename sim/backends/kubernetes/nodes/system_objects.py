@@ -1,4 +1,4 @@
-"""What a cluster has before anybody uses it: DNS, the metrics API, the nodes' rights, storage and admission. Pure."""
+"""What a cluster has before anybody uses it: DNS, the metrics API, RBAC for the nodes, storage and admission. Pure."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Prometheus' files from ServiceMonitors, Probes and PrometheusRules, with the labels that its operator gives targets.
 
-Targets are listed in files, which Prometheus watches, so that it needs no rights in the Kubernetes API.
+Targets are listed in files, which Prometheus watches, so that it needs no permissions in the Kubernetes API.
 """
 
 from __future__ import annotations

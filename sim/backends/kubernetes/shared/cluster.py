@@ -22,7 +22,7 @@ from sim.backends.kubernetes.resources import (
     Object,
     Resource,
 )
-from sim.backends.kubernetes.shared import guarding, lease, rights
+from sim.backends.kubernetes.shared import guarding, lease, roles
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.backends.kubernetes.shared.gate import Gate
 from sim.backends.kubernetes.shared.limits import Limits
@@ -142,7 +142,9 @@ def shared_cluster(api: KubernetesApi, remit: Remit, say: Callable[[str], None])
 
 def _start_guard(cluster: SharedCluster, remit: Remit, hold: lease.Hold) -> None:
     allowed = filter(remit.does, remit.activities)
-    undoing = rights.rules_of(right for work in allowed if isinstance(work, Disruption) for right in work.undoing)
+    undoing = roles.rules_of(
+        permission for work in allowed if isinstance(work, Disruption) for permission in work.undoing
+    )
     for namespace in cluster.namespaces:
         guarding.grant(cluster, namespace, [*guarding.ON_THE_LEASE, *undoing])
     if remit.consent.nodes:

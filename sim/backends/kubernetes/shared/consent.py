@@ -1,4 +1,4 @@
-"""What a cluster's owners allow: by labels on namespaces, nodes and workloads, and by the account's rights."""
+"""What a cluster's owners allow: by labels on namespaces, nodes and workloads, and by the account's permissions."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import FORBIDDEN, UNAUTHORIZED, KubernetesApi
 from sim.backends.kubernetes.drilled import Activity, Work
-from sim.backends.kubernetes.permissions import Disruption, Right
+from sim.backends.kubernetes.permissions import Disruption, Permission
 from sim.backends.kubernetes.resources import NAMESPACES, NODES, Object, name_of, uid_of
-from sim.backends.kubernetes.shared.rights import missing_rights
+from sim.backends.kubernetes.shared.roles import missing_permissions
 from sim.errors import BadInput, Refused
 
 LABEL, ALLOWED, NEVER = "sim.local/drills", "allowed", "never"
@@ -61,7 +61,7 @@ def ask_consent(
     refused: dict[str, str] = {}
     left_out: dict[Work, str] = {}
     for name in dict.fromkeys(namespaces):
-        missing = lacking_rights(api, name, (Activity.OBSERVE, *activities))
+        missing = lacking_permissions(api, name, (Activity.OBSERVE, *activities))
         found = None if Activity.OBSERVE in missing else api.get(NAMESPACES, "", name)
         if name.startswith(_SYSTEM):
             refused[name] = "it is a Kubernetes system namespace"
@@ -71,7 +71,7 @@ def ask_consent(
             refused[name] = f"it has no label {LABEL}={ALLOWED}" if found else "it does not exist"
         else:
             allowed[name] = uid_of(found)
-            left_out |= {activity: lacking(rights) for activity, rights in missing.items()}
+            left_out |= {activity: lacking(needs) for activity, needs in missing.items()}
     if not allowed:
         labelling = f"kubectl --context {shlex.quote(api.context.name)} label namespace NAME {LABEL}={ALLOWED}"
         raise BadInput(
@@ -105,9 +105,9 @@ def ask_consent(
     )
 
 
-def lacking_rights(api: KubernetesApi, namespace: str, activities: Iterable[Work]) -> dict[Work, list[Right]]:
+def lacking_permissions(api: KubernetesApi, namespace: str, activities: Iterable[Work]) -> dict[Work, list[Permission]]:
     try:
-        return missing_rights(api, namespace, activities)
+        return missing_permissions(api, namespace, activities)
     except Refused as error:
         if error.code not in {UNAUTHORIZED, FORBIDDEN}:
             raise
@@ -118,6 +118,6 @@ def lacking_rights(api: KubernetesApi, namespace: str, activities: Iterable[Work
         ) from error
 
 
-def lacking(rights: list[Right]) -> str:
-    more = f" and {len(rights) - 3} more" if len(rights) > 3 else ""
-    return f"the account may not {', '.join(map(str, rights[:3]))}{more}"
+def lacking(needs: list[Permission]) -> str:
+    more = f" and {len(needs) - 3} more" if len(needs) > 3 else ""
+    return f"the account may not {', '.join(map(str, needs[:3]))}{more}"

@@ -11,13 +11,13 @@ from sim.backends.kubernetes.probing import own_pods
 from sim.backends.kubernetes.probing.containers import source_of
 from sim.backends.kubernetes.probing.relay import ready_pod
 from sim.backends.kubernetes.resources import DEPLOYMENTS, LEASES, PODS, SERVICE_ACCOUNTS, Object, Resource, name_of
-from sim.backends.kubernetes.shared import lease, rights
+from sim.backends.kubernetes.shared import lease, roles
 from sim.clock import SystemClock
 from sim.errors import SimError
 from sim.support.waiting import wait_until
 
 GUARD = "guard"
-ON_THE_LEASE = [rule | {"resourceNames": [lease.NAME]} for rule in rights.rules_of(rights.LEASE)]
+ON_THE_LEASE = [rule | {"resourceNames": [lease.NAME]} for rule in roles.rules_of(roles.LEASE)]
 ROLES, BINDINGS, CLUSTER_ROLES, CLUSTER_BINDINGS = (
     Resource(f"{RBAC}/v1", f"{kind.lower()}s", kind)
     for kind in ("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding")

@@ -1,4 +1,4 @@
-"""The rights that each activity needs, whether the account has them, and the smallest Role that gives them."""
+"""The permissions that each activity needs, whether the account has them, and the smallest Role that gives them."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from sim.backends.kubernetes.api import REVIEWS, KubernetesApi
 from sim.backends.kubernetes.drilled import Activity, Work
-from sim.backends.kubernetes.permissions import IN_PODS, RBAC, Disruption, Right, permissions
+from sim.backends.kubernetes.permissions import IN_PODS, RBAC, Disruption, Permission, permissions
 from sim.backends.kubernetes.resources import Object
 
 _AT_ONCE = 8
@@ -15,7 +15,7 @@ _AT_ONCE = 8
 
 _CONTROLLERS = "deployments statefulsets daemonsets"
 LEASE = permissions("coordination.k8s.io", "leases", "get patch delete")
-NEEDS: Mapping[Activity, Sequence[Right]] = {
+NEEDS: Mapping[Activity, Sequence[Permission]] = {
     Activity.OBSERVE: [
         *permissions("", "namespaces pods pods/log", "get"),
         *permissions("", "pods services events", "list watch"),
@@ -48,35 +48,35 @@ NEEDS: Mapping[Activity, Sequence[Right]] = {
 }
 
 
-def needs_of(work: Work) -> Sequence[Right]:
+def needs_of(work: Work) -> Sequence[Permission]:
     return work.needs if isinstance(work, Disruption) else NEEDS[work]
 
 
-def missing_rights(api: KubernetesApi, namespace: str, activities: Iterable[Work]) -> dict[Work, list[Right]]:
+def missing_permissions(api: KubernetesApi, namespace: str, activities: Iterable[Work]) -> dict[Work, list[Permission]]:
     """Returns only the activities that lack some. Asking changes nothing in the cluster."""
     wanted = {activity: needs_of(activity) for activity in activities}
 
-    def is_allowed(right: Right) -> bool:
-        resource, _, subresource = right.resource.partition("/")
-        asked = {"group": right.group, "resource": resource, "subresource": subresource, "verb": right.verb}
-        asked |= {} if right.cluster_wide else {"namespace": namespace}
+    def is_allowed(permission: Permission) -> bool:
+        resource, _, subresource = permission.resource.partition("/")
+        asked = {"group": permission.group, "resource": resource, "subresource": subresource, "verb": permission.verb}
+        asked |= {} if permission.cluster_wide else {"namespace": namespace}
         review = {"metadata": {}, "spec": {"resourceAttributes": asked}}
         return bool(api.create(REVIEWS, review)["status"]["allowed"])
 
-    distinct = sorted({right for rights in wanted.values() for right in rights})
+    distinct = sorted({permission for needs in wanted.values() for permission in needs})
     with ThreadPoolExecutor(_AT_ONCE) as pool:
         allowed = dict(zip(distinct, pool.map(is_allowed, distinct), strict=True))
     lacking = {}
-    for activity, rights in wanted.items():
-        lacking[activity] = [right for right in rights if not allowed[right]]
-    return {activity: rights for activity, rights in lacking.items() if rights}
+    for activity, needs in wanted.items():
+        lacking[activity] = [permission for permission in needs if not allowed[permission]]
+    return {activity: needs for activity, needs in lacking.items() if needs}
 
 
-def rules_of(rights: Iterable[Right]) -> list[Object]:
+def rules_of(needs: Iterable[Permission]) -> list[Object]:
     """Resources of a group that need the same verbs share a rule."""
     verbs: dict[tuple[str, str], set[str]] = {}
-    for right in rights:
-        verbs.setdefault((right.group, right.resource), set()).add(right.verb)
+    for permission in needs:
+        verbs.setdefault((permission.group, permission.resource), set()).add(permission.verb)
     resources: dict[tuple[str, tuple[str, ...]], list[str]] = {}
     for (group, resource), its in sorted(verbs.items()):
         resources.setdefault((group, tuple(sorted(its))), []).append(resource)
@@ -85,9 +85,9 @@ def rules_of(rights: Iterable[Right]) -> list[Object]:
 
 def smallest_roles(namespaces: Iterable[str], activities: Collection[Work]) -> list[Object]:
     """A Role for each namespace, and a ClusterRole if an activity needs one."""
-    rights = [right for activity in activities for right in needs_of(activity)]
-    inside = rules_of(right for right in rights if not right.cluster_wide)
-    beyond = rules_of(right for right in rights if right.cluster_wide)
+    needs = [permission for activity in activities for permission in needs_of(activity)]
+    inside = rules_of(permission for permission in needs if not permission.cluster_wide)
+    beyond = rules_of(permission for permission in needs if permission.cluster_wide)
     roles = [("Role", {"name": "sim", "namespace": namespace}, inside) for namespace in namespaces]
     roles += [("ClusterRole", {"name": "sim-drains"}, beyond)] if beyond else []
     return [
