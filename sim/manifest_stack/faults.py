@@ -82,7 +82,8 @@ class DrillFault:
     def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         (drill,) = chosen_drills([self.name])
         with ExitStack() as opening:
-            attempt = self._aim(drill, opening.enter_context(attached(self.stack.running, self.stack.deployment)))
+            platform = opening.enter_context(attached(self.stack.running, self.stack.deployment))
+            attempt = self._plan_attempt(drill, platform)
             opened = opening.pop_all()
 
         def strike(_control: Control) -> None:
@@ -112,19 +113,19 @@ class DrillFault:
         )
         return handle
 
-    def _aim(self, drill: Drill, platform: Deployed) -> Attempt:
+    def _plan_attempt(self, drill: Drill, platform: Deployed) -> Attempt:
         named = {self.stack.workload_called(pod).id for pod in self.pods}
         running = [workload for workload in platform.running() if workload.id in named]
         survey = survey_for_drills(platform, None, running, ())
         if drill.facts.cuts_connections:
             survey = with_connections(survey, platform)
         if self.name in {"outage", "rollout"}:  # a verification skips those from which it would learn nothing
-            drill = replace(drill, suits=lambda _survey, _workload: True, aim=all_pods)
+            drill = replace(drill, suits=lambda _survey, _workload: True, select_targets=all_pods)
         (planned,) = plan_drills([drill], survey, running)
         if unsuited := named - {target.workload.id for target in planned.targets}:
             raise BadInput(
                 f"{self.name} does not apply to {', '.join(sorted(map(str, unsuited)))}, or that is not ready.",
-                evidence="; ".join(reason.why for _, reason in planned.spared),
+                evidence="; ".join(reason.why for _, reason in planned.skipped),
                 next_step="sim status; sim docs drill-method says which workloads each applies to",
             )
         return Attempt(platform, platform.recorder.of(drill.name), planned.targets, check=lambda: None)

@@ -114,7 +114,7 @@ def _state_lines(cluster: _Cluster, remit: Remit) -> Iterator[str]:
 def _probe_lines(cluster: _Cluster, remit: Remit) -> Iterator[str]:
     view = cluster.view
     if remit.does(Activity.LEDGERS):
-        stores = [store for store in object_stores(cluster.servers) if not safeguards.why_spared(view, store.workload)]
+        stores = [store for store in object_stores(cluster.servers) if not safeguards.why_skipped(view, store.workload)]
         buckets = [f"{store.workload.name}: {own_name(remit.consent, store)}" for store in stores]
         yield from _section("Creates a bucket, and an object of the same name in each bucket; undo: deleted", buckets)
     if remit.does(Activity.PROBE):
@@ -128,14 +128,14 @@ def _drill_lines(api: KubernetesApi, cluster: _Cluster, remit: Remit, options: L
     drills = allowed_drills(chosen_drills(options.drills), remit.consent)
     pdbs = read_pdbs(api, remit.consent.namespaces if drills else ())
     paths, journey_lines = _journeys(api, cluster.inventory, remit, options)
-    holders = {holder for path in paths for holder in path.holders_of_work}
+    processors = {processor for path in paths for processor in path.job_processors}
     survey = Survey(
         cluster.view,
         cluster.inventory,
         cluster.servers,
         pdbs,
         remit.consent,
-        holders_of_work=holders,
+        job_processors=processors,
         config_maps=config_maps_of(api, cluster.present),
     )
     yield from journey_lines
@@ -182,7 +182,7 @@ def plan_lines(planned: Sequence[Planned], survey: Survey, remit: Remit) -> Iter
     for entry in planned:
         drill = entry.drill
         lines = [_hit_line(target, effect_on(drill, survey, target.workload)) for target in entry.targets]
-        lines += (_skip_line(workload, reason) for workload, reason in entry.spared)
+        lines += (_skip_line(workload, reason) for workload, reason in entry.skipped)
         yield from _section(f"Drill {drill.name!r}: {drill.does}; undo: {drill.undo}", lines)
     if any(entry.targets for entry in planned):
         yield from ("", "A pod that a drill has replaced is represented by its successor in the later ones.")
@@ -192,8 +192,8 @@ def plan_lines(planned: Sequence[Planned], survey: Survey, remit: Remit) -> Iter
 
 def _asked_lines(planned: Sequence[Planned], survey: Survey) -> list[str]:
     hit = [target.workload for entry in planned for target in entry.targets]
-    spared = [workload for entry in planned for workload, _ in entry.spared]
-    asked = {workload.id: workload for workload in (*hit, *spared) if needs_evidence(survey, workload)}
+    skipped = [workload for entry in planned for workload, _ in entry.skipped]
+    asked = {workload.id: workload for workload in (*hit, *skipped) if needs_evidence(survey, workload)}
     return [f"{workload.id}: {', '.join(survey.ready_pod_names(workload))}" for workload in asked.values()]
 
 

@@ -77,7 +77,7 @@ def _risks_in(answer: Answer, server_pod: ServerPod, *, replaced: bool) -> Itera
 
 
 def _reason_for(server: Server, risk: Risk, *, is_cache: bool, field: tuple[str, ...] = ()) -> Reason:
-    """A reason to spare the server that ``--disposable`` lifts. Only a risk with a fix is a certain loss."""
+    """A reason to skip the server that ``--disposable`` lifts. Only a risk with a fix is a certain loss."""
     if not risk.fix:
         return Reason(risk.why, unless_disposable=True)
     loss = Loss(server.container.name, risk.fix, is_cache=is_cache or risk.is_by_design, field=field)

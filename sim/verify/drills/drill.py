@@ -33,7 +33,7 @@ class Target:
 
     ``pods`` are named as they are before the first drill. ``node``: for a drill that acts on one.
     ``only_primary``: one of the pods is hit. Which, the servers say when they are asked. ``turn``: targets with
-    the same are hit together, the lowest first. ``clients``: the programs that a drill watches it fail.
+    the same are hit together, the lowest first. ``clients``: the applications that a drill watches it fail.
     """
 
     workload: Workload
@@ -65,9 +65,9 @@ class Attempt:
     takes_shortcuts: bool = False
     """Whether a baseline or a fault ends as soon as its question is answered."""
     until_judged: ExitStack = field(default_factory=ExitStack)
-    """The part of the fault that lasts until the programs have been waited for. It is undone on every way out."""
+    """The part of the fault that lasts until the applications have been waited for. It is undone on every way out."""
     why_work_stopped: Callable[[Workload], str] | None = None
-    """Says what no longer works through a program. None for a fault by itself, which nothing watches."""
+    """Says what no longer works through an application. None for a fault by itself, which nothing watches."""
 
     @property
     def workloads(self) -> list[Workload]:
@@ -112,7 +112,7 @@ Hits = Mapping[ObjectId, Hit]
 
 
 def first_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
-    """Aims at each workload's first ready pod, or at the primary of a replicated server."""
+    """Selects each workload's first ready pod, or the primary of a replicated server."""
 
     def target(workload: Workload) -> Target:
         pods = survey.ready_pod_names(workload)
@@ -125,7 +125,7 @@ def first_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collect
 
 
 def all_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
-    """Aims at every ready pod of each workload."""
+    """Selects every ready pod of each workload."""
     return [Target(workload, survey.ready_pod_names(workload)) for workload in workloads]
 
 
@@ -140,10 +140,11 @@ class Drill:
 
     ``name`` is the aspect of its results, and ``option`` its name for ``--drills``.
     Without ``permissions`` it runs only on what sim has deployed. ``does`` and ``undo`` are its wording in a dry run.
-    ``suits``: whether it applies to a workload. ``spares``: a reason of its own to leave one out; those of all drills
-    are in :mod:`.exemptions`. ``aim`` chooses among the rest, and is told whose every pod an earlier drill replaces.
+    ``suits``: whether it applies to a workload. ``skip_reason``: a reason of its own to leave one out; those of all
+    drills are in :mod:`.exemptions`. ``select_targets`` chooses among the rest, and is told whose every pod an earlier
+    drill replaces.
     ``restore`` runs on every way out of an attempt, and is told which workloads have recovered.
-    ``in_two_turns``: programs with several pods go apart from the servers, whose downtime would look like their own.
+    ``in_two_turns``: applications with several pods go apart from the servers, whose downtime would look like theirs.
     """
 
     name: str
@@ -154,8 +155,8 @@ class Drill:
     does: str
     undo: str = ""
     suits: Callable[[Survey, Workload], bool] = lambda _survey, _workload: True
-    spares: Callable[[Survey, Workload], Reason | None] = lambda _survey, _workload: None
-    aim: Callable[[Survey, Sequence[Workload], Collection[ObjectId]], Sequence[Target]] = first_pods
+    skip_reason: Callable[[Survey, Workload], Reason | None] = lambda _survey, _workload: None
+    select_targets: Callable[[Survey, Sequence[Workload], Collection[ObjectId]], Sequence[Target]] = first_pods
     prepare: Callable[[Attempt], None] | None = None
     """Runs before the ledger begins."""
     inject: Callable[[Attempt], Hits]
@@ -169,7 +170,7 @@ class Drill:
     """It leaves its targets as they were, so a copy may take it early, while another needs the cores."""
     in_two_turns: bool = False
     tests_clients: bool = False
-    """It also shows how the programs cope, so no other workload stands for one that they use."""
+    """It also shows how the applications cope, so no other workload stands for one that they use."""
     restores_delays: bool = False
     """Its new pods have the readiness delay of the manifests."""
     writes_per_s: float = 5.0

@@ -16,7 +16,7 @@ from sim.verify.drills.data_risks import TEMPORARY, observed_risks, predicted_ri
 from sim.verify.drills.drill import Drill
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import Reason
-from sim.verify.observers.safeguards import why_spared
+from sim.verify.observers.safeguards import why_skipped
 from sim.verify.observers.servers.persistence import ServerPod, as_in_template, running_pods, why_not_asked
 
 
@@ -25,12 +25,12 @@ def effect_on(drill: Drill, survey: Survey, workload: Workload) -> Effect:
     return Effect.CHANGES_USER_DATA if any(_risks(drill, survey, workload)) else drill.effect
 
 
-def reason_to_spare(drill: Drill, survey: Survey, workload: Workload) -> Reason | None:
+def reason_to_skip(drill: Drill, survey: Survey, workload: Workload) -> Reason | None:
     if drill.needs_own_nodes and not survey.own_nodes:
         return Reason("that needs sim's own nodes")
     if workload.id in survey.operators:
         return Reason("it has to fail its servers over during their drills")
-    if (reason := drill.spares(survey, workload)) and not reason.unless_disposable:
+    if (reason := drill.skip_reason(survey, workload)) and not reason.unless_disposable:
         return reason
     if survey.consent:
         return _lacks_consent(drill, survey, workload)
@@ -38,7 +38,7 @@ def reason_to_spare(drill: Drill, survey: Survey, workload: Workload) -> Reason 
 
 
 def _has_a_replaced_volume(survey: Survey, workload: Workload) -> Reason | None:
-    """Spares a server whose inline data volume ``--deploy`` has made an emptyDir: a loss would be sim's doing."""
+    """Skips a server whose inline data volume ``--deploy`` has made an emptyDir: a loss would be sim's doing."""
     server = survey.server_of(workload)
     for volume in map(mapping, entries(workload.spec.get("volumes"))):
         if server and server.data and volume.get("name") == server.data.volume:
@@ -49,7 +49,7 @@ def _has_a_replaced_volume(survey: Survey, workload: Workload) -> Reason | None:
 
 
 def _lacks_consent(drill: Drill, survey: Survey, workload: Workload) -> Reason | None:
-    if why := why_spared(survey.view, workload):
+    if why := why_skipped(survey.view, workload):
         return Reason(why)
     if not survey.allows(effect_on(drill, survey, workload), workload):
         undeclared = Reason("the drill may change its data or settings", unless_disposable=True)
@@ -74,7 +74,7 @@ def _risks(drill: Drill, survey: Survey, workload: Workload) -> Iterator[Reason]
             yield from _signs_of_data(survey, workload, pod, servers)
     if replaced and _has_pending_update(survey.view.controller(workload)):
         yield Reason("a new pod would get the update that its strategy OnDelete holds back", unless_disposable=True)
-    if (reason := drill.spares(survey, workload)) and reason.unless_disposable:
+    if (reason := drill.skip_reason(survey, workload)) and reason.unless_disposable:
         yield reason
 
 
@@ -92,7 +92,7 @@ def _risks_of_server(survey: Survey, server_pod: ServerPod, *, replaced: bool) -
 
 def needs_evidence(survey: Survey, workload: Workload) -> bool:
     """Whether it has servers that sim asks before a drill."""
-    if survey.allows(Effect.CHANGES_USER_DATA, workload) or why_spared(survey.view, workload):
+    if survey.allows(Effect.CHANGES_USER_DATA, workload) or why_skipped(survey.view, workload):
         return False
     pods = running_pods(survey.view, workload)
     servers = (server_pod.server for pod in pods for server_pod in survey.servers_in(pod, workload))

@@ -1,4 +1,4 @@
-"""Which drill hits which workload, and which it spares. ``--dry-run`` prints this plan, and step 5 follows it. Pure."""
+"""Which drill hits which workload, and which it skips. ``--dry-run`` prints this plan, and step 5 follows it. Pure."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.supplied import is_supplied
 from sim.topology.object_id import ObjectId
 from sim.verify.drills.drill import Drill, Target
-from sim.verify.drills.exemptions import reason_to_spare
+from sim.verify.drills.exemptions import reason_to_skip
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import Reason
 from sim.verify.scope import Scope
@@ -18,11 +18,11 @@ from sim.verify.scope import Scope
 
 @dataclass(frozen=True, slots=True)
 class Planned:
-    """A drill with its targets, and the workloads that it spares."""
+    """A drill with its targets, and the workloads that it skips."""
 
     drill: Drill
     targets: Sequence[Target]
-    spared: Sequence[tuple[Workload, Reason]]
+    skipped: Sequence[tuple[Workload, Reason]]
 
 
 def allowed_drills(drills: Sequence[Drill], consent: Consent | None, *, own_nodes: bool = True) -> list[Drill]:
@@ -43,7 +43,7 @@ def plan(
 ) -> list[Planned]:
     """Chooses the targets of each drill. If some workloads are ``named``, only those and their supplied servers."""
     if named:
-        supplied = {needed for program in named for needed in survey.needs.get(program, ()) if is_supplied(needed)}
+        supplied = {needed for client in named for needed in survey.needs.get(client, ()) if is_supplied(needed)}
         workloads = [workload for workload in workloads if {workload.id, workload.created_for} & {*named, *supplied}]
     planned = []
     replaced: set[ObjectId] = set()
@@ -58,43 +58,43 @@ def plan(
 
 def _plan_drill(drill: Drill, survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> Planned:
     allowed = []
-    spared = []
+    skipped = []
     for workload in workloads:
         if not drill.suits(survey, workload):
             continue
         if is_supplied(workload.id) and not (drill.hits_supplied_servers and survey.clients_of(workload)):
             continue
-        if reason := reason_to_spare(drill, survey, workload):
-            spared.append((workload, reason))
+        if reason := reason_to_skip(drill, survey, workload):
+            skipped.append((workload, reason))
         else:
             allowed.append(workload)
-    return Planned(drill, drill.aim(survey, allowed, replaced), spared)
+    return Planned(drill, drill.select_targets(survey, allowed, replaced), skipped)
 
 
 def with_evidence(planned: Sequence[Planned], survey: Survey) -> list[Planned]:
     """The plan without the targets that the servers' answers do not clear. It gains none: ``--dry-run`` has listed all.
 
-    A workload that was spared anyway gets the reason that its server has given.
+    A workload that was skipped anyway gets the reason that its server has given.
     """
     narrowed = []
     for drill_plan in planned:
         drill = drill_plan.drill
         targets = []
-        spared = [
-            (workload, reason_to_spare(drill, survey, workload) or _reason_to_spare(predicted))
-            for workload, predicted in drill_plan.spared
+        skipped = [
+            (workload, reason_to_skip(drill, survey, workload) or _reason_to_skip(predicted))
+            for workload, predicted in drill_plan.skipped
         ]
         for target in drill_plan.targets:
-            if reason := reason_to_spare(drill, survey, target.workload):
-                spared.append((target.workload, reason))
+            if reason := reason_to_skip(drill, survey, target.workload):
+                skipped.append((target.workload, reason))
             else:
                 targets.append(target)
-        narrowed.append(Planned(drill, targets, spared))
+        narrowed.append(Planned(drill, targets, skipped))
     return narrowed
 
 
-def _reason_to_spare(predicted: Reason) -> Reason:
-    """The reason for a workload that the plan spares, although nothing speaks against the drill any more."""
+def _reason_to_skip(predicted: Reason) -> Reason:
+    """The reason for a workload that the plan skips, although nothing speaks against the drill any more."""
     if not predicted.unless_disposable:
         return predicted
     why = f"its spec suggests that {predicted.why}; the server says otherwise, but sim does no more than its dry run"
@@ -148,7 +148,7 @@ def _rescheduled_in_client_tests(planned: Sequence[Planned]) -> set[ObjectId]:
 def _must_be_hit_itself(survey: Survey, workload: Workload, drill: Drill, rescheduled: Collection[ObjectId]) -> bool:
     """Whether no workload of the same shape can stand for it in that drill.
 
-    Their clients may differ. So one that programs use keeps the drills that test them, and all drills unless one of
+    Their clients may differ. So one that applications use keeps the drills that test them, and all drills unless one of
     those gives its pods new addresses. A journey's writes are in no other workload.
     """
     if workload.id in survey.on_journeys or is_supplied(workload.id):
@@ -170,7 +170,7 @@ def plan_for(members: Collection[ObjectId], planned: Sequence[Planned]) -> list[
 def turns_of(
     planned: Sequence[Planned], apart: Collection[ObjectId], shortened: Collection[ObjectId] = ()
 ) -> list[tuple[Drill, list[Target]]]:
-    """The turns of all drills, in their order. The programs ``apart`` go first in a drill with two turns.
+    """The turns of all drills, in their order. The applications ``apart`` go first in a drill with two turns.
 
     A rollout gives the ``shortened`` their real readiness delay, so that turn comes last: each later start would wait.
     """

@@ -19,7 +19,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import FAULT_BEGINS, Recorder
 from sim.verify.drills.drill import Attempt, Drill, Target
-from sim.verify.drills.exemptions import effect_on, needs_evidence, reason_to_spare
+from sim.verify.drills.exemptions import effect_on, needs_evidence, reason_to_skip
 from sim.verify.drills.ledgers import Ledgers
 from sim.verify.drills.loads import under_load
 from sim.verify.drills.recovery import Recovery, stays_gone
@@ -70,7 +70,7 @@ def with_answers(platform: Deployed, survey: Survey, workloads: Sequence[Workloa
     return replace(survey, answers=ask_servers(platform, to_ask))
 
 
-def record_spared(platform: Deployed, drill: Drill, workload: Workload, reason: Reason) -> None:
+def record_skipped(platform: Deployed, drill: Drill, workload: Workload, reason: Reason) -> None:
     platform.recorder.of(ops.SURVIVES).record(
         Spared(
             target=str(workload.id),
@@ -125,7 +125,7 @@ class DrillRunner:
         return lost_with_its_pod(drill_observations(self.platform.recorder.history), self.platform.inventory)
 
     def forget_failures_of(self, subject: str) -> None:
-        """Gives that program its full time to reconnect again."""
+        """Gives that application its full time to reconnect again."""
         self.clients.reconnecting.stuck -= {workload.id for workload in self.running if str(workload.id) == subject}
 
     def _is_disposable(self, workload: Workload) -> bool:
@@ -176,13 +176,13 @@ class DrillRunner:
                 self._attempt(drill, Attempt(platform, recorder, allowed, check))
 
     def _still_allowed(self, drill: Drill, targets: Sequence[Target]) -> list[Target]:
-        """The targets that the drill need not spare: labels, settings and PDBs may have changed since the plan."""
+        """The targets that the drill need not skip: labels, settings and PDBs may have changed since the plan."""
         workloads = [target.workload for target in targets]
         survey = with_answers(self.platform, take_survey(self.platform, self.survey.consent, workloads), workloads)
         allowed = []
         for target in targets:
-            if reason := reason_to_spare(drill, survey, target.workload):
-                record_spared(self.platform, drill, target.workload, reason)
+            if reason := reason_to_skip(drill, survey, target.workload):
+                record_skipped(self.platform, drill, target.workload, reason)
             else:
                 allowed.append(target)
         return allowed
@@ -202,7 +202,7 @@ class DrillRunner:
             ):
                 with watch.disturbing():
                     recovered = self._disturb_and_restore(drill, attempt, watch)
-                nodes.close()  # a program that does not reconnect must not keep other groups waiting
+                nodes.close()  # an application that does not reconnect must not keep other groups waiting
                 attempt.begin(Phase.RECOVERY)
                 watch.await_programs(self.running, {workload.id for workload in workloads} - recovered)
         self._has_drilled = True
@@ -227,7 +227,7 @@ class DrillRunner:
         recovered: set[ObjectId] = set()
         try:
             with ExitStack() as cores:
-                if drill.prepare:  # for the programs, that is where the fault begins
+                if drill.prepare:  # for the applications, that is where the fault begins
                     watch.await_baseline()
                     self._begin_fault(drill, attempt, watch, cores)
                     attempt.begin(Phase.STARTING)

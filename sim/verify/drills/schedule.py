@@ -22,8 +22,8 @@ class Turn:
 
     def may_run_in(self, lane: LaneId) -> bool:
         """A drain is planned by where the first copy's pods are."""
-        aims_at_a_node = any(target.node for target in self.targets)
-        return lane.drill_group == self.drill_group and (lane.copy == FIRST_COPY or not aims_at_a_node)
+        targets_a_node = any(target.node for target in self.targets)
+        return lane.drill_group == self.drill_group and (lane.copy == FIRST_COPY or not targets_a_node)
 
 
 @dataclass(slots=True)

@@ -72,12 +72,12 @@ class Survey:
     """The workloads that operate a server."""
     on_journeys: Collection[ObjectId] = ()
     """The workloads that a journey's writes may pass."""
-    holders_of_work: Collection[ObjectId] = ()
-    """The programs that may hold a journey's acknowledged writes."""
+    job_processors: Collection[ObjectId] = ()
+    """The applications that may hold a journey's acknowledged writes."""
     config_maps: Sequence[Object] = ()
     """The workloads' ConfigMaps as the user's cluster has them."""
     with_lasting_connections: Collection[ObjectId] = ()
-    """The programs that keep one open to a peer without a ledger."""
+    """The applications that keep one open to a peer without a ledger."""
 
     @property
     def left_out(self) -> Mapping[Work, str]:

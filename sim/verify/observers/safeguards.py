@@ -22,7 +22,7 @@ _ERROR_RATE_WINDOW_S = 15.0
 _T = TypeVar("_T")
 
 
-def why_spared(view: View, workload: Workload) -> str:
+def why_skipped(view: View, workload: Workload) -> str:
     """Why sim neither disrupts it, writes to it nor adds a container to its pods; empty if it may."""
     controller = view.controller(workload)
     if NEVER in map(label_of, (controller, *view.pods(workload))):

@@ -63,7 +63,7 @@ def survey_for_drills(
         operators={
             operator.id for server in survey.servers for operator in platform.operators.get(server.workload.id, ())
         },
-        holders_of_work={holder for path in paths for holder in path.holders_of_work & programs},
+        job_processors={processor for path in paths for processor in path.job_processors & programs},
         on_journeys={workload for path in paths for workload in path.workloads},
     )
 

@@ -28,7 +28,7 @@ from sim.verify.events import operations as ops
 from sim.verify.events.isolation import NothingToProbe, Parts, Probe
 from sim.verify.observers.canary import PROBE_TIMEOUT_S, REJECTED, canary_pods, probe_twice, try_canary
 from sim.verify.observers.host_names import try_host_names
-from sim.verify.observers.safeguards import why_spared
+from sim.verify.observers.safeguards import why_skipped
 from sim.verify.observers.servers.buckets import try_buckets
 from sim.verify.scope import Scope
 
@@ -95,7 +95,7 @@ def _sources(
 def why_not_probed_from(view: View, workload: Workload) -> str:
     """Why sim adds no prober to this workload of the user's, where it could not be removed again; else empty."""
     mesh = next(filter(None, map(mesh_of, view.pods(workload))), "")
-    return why_spared(view, workload) or (accepts_everything(mesh) if mesh else "")
+    return why_skipped(view, workload) or (accepts_everything(mesh) if mesh else "")
 
 
 @dataclass(frozen=True, slots=True)

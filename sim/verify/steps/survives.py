@@ -33,7 +33,7 @@ from sim.verify.drills.plan import (
     with_evidence,
 )
 from sim.verify.drills.restart_limit import RestartLimit
-from sim.verify.drills.runner import record_spared, with_answers
+from sim.verify.drills.runner import record_skipped, with_answers
 from sim.verify.drills.schedule import Schedule, Turn
 from sim.verify.drills.shapes import representatives
 from sim.verify.drills.shards import plan_of_shard
@@ -227,8 +227,8 @@ def _plan(
     options, scope = context.options, context.scope
     planned = plan(drills, survey, running, options.workloads, scope)
     if not platform.cluster.capabilities.deploys_workloads:
-        spared = {workload.id for entry in planned for workload, _ in entry.spared}
-        concerned = spared | {workload.id for workload in _hit_by(planned)}
+        skipped = {workload.id for entry in planned for workload, _ in entry.skipped}
+        concerned = skipped | {workload.id for workload in _hit_by(planned)}
         answered = with_answers(platform, survey, [workload for workload in running if workload.id in concerned])
         return with_evidence(planned, answered), {}
     if options.complete:
@@ -255,17 +255,17 @@ def _record_plan(
     platform.recorder.of(ops.SURVIVES).record(
         DrillsPlanned(target="", outcome=Outcome.OK, drills=_names_in(whole_plan), of_this_shard=_names_in(planned))
     )
-    spared = set()
+    skipped = set()
     for entry in planned:
-        for workload, reason in entry.spared:
-            record_spared(platform, entry.drill, workload, reason)
-            spared.add(workload.id)
-    aimed_at = {workload.id for workload in _hit_by(planned)} | represented.keys()
-    always_spared = spared - aimed_at - {workload.id for workload in _hit_by(whole_plan)}
+        for workload, reason in entry.skipped:
+            record_skipped(platform, entry.drill, workload, reason)
+            skipped.add(workload.id)
+    targeted = {workload.id for workload in _hit_by(planned)} | represented.keys()
+    always_skipped = skipped - targeted - {workload.id for workload in _hit_by(whole_plan)}
     for note in notes_on_shapes(represented, [workload.id for workload in platform.inventory.workloads]):
         platform.note(note)
     for workload in platform.workloads:
-        if workload.runs_to_completion or workload.id in always_spared:
+        if workload.runs_to_completion or workload.id in always_skipped:
             continue
         port = answering_port(platform, workload)
         platform.recorder.of(ops.SURVIVES).record(
@@ -273,7 +273,7 @@ def _record_plan(
                 target=str(workload.id),
                 outcome=outcome_of(workload.id in running),
                 wanted=platform.view.wanted(workload),
-                no_drill=workload.id not in aimed_at,
+                no_drill=workload.id not in targeted,
                 fidelity=platform.fidelity(workload),
                 service=port[0].id.name if port else "",
                 real_server=bool(platform.servers_in(workload)),

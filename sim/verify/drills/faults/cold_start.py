@@ -1,4 +1,4 @@
-"""Everything stops, and starts in the worst order: programs and Jobs first, their servers later."""
+"""Everything stops, and starts in the worst order: applications and Jobs first, their servers later."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ from sim.verify.observers.clients import needs_of
 
 _START_TIMEOUT_S = 60.0
 _HEAD_START_S = 5.0
-"""How long the programs run before their servers start: time to try a connection."""
+"""How long the applications run before their servers start: time to try a connection."""
 
 
 def _can_start_again(survey: Survey, workload: Workload) -> bool:
-    """Whether it is a program that needs or is needed, or a server that programs need and that keeps its data."""
+    """Whether it is an application that needs or is needed, or a needed server that keeps its data."""
     if not can_be_scaled_to_zero(survey, workload):
         return False
     if survey.server_of(workload):
@@ -39,11 +39,11 @@ def _can_start_again(survey: Survey, workload: Workload) -> bool:
 
 
 def _start_cold(attempt: Attempt) -> Hits:
-    """Scales all targets to 0, starts the programs, and then the servers. Scales all back on every way out."""
+    """Scales all targets to 0, starts the applications, and then the servers. Scales all back on every way out."""
     platform, workloads = attempt.platform, attempt.workloads
     needs = needs_of(platform)
     replicas = {workload.id: platform.view.wanted(workload) for workload in workloads}
-    programs = [workload for workload in workloads if workload.id in needs]
+    applications = [workload for workload in workloads if workload.id in needs]
     # A provider's server does not stop with the cluster.
     servers = {server.workload.id: server.workload for server in platform.without_supplied_servers().real_servers()}
     needed = set(chain.from_iterable(needs.values()))
@@ -63,8 +63,8 @@ def _start_cold(attempt: Attempt) -> Hits:
                 for server in kept_running:
                     with suppress(NoOpenPortError):
                         undo.enter_context(refusing(platform, server))
-                scale_up(programs)
-                _run_without_servers(attempt, programs, away)
+                scale_up(applications)
+                _run_without_servers(attempt, applications, away)
     except SimError as error:
         refusal = f"{error.what} {error.evidence}"
 
@@ -78,7 +78,7 @@ def _start_cold(attempt: Attempt) -> Hits:
 def _servers_to_block(
     platform: Deployed, servers: Mapping[ObjectId, Workload], not_stopped: Collection[ObjectId]
 ) -> list[Workload]:
-    """The servers that keep running and refuse the programs meanwhile: they are replicated, or would lose data."""
+    """The servers that keep running and refuse the applications meanwhile: they are replicated, or would lose data."""
     if not platform.cluster.capabilities.controls_nodes:  # sim cannot make them refuse
         return []
     return [server for server in servers.values() if server.id in not_stopped and platform.view.is_complete(server)]
@@ -93,19 +93,19 @@ def _stop_all(platform: Deployed, workloads: Sequence[Workload]) -> str:
     return ""
 
 
-def _run_without_servers(attempt: Attempt, programs: Sequence[Workload], away: Collection[ObjectId]) -> None:
-    """Starts the Jobs, gives them and the programs time to miss their servers, and records who started first."""
+def _run_without_servers(attempt: Attempt, applications: Sequence[Workload], away: Collection[ObjectId]) -> None:
+    """Starts the Jobs, gives them and the applications time to miss their servers, and records who started first."""
     platform, clock = attempt.platform, attempt.recorder.clock
     platform.say("cold start: the applications and Jobs, without their servers")
     jobs = EarlyJobs(platform, attempt.recorder)
     jobs.start(away)
-    poll(lambda: all(has_started(platform, program) for program in programs), clock, deadline_s=_START_TIMEOUT_S)
+    poll(lambda: all(has_started(platform, workload) for workload in applications), clock, deadline_s=_START_TIMEOUT_S)
     ahead_s = clock.now_s() + _HEAD_START_S
     jobs.watch()
     poll(lambda: clock.now_s() >= ahead_s, clock, deadline_s=_HEAD_START_S)
     named = dependencies(platform.inventory)
     for workload in attempt.workloads:
-        is_first = workload in programs and has_started(platform, workload)
+        is_first = workload in applications and has_started(platform, workload)
         needed = tuple(sorted(map(str, named[workload.id])))
         attempt.recorder.record(ColdStart(target=str(workload.id), outcome=Outcome.OK, first=is_first, on=needed))
 
@@ -125,7 +125,7 @@ DRILL = Drill(
     facts=DrillFacts("everything was stopped and started again", stops_all_pods=True, judges_recovery=False),
     does="Stops the applications and their servers, and starts the applications and the Jobs first",
     suits=_can_start_again,
-    aim=all_pods,
+    select_targets=all_pods,
     inject=_start_cold,
     restore=_finish_jobs,
     tests_clients=True,

@@ -1,4 +1,4 @@
-"""Resets a program's lasting connections to other applications, to the API server, and to servers without a ledger."""
+"""Resets an application's lasting connections to other applications, the API server and servers without a ledger."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ _AFTER_RESTART_TIMEOUT_S = 30.0
 _POLL_S = 0.5
 
 _Link = tuple[ObjectId, str]
-"""A program and its peer."""
+"""An application and its peer."""
 
 
 def _cut(attempt: Attempt) -> Hits:
     kernel = LastingConnections(attempt.platform)
     connections = kernel.of(attempt.workloads)
     receiving = _receiving(attempt, kernel, connections) if attempt.why_work_stopped else set()
-    hits = {program.id: _reset(attempt, kernel, program) for program in attempt.workloads}
+    hits = {client.id: _reset(attempt, kernel, client) for client in attempt.workloads}
     awaited = _pods_by_link(connection for connection in receiving if not hits[connection.program].refusal)
     if awaited and attempt.why_work_stopped:
         _Return(attempt, kernel, attempt.why_work_stopped).record(awaited)
@@ -64,15 +64,15 @@ def _receiving(attempt: Attempt, kernel: LastingConnections, connections: set[Ou
     return receiving
 
 
-def _reset(attempt: Attempt, kernel: LastingConnections, program: Workload) -> Hit:
+def _reset(attempt: Attempt, kernel: LastingConnections, client: Workload) -> Hit:
     began_s = attempt.recorder.clock.now_s()
-    connections = kernel.look([program])
+    connections = kernel.look([client])
     if not connections:
         return Hit.refused(began_s, "it no longer kept a connection open", left_out=True)
     for uid, pod in {uid_of(connection.pod): connection.pod for connection in connections}.items():
         own = (connection for connection in connections if uid_of(connection.pod) == uid)
         close_at_client(attempt.platform, pod, [address_and_port(connection.local)[1] for connection in own])
-    if connections & kernel.look([program]):
+    if connections & kernel.look([client]):
         return Hit.refused(began_s, "this kernel cannot close a connection from outside", left_out=True)
     peers = listed({connection.peer for connection in connections})
     return Hit(began_s, f"sim reset {counted(len(connections), 'connection')} to {peers}", is_over=lambda: True)
@@ -81,12 +81,12 @@ def _reset(attempt: Attempt, kernel: LastingConnections, program: Workload) -> H
 def _pods_by_link(connections: Iterable[Outgoing]) -> Counter[_Link]:
     """Counts pods, and not which: after a new election, another one has the leader's connection."""
     of_pods = {(connection.program, connection.peer, uid_of(connection.pod)) for connection in connections}
-    return Counter((program, peer) for program, peer, _ in of_pods)
+    return Counter((client, peer) for client, peer, _ in of_pods)
 
 
 @dataclass(frozen=True, slots=True)
 class _Return:
-    """Waits for the connections, and restarts the programs whose connections stay away."""
+    """Waits for the connections, and restarts the applications whose connections stay away."""
 
     attempt: Attempt
     kernel: LastingConnections
@@ -95,32 +95,30 @@ class _Return:
     def record(self, awaited: Counter[_Link]) -> None:
         platform, recorder = self.attempt.platform, self.attempt.recorder
         began_s = recorder.clock.now_s()
-        missing = self._wait(awaited, max(map(reconnect_timeout_s, self._programs_of(awaited))))
+        missing = self._wait(awaited, max(map(reconnect_timeout_s, self._clients_of(awaited))))
         event = partial(ConnectionCut, waited_s=round(recorder.clock.now_s() - began_s, 1))
-        for program_id, peer in sorted(awaited.keys() - missing.keys()):
-            recorder.record(event(target=str(program_id), outcome=Outcome.OK, peer=peer))
+        for client_id, peer in sorted(awaited.keys() - missing.keys()):
+            recorder.record(event(target=str(client_id), outcome=Outcome.OK, peer=peer))
 
-        stuck = self._programs_of(missing)
-        stopped_work = {program.id: self.why_work_stopped(program) for program in stuck}
-        logs = {program.id: platform.log_with_error(program) for program in stuck}
-        restartable = [program for program in stuck if may_restart(platform, program)]
-        replace_pods(platform, restartable, [pod for program in restartable for pod in platform.view.pods(program)])
+        stuck = self._clients_of(missing)
+        stopped_work = {client.id: self.why_work_stopped(client) for client in stuck}
+        logs = {client.id: platform.log_with_error(client) for client in stuck}
+        restartable = [client for client in stuck if may_restart(platform, client)]
+        replace_pods(platform, restartable, [pod for client in restartable for pod in platform.view.pods(client)])
         still_missing = self._wait(missing, _AFTER_RESTART_TIMEOUT_S)
-        cured = {program.id for program in restartable if stopped_work[program.id] and self._works_again(program)}
-        for program_id, peer in sorted(missing):
-            outcome = Outcome.INDETERMINATE if (program_id, peer) in still_missing else Outcome.FAILED
-            work = stopped_work[program_id] if program_id in cured else ""
-            recorder.record(
-                event(target=str(program_id), outcome=outcome, peer=peer, message=work, log=logs[program_id])
-            )
+        cured = {client.id for client in restartable if stopped_work[client.id] and self._works_again(client)}
+        for client_id, peer in sorted(missing):
+            outcome = Outcome.INDETERMINATE if (client_id, peer) in still_missing else Outcome.FAILED
+            work = stopped_work[client_id] if client_id in cured else ""
+            recorder.record(event(target=str(client_id), outcome=outcome, peer=peer, message=work, log=logs[client_id]))
 
-    def _works_again(self, program: Workload) -> bool:
+    def _works_again(self, client: Workload) -> bool:
         clock = self.attempt.recorder.clock
-        return poll(lambda: not self.why_work_stopped(program), clock, deadline_s=_AFTER_RESTART_TIMEOUT_S, poll_s=1.0)
+        return poll(lambda: not self.why_work_stopped(client), clock, deadline_s=_AFTER_RESTART_TIMEOUT_S, poll_s=1.0)
 
-    def _programs_of(self, links: Collection[_Link]) -> list[Workload]:
-        ids = {program_id for program_id, _ in links}
-        return [program for program in self.attempt.workloads if program.id in ids]
+    def _clients_of(self, links: Collection[_Link]) -> list[Workload]:
+        ids = {client_id for client_id, _ in links}
+        return [client for client in self.attempt.workloads if client.id in ids]
 
     def _wait(self, awaited: Counter[_Link], timeout_s: float) -> Counter[_Link]:
         """Returns those that have not come back."""
@@ -128,10 +126,10 @@ class _Return:
         began_s = clock.now_s()
         while awaited and clock.now_s() - began_s - platform.lost_s(began_s) < timeout_s:
             platform.cluster.raise_if_stopped()
-            programs = self._programs_of(awaited)
-            platform.say(f"{_NAME}: waiting until {listed(program.name for program in programs)} reconnects")
+            clients = self._clients_of(awaited)
+            platform.say(f"{_NAME}: waiting until {listed(client.name for client in clients)} reconnects")
             clock.sleep_s(_POLL_S)
-            lacking = awaited - _pods_by_link(self.kernel.of(programs))
+            lacking = awaited - _pods_by_link(self.kernel.of(clients))
             awaited = Counter({link: awaited[link] for link in lacking})
         return awaited
 
@@ -143,7 +141,7 @@ DRILL = Drill(
     facts=DrillFacts("its connections were cut", replaces_pod=False, stops_all_pods=True, cuts_connections=True),
     does="Resets its lasting connections to other applications, the API server, and servers that sim has no client for",
     suits=lambda survey, workload: workload.id in survey.with_lasting_connections,
-    aim=all_pods,
+    select_targets=all_pods,
     inject=_cut,
     restarts_targets=False,
     tests_clients=True,

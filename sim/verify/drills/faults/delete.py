@@ -15,18 +15,18 @@ from sim.verify.drills.survey import READ_PDBS, Survey
 from sim.verify.events.drill_facts import DrillFacts
 
 _WORKERS_TURN = -2
-"""Also before the programs with several pods, against which their downtime would count."""
+"""Also before the applications with several pods, against which their downtime would count."""
 
 
-def _aim(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
-    """Aims at the first pod of each workload that no earlier drill replaces.
+def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+    """Selects the first pod of each workload that no earlier drill replaces.
 
     The eviction of a workload's only pod was its deletion, and a start can take a minute. A journey's workers go
     first: without the other pods they would run out of jobs before their SIGTERM.
     """
     targets = first_pods(survey, [workload for workload in workloads if workload.id not in replaced], replaced)
     return [
-        replace(target, turn=_WORKERS_TURN) if target.workload.id in survey.holders_of_work else target
+        replace(target, turn=_WORKERS_TURN) if target.workload.id in survey.job_processors else target
         for target in targets
     ]
 
@@ -51,7 +51,7 @@ DRILL = Drill(
     facts=DrillFacts("its pod was deleted", is_routine=True),
     does="Deletes one pod",
     undo="its controller replaces it",
-    aim=_aim,
+    select_targets=_select_targets,
     inject=_delete,
     in_two_turns=True,
 )

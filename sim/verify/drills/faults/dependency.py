@@ -25,10 +25,10 @@ class NoOpenPortError(RigError):
     """Nothing can be taken away: the workload speaks UDP, or step 3 has reported its ports."""
 
 
-def aim_in_turns(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
-    """Aims at all pods of each workload, in the first turn in which it conflicts with no other. Servers come first."""
-    edges = {str(program): list(map(str, needed)) for program, needed in survey.needs.items()}
-    all_needs = {program: reachable(str(program), edges) for program in survey.needs}
+def select_in_turns(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
+    """Selects all pods of each workload, in the first turn in which it conflicts with no other. Servers come first."""
+    edges = {str(application): list(map(str, needed)) for application, needed in survey.needs.items()}
+    all_needs = {application: reachable(str(application), edges) for application in survey.needs}
 
     def depends_on(client: Workload, dependency: Workload) -> bool:
         return str(dependency.id) in all_needs.get(client.id, ())
@@ -62,7 +62,7 @@ def _join_a_turn(
 
 
 def _share_a_client(survey: Survey, first: Workload, second: Workload) -> bool:
-    """Whether one program uses both, and at least one is a server. Two programs may be taken away together."""
+    """Whether one application uses both, and at least one is a server. Two applications may be taken away together."""
     is_shared = any(first.id in needed and second.id in needed for needed in survey.needs.values())
     return is_shared and bool(survey.server_of(first) or survey.server_of(second))
 

@@ -38,10 +38,10 @@ _NAMES_A_PDB = re.compile(r"disruption ?budget", re.IGNORECASE)
 """The status does not tell: 429 is also rate limiting, and overlapping PDBs give 500."""
 
 
-def _aim_at_busiest_node(
+def _select_busiest_node(
     survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]
 ) -> list[Target]:
-    """Aims at the node with pods of the most workloads, and among those with the most pods."""
+    """Selects the node with pods of the most workloads, and among those with the most pods."""
     on_node: dict[str, list[Target]] = {}
     for workload in workloads:
         pods = survey.view.ready_pods(workload)
@@ -56,19 +56,19 @@ def _aim_at_busiest_node(
     return max(candidates, key=size, default=[])
 
 
-def _aim(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
-    """Aims at the busiest node, and at each primary that an operator has to move, wherever that is by then."""
+def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+    """Selects the busiest node, and each primary that an operator has to move, wherever that is by then."""
     operated = [
         workload for workload in workloads if (server := survey.server_of(workload)) and server.fails_over_by_operator
     ]
     others = [workload for workload in workloads if workload not in operated]
     primaries = [Target(workload, survey.ready_pod_names(workload), only_primary=True, turn=1) for workload in operated]
-    return [*_aim_at_busiest_node(survey, others, replaced), *primaries]
+    return [*_select_busiest_node(survey, others, replaced), *primaries]
 
 
 def _each_on_its_busiest(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
-    """Aims at each workload's own busiest node: on a cluster of any size, no one node has pods of them all."""
-    return [target for workload in workloads for target in _aim_at_busiest_node(survey, [workload], replaced)]
+    """Selects each workload's own busiest node: on a cluster of any size, no one node has pods of them all."""
+    return [target for workload in workloads for target in _select_busiest_node(survey, [workload], replaced)]
 
 
 def _node_use(attempt: Attempt) -> NodeUse:
@@ -279,7 +279,7 @@ _DRAIN = Drill(
     does="Cordons the node, and evicts the pods",
     undo="the node is uncordoned",
     suits=lambda _survey, workload: workload.id.kind != "DaemonSet",
-    aim=_aim,
+    select_targets=_select_targets,
     inject=_drain_each_node,
     node_use=_node_use,
     tests_clients=True,
@@ -289,7 +289,7 @@ _EVICTION = replace(
     name=EVICTED,
     facts=replace(_DRAIN.facts, when="its pod was evicted"),
     does="Evicts each workload's pods from one node, which stays as it is",
-    aim=_each_on_its_busiest,
+    select_targets=_each_on_its_busiest,
     inject=partial(_drain, cordons=False),
 )
 DRILL = replace(_DRAIN, without_own_nodes=_EVICTION)

@@ -55,7 +55,9 @@ class EarlyJobs:
         needs = needs_of(platform)
         starts = only(platform.recorder.observations(ops.STARTS), ops.START)
         completed = {start.target for start in starts if start.outcome is Outcome.OK}
-        jobs = [program for program in platform.programs() if program.id.kind == "Job" and str(program.id) in completed]
+        jobs = [
+            workload for workload in platform.programs() if workload.id.kind == "Job" and str(workload.id) in completed
+        ]
         for job in jobs:
             needed = [server for server in needs[job.id] if server in away]
             if needed and not is_ordered(job.id, needed, platform.inventory):

@@ -17,7 +17,7 @@ from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.data.durability import lost_with_its_pod
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone
-from sim.verify.drills.faults.dependency import aim_in_turns, can_be_scaled_to_zero, has_stopped, scale, tcp_ports
+from sim.verify.drills.faults.dependency import can_be_scaled_to_zero, has_stopped, scale, select_in_turns, tcp_ports
 from sim.verify.drills.faults.silent_connections import Connection, Silence, close_at_server, connections_to
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts
@@ -41,10 +41,10 @@ def _may_leave_clients_waiting(survey: Survey, workload: Workload) -> bool:
     return server is not None and not server.store.has_heartbeats and has_clients
 
 
-def _aim(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
     return [
         replace(target, keeps_pods=not can_be_scaled_to_zero(survey, target.workload))
-        for target in aim_in_turns(survey, workloads, replaced)
+        for target in select_in_turns(survey, workloads, replaced)
     ]
 
 
@@ -67,13 +67,13 @@ def _refusal_as_hit(began_s: float, error: SimError) -> Hit:
 
 
 def _client_pods(platform: Deployed) -> dict[str, Object]:
-    """The pods of the programs that run for good, by their address."""
-    programs = (program for program in platform.programs() if not program.runs_to_completion)
-    return {pod["status"]["podIP"]: pod for program in programs for pod in platform.view.ready_pods(program)}
+    """The pods of the applications that run for good, by their address."""
+    applications = (workload for workload in platform.programs() if not workload.runs_to_completion)
+    return {pod["status"]["podIP"]: pod for workload in applications for pod in platform.view.ready_pods(workload)}
 
 
 def _open_connections(platform: Deployed, server: Workload) -> set[Connection]:
-    """Returns the connections from the programs.
+    """Returns the connections from the applications.
 
     Sim's own test writes and the server's replication are not among them.
     """
@@ -83,7 +83,7 @@ def _open_connections(platform: Deployed, server: Workload) -> set[Connection]:
 
 
 def lasting_connections(platform: Deployed, server: Workload) -> set[Connection]:
-    """Returns the connections that the programs keep open beyond a single request. Raises SimError."""
+    """Returns the connections that the applications keep open beyond a single request. Raises SimError."""
     earlier = _open_connections(platform, server)
     platform.recorder.clock.sleep_s(_MIN_CONNECTION_AGE_S if earlier else 0.0)
     return earlier & _open_connections(platform, server)
@@ -173,7 +173,7 @@ DRILL = Drill(
     ),
     does="Drops all packets of the applications' open connections to it, and replaces its pod if that keeps its data",
     suits=_may_leave_clients_waiting,
-    aim=_aim,
+    select_targets=_select_targets,
     inject=_fail_over,
     tests_clients=True,
     hits_supplied_servers=True,

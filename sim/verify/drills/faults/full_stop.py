@@ -173,7 +173,7 @@ DRILL = Drill(
     ),
     does="Stops all pods before the first starts again",
     suits=_suits,
-    aim=all_pods,
+    select_targets=all_pods,
     inject=_stop,
     needs_own_nodes=True,
 )

@@ -12,7 +12,7 @@ from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.drills.drill import Attempt, Drill, Hits
-from sim.verify.drills.faults.dependency import aim_in_turns, stands_alone
+from sim.verify.drills.faults.dependency import select_in_turns, stands_alone
 from sim.verify.drills.faults.holding import hold
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts
@@ -74,7 +74,7 @@ DRILL = Drill(
     facts=DrillFacts("it hung", replaces_pod=False, stops_all_pods=True),
     does="Stops the server's processes, until its clients' liveness probes have had time to act",
     suits=_has_clients,
-    aim=aim_in_turns,
+    select_targets=select_in_turns,
     inject=_freeze,
     restarts_targets=False,
     fills_gaps=True,

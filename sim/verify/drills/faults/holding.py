@@ -23,7 +23,7 @@ from sim.verify.observers.readiness import ReadinessWatch
 
 _MAX_FAULT_DURATION_S = 120.0
 _MIN_FAULT_DURATION_S = 7.0
-"""Longer than sim's own requests wait, so that a program without a time-out shows."""
+"""Longer than sim's own requests wait, so that an application without a time-out shows."""
 _MARGIN_S = 3.0
 _POLL_S = 0.5
 

@@ -24,11 +24,11 @@ def _shares_processes(_survey: Survey, workload: Workload) -> Reason | None:
 
 
 def _suits(survey: Survey, workload: Workload) -> bool:
-    return survey.server_of(workload) is not None or workload.id in survey.holders_of_work
+    return survey.server_of(workload) is not None or workload.id in survey.job_processors
 
 
-def _aim(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
-    """Aims at the workers first: without their servers they would get no jobs to hold."""
+def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+    """Selects the workers first: without their servers they would get no jobs to hold."""
     targets = first_pods(survey, workloads, replaced)
     return [target if survey.server_of(target.workload) else replace(target, turn=-1) for target in targets]
 
@@ -68,8 +68,8 @@ DRILL = Drill(
     does="Kills the server or a journey's worker, from an ephemeral container",
     undo="the kubelet restarts it",
     suits=_suits,
-    spares=_shares_processes,
-    aim=_aim,
+    skip_reason=_shares_processes,
+    select_targets=_select_targets,
     inject=_kill,
     hits_supplied_servers=True,
 )

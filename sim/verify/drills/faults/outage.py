@@ -14,11 +14,11 @@ from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.drills.drill import Attempt, Drill, Hits
 from sim.verify.drills.faults.dependency import (
-    aim_in_turns,
     can_be_scaled_to_zero,
     has_stopped,
     refusing,
     scale,
+    select_in_turns,
     stands_alone,
 )
 from sim.verify.drills.faults.holding import hold
@@ -29,9 +29,9 @@ _SCALE_TIMEOUT_S = 30.0
 
 
 def _is_needed(survey: Survey, workload: Workload) -> bool:
-    """Whether it is a server with lasting clients, or a program on which a client's liveness probe may depend.
+    """Whether it is a server with lasting clients, or an application on which a client's liveness probe may depend.
 
-    Every other drill takes a program's pods away too, but not for long enough to fail a liveness probe.
+    Every other drill takes an application's pods away too, but not for long enough to fail a liveness probe.
     """
     clients = [client for client in survey.clients_of(workload) if not client.runs_to_completion]
     if survey.server_of(workload):
@@ -71,7 +71,7 @@ _REFUSAL = Drill(
     facts=DrillFacts("its clients' connections were reset", replaces_pod=False, stops_all_pods=True),
     does="Refuses and resets the applications' connections to it, until their liveness probes have had time to act",
     suits=_is_needed,
-    aim=aim_in_turns,
+    select_targets=select_in_turns,
     inject=_refuse_clients,
     restarts_targets=False,
     fills_gaps=True,
@@ -82,7 +82,7 @@ _STOP = replace(
     _REFUSAL,
     facts=DrillFacts("it was scaled to 0", replaces_pod=False, stops_all_pods=True),
     does="Scales it to 0, for longer than its clients' liveness probes tolerate",
-    spares=_must_keep_running,
+    skip_reason=_must_keep_running,
     inject=lambda attempt: hold(attempt, partial(_scaled_to_zero, attempt.platform), tries_readiness=True),
     restarts_targets=True,
     writes_per_s=0.0,

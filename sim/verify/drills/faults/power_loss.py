@@ -164,7 +164,7 @@ DRILL = Drill(
     ),
     does="Kills all its pods' servers, and drops what they have not synced to their PVCs",
     suits=_suits,
-    aim=all_pods,
+    select_targets=all_pods,
     prepare=_prepare,
     inject=_cut,
     restore=_restore,

@@ -8,7 +8,7 @@ from sim.manifests.discover.supplied import is_supplied
 from sim.support.wording import counted
 from sim.verify.cluster.server_access import login_to
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits
-from sim.verify.drills.faults.dependency import aim_in_turns
+from sim.verify.drills.faults.dependency import select_in_turns
 from sim.verify.drills.faults.failover import lasting_connections
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts
@@ -57,7 +57,7 @@ DRILL = Drill(
     ),
     does="Makes the open connections to a supplied server read-only, while new ones can write",
     suits=_can_be_demoted,
-    aim=aim_in_turns,
+    select_targets=select_in_turns,
     inject=_demote,
     restarts_targets=False,
     tests_clients=True,

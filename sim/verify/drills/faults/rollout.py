@@ -35,7 +35,7 @@ def _replaces_all_pods(survey: Survey, workload: Workload) -> bool:
 
 
 def _two_servers_on_one_volume(survey: Survey, workload: Workload) -> Reason | None:
-    """Spares a server whose rolling update would start a second one on its volume.
+    """Skips a server whose rolling update would start a second one on its volume.
 
     ReadWriteOnce admits two pods of one node, and not every server locks its data directory.
     """
@@ -185,8 +185,8 @@ DRILL = Drill(
     does=f"Sets {RESTARTED} in the pod template, which replaces every pod",
     undo="the annotation is set back, which replaces them again; the rollout history keeps one more revision",
     suits=_replaces_all_pods,
-    spares=_two_servers_on_one_volume,
-    aim=all_pods,
+    skip_reason=_two_servers_on_one_volume,
+    select_targets=all_pods,
     inject=_restart,
     restore=_roll_back,
     node_use=lambda attempt: NodeUse.EXCLUSIVE if _to_be_moved(attempt) else usual_node_use(attempt),

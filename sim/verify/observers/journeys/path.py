@@ -28,7 +28,7 @@ class JourneyPath:
     """Those that its requests go to."""
 
     @property
-    def holders_of_work(self) -> frozenset[ObjectId]:
+    def job_processors(self) -> frozenset[ObjectId]:
         """The programs that may hold a write after it was acknowledged. Without workers, the entries do the work."""
         return self.workers or self.entries
 

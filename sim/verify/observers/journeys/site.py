@@ -27,7 +27,7 @@ from sim.verify.events.journeys import DataPlace
 from sim.verify.observers.journeys.entrances import Entrance, Entrances, workload_for
 from sim.verify.observers.journeys.path import JourneyPath
 from sim.verify.observers.journeys.templates import Encoded
-from sim.verify.observers.safeguards import why_spared
+from sim.verify.observers.safeguards import why_skipped
 from sim.verify.observers.servers.ledgers import why_not_written
 from sim.verify.observers.servers.server_data import backlogs_of, search_server, usage_of
 from sim.verify.observers.storage.files import search_files
@@ -137,7 +137,7 @@ class ClusterSite:
         pods = platform.view.ready_pods(workload)
         if not pods:
             raise RigError(f"{workload.name} has no Ready pod")
-        if not platform.cluster.capabilities.may_change_workloads and (why := why_spared(platform.view, workload)):
+        if not platform.cluster.capabilities.may_change_workloads and (why := why_skipped(platform.view, workload)):
             raise RigError(f"{workload.name} is left alone: {why}")
         return streams.execute(platform.cluster.api, pods[0], command.container or main_container(workload).name, words)
 
@@ -227,7 +227,7 @@ class ClusterSite:
     def _servers_in(self, workload: Workload) -> list[Server]:
         """Its servers that sim may and can log in to. Replicas are left out: they only copy their primary."""
         platform = self.platform
-        is_protected = not platform.cluster.capabilities.may_change_workloads and why_spared(platform.view, workload)
+        is_protected = not platform.cluster.capabilities.may_change_workloads and why_skipped(platform.view, workload)
         if is_protected or Activity.LEDGERS in platform.cluster.left_out:
             return []
         return [server for server in platform.servers_in(workload) if not why_not_written(platform, server)]

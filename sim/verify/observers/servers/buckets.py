@@ -22,7 +22,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.cluster.server_access import login_to
 from sim.verify.events.isolation import AnonymousAccess, BucketsMade, BucketTest
-from sim.verify.observers.safeguards import why_spared
+from sim.verify.observers.safeguards import why_skipped
 from sim.verify.observers.servers.own_names import own_suffix
 
 _BODY = b"written by sim verify\n"
@@ -44,7 +44,7 @@ def try_buckets(platform: Deployed, recorder: Recorder, consent: Consent | None)
     for server in object_stores(platform.real_servers()):
         if server.workload.id not in running:
             continue
-        if consent is not None and (why := why_spared(platform.view, server.workload)):
+        if consent is not None and (why := why_skipped(platform.view, server.workload)):
             recorder.leave_out(f"the buckets of {server.workload.id}", why)
             continue
         platform.cluster.permit(Effect.ADDS_TEST_DATA, server.workload.namespace)

@@ -16,7 +16,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.cluster.server_access import backends_of, login_to
 from sim.verify.events.servers import ControlRead, LedgerOpened, LedgerRead, WriteShared
-from sim.verify.observers.safeguards import why_spared
+from sim.verify.observers.safeguards import why_skipped
 
 _FIRST_WRITE_TIMEOUT_S = 30.0
 _REPLICATION_TIMEOUT_S = 10.0
@@ -135,7 +135,7 @@ def _may_be_replica(platform: Deployed, peer: Server, server: Server) -> bool:
     """Whether ``peer`` runs the same software, and only as replicas. A spared one is not asked: that takes a login."""
     if peer.software != server.software or peer is server:
         return False
-    if not platform.cluster.capabilities.may_change_workloads and why_spared(platform.view, peer.workload):
+    if not platform.cluster.capabilities.may_change_workloads and why_skipped(platform.view, peer.workload):
         return False
     return not peer.obstacle and platform.replication.has_only_replicas(peer)
 

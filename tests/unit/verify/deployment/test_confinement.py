@@ -16,7 +16,7 @@ from sim.verify.cluster.not_ready import UNSCHEDULABLE, Cause
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.confinement import Confinement, confine, namespaces_for, use_loaded_images
 from sim.verify.deployment.egress_block import require_admission
-from sim.verify.drills.exemptions import reason_to_spare
+from sim.verify.drills.exemptions import reason_to_skip
 from sim.verify.drills.faults import delete, hang, kill
 from sim.verify.drills.survey import Survey
 from tests.unit.samples.confined import confined
@@ -61,7 +61,7 @@ def test_a_server_is_not_blamed_for_the_emptydir_that_sim_gave_it(source, is_spa
     db = deployment("db", "mysql:8.0", pod={"volumes": [{"name": "data", **source}]}, volumeMounts=mounts)
     inventory = inventory_of(db)
     survey = Survey(None, inventory, inventory.servers, (), None, own_nodes=False)
-    assert bool(reason_to_spare(delete.DRILL, survey, inventory.workloads[0])) == is_spared
+    assert bool(reason_to_skip(delete.DRILL, survey, inventory.workloads[0])) == is_spared
 
 
 def test_a_service_takes_no_address_or_name_outside():
@@ -178,7 +178,7 @@ def test_a_stand_in_runs_nothing_of_the_users_and_listens_on_the_probed_ports():
 def test_a_drill_that_would_reach_beyond_its_container_spares_the_workload(drill, pod, own_nodes, why):
     inventory = inventory_of(deployment("db", "mysql:8.0", pod=pod))
     survey = Survey(None, inventory, inventory.servers, (), None, own_nodes=own_nodes)
-    reason = reason_to_spare(drill, survey, inventory.workloads[0])
+    reason = reason_to_skip(drill, survey, inventory.workloads[0])
     assert why in reason.why if why else reason is None
 
 

@@ -18,7 +18,7 @@ from sim.servers.discovered.persistence import Persistence, Risk
 from sim.servers.redis import ledger
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.drills.plan import plan, with_evidence
-from sim.verify.drills.runner import record_spared, with_answers
+from sim.verify.drills.runner import record_skipped, with_answers
 from sim.verify.drills.survey import Survey
 from sim.verify.dry_run import plan_lines
 from sim.verify.observers.servers import persistence as observer
@@ -59,8 +59,8 @@ class _Cluster:
         platform = self.platform
         planned = with_evidence(self.dry_run, with_answers(platform, self.survey, platform.workloads))
         for entry in planned:
-            for workload, reason in entry.spared:
-                record_spared(platform, entry.drill, workload, reason)
+            for workload, reason in entry.skipped:
+                record_skipped(platform, entry.drill, workload, reason)
         results = judge_survives(tuple(platform.recorder.history), platform.inventory)
         return hits(planned), [result for result in results if result.subject]
 

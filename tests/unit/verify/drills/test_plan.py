@@ -62,7 +62,7 @@ def hits(plans: list[Planned]) -> list[str]:
 def reported(plans: list[Planned], survey: Survey) -> list[Result]:
     history = [seen(ops.CLUSTER, "", shared=True, command="sim verify k8s/")]
     for each in plans:
-        for workload, reason in each.spared:
+        for workload, reason in each.skipped:
             detail: Object = {"drill": each.drill.name, "facts": asdict(each.drill.facts), "wanted": workload.replicas}
             history.append(seen(ops.SPARED, str(workload.id), reason=asdict(reason), **detail))
     return [each for each in judge_survives(history, survey.inventory) if each.subject]
@@ -105,7 +105,7 @@ def test_only_a_pod_whose_data_survives_is_hit(workload: Object, hit: list[str],
     plans, survey = planned(workload)
     assert hits(plans) == hit
     assert [each.severity if each.status == "FAIL" else each.status for each in reported(plans, survey)] == outcomes
-    assert not any(each.spared for each in planned(workload, disposable=True)[0])
+    assert not any(each.skipped for each in planned(workload, disposable=True)[0])
 
 
 def test_a_predicted_loss_has_its_cause_and_the_command_that_proves_it() -> None:
@@ -207,7 +207,7 @@ def test_an_emptydir_inside_the_data_directory_spares_the_pod(path: str, is_drai
 def test_a_journeys_worker_is_deleted_while_the_other_pods_still_bring_it_jobs():
     platform = Sample().run(deployment("api"), deployment("web"), deployment("worker"))
     ids = {workload.name: workload.id for workload in platform.workloads}
-    survey = Survey(platform.view, platform.inventory, [], [], None, holders_of_work={ids["worker"]})
+    survey = Survey(platform.view, platform.inventory, [], [], None, job_processors={ids["worker"]})
 
     turns = turns_of(plan(chosen_drills(["delete"]), survey, platform.workloads), apart={ids["web"]})
 

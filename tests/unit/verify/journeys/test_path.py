@@ -43,7 +43,7 @@ def test_the_path_goes_on_behind_a_queue_and_not_to_other_users_of_a_database():
 
 def test_without_workers_the_entry_holds_the_work():
     alone = inventory_of(deployment("web"), service("web", 80))
-    assert _names(path_of(_journey("http://web/"), alone).holders_of_work) == {"web"}
+    assert _names(path_of(_journey("http://web/"), alone).job_processors) == {"web"}
 
 
 def test_a_host_that_is_no_service_is_refused():

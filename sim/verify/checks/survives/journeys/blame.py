@@ -60,8 +60,8 @@ class Suspects:
     def blame_for_repeat(self) -> str:
         """A server's fault only brings a retry about. The program that does the work has to be idempotent."""
         workload = self.busiest_program()
-        holders_of_work = self.journey.workers or self.journey.entries
-        return holders_of_work[0] if workload in self.subjects.servers and len(holders_of_work) == 1 else workload
+        job_processors = self.journey.workers or self.journey.entries
+        return job_processors[0] if workload in self.subjects.servers and len(job_processors) == 1 else workload
 
     def busiest_program(self) -> str:
         """The one most likely to have held the writes; a server if no program was hit.
