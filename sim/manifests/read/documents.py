@@ -55,6 +55,7 @@ class ParseError:
     """
 
     line: int
+    path: FieldPath
     message: str
     offset: int
     text: str
@@ -88,7 +89,8 @@ def parse_objects(text: str, prepare: Prepare = str) -> ParsedText:
     for part in map(prepare, document_texts(text)):
         for marked in read_marked_documents(part, max_values=left, max_depth=MAX_DEPTH, extended=True):
             left -= len(marked.positions) // 2  # the limit counts keys, too, so this never takes too much
-            found.documents += marked.data is not None or bool(marked.problems)
+            if marked.data is not None or marked.problems:
+                found.documents += 1
             if all(_DUPLICATE_KEY.match(problem.message) for problem in marked.problems):
                 _take_objects(marked, part, offset, found)
             found.errors += (_error(problem, offset, part, limit) for problem in marked.problems)
@@ -124,6 +126,7 @@ def _error(problem: Problem, offset: int, text: str, limit: int) -> ParseError:
     path = f"{spell_path(problem.path)}: " if problem.path else ""
     return ParseError(
         line=offset + problem.mark.line,
+        path=problem.path,
         message=f"{path}{message}",
         offset=offset,
         text=text,

@@ -54,6 +54,7 @@ class Unread:
     """Something that was not read, or not whole. ``doubtful``: it may well be deployed without a fault.
 
     ``names``: the words of which the names and labels of its objects consist; None if they can be any.
+    ``path``: the wrong field of a plain file's document. ``is_template``: that file has to be rendered first.
     """
 
     cause: Cause
@@ -62,6 +63,8 @@ class Unread:
     next_step: str = ""
     doubtful: bool = False
     names: frozenset[str] | None = field(default=None, compare=False)
+    path: FieldPath = field(default=(), compare=False)
+    is_template: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -174,9 +174,8 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
         for document in parsed.objects
     ]
     failures = [_failure(file, error, is_named=named in {file, file.parent}) for error in parsed.errors]
-    failures = [failure for failure in failures if failure.cause is not Cause.INVALID][
-        :1
-    ] or failures  # once for a template
+    if template := next((failure for failure in failures if failure.is_template), None):
+        failures = [template]  # its other errors only follow from that
     return ManifestSet([file], manifests, failures, [_OTHER_DOCUMENTS] if parsed.others else [], entries=entries)
 
 
@@ -204,22 +203,24 @@ def _locate(file: Path, written: Parsed, path: FieldPath) -> Location:
 def _failure(file: Path, error: ParseError, *, is_named: bool) -> Unread:
     place = Location(file, error.line)
     names = frozenset(_WORD.findall(error.text))
+    invalid = Unread(Cause.INVALID, place, error.message, names=names, path=error.path)
     if error.repeated_key:  # kustomize refuses that, but kubectl takes the later value without a word
         next_step = "remove one of them: the earlier has no effect"
-        return Unread(Cause.INVALID, place, error.message, next_step, doubtful=True, names=frozenset())
+        return replace(invalid, next_step=next_step, doubtful=True, names=frozenset())
     if _APPLICATION_SET.search(error.text):  # its templates work only inside strings
-        return Unread(Cause.INVALID, place, error.message, names=names)
+        return invalid
     action = _ACTION.search(error.text)
     if action:
         place = Location(file, error.offset + error.text.count("\n", 0, action.start()) + 1)
         next_step = f"name the folder that has {CHART_FILE}, or the output of 'helm template'"
         cause = Cause.NOT_BUILT if is_named else Cause.UNAVAILABLE
-        return Unread(cause, place, "a Helm template, which must be rendered first", next_step, names=names)
+        message = "a Helm template, which must be rendered first"
+        return Unread(cause, place, message, next_step, names=names, is_template=True)
     written = "".join(error.text.split("\n")[error.line - error.offset - 1 : error.line - error.offset])
     if _VARIABLE.search(written) or "{%" in error.text:
         message = "a template, which is not a manifest until it is rendered"
-        return Unread(Cause.UNAVAILABLE, place, message, "name the rendered file", names=names)
-    return Unread(Cause.INVALID, place, error.message, names=names)
+        return Unread(Cause.UNAVAILABLE, place, message, "name the rendered file", names=names, is_template=True)
+    return invalid
 
 
 def in_namespace(found: ManifestSet, namespace: str) -> ManifestSet:

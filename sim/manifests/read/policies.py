@@ -16,7 +16,7 @@ from sim.topology.policy.files import ManifestErrors, holds_deciding_kind, read_
 from sim.topology.policy.kustomizations import kustomization_in
 from sim.topology.policy.loading import Manifests, Written, manifests_of
 
-_OF_NO_KIND = ("kind:", "apiVersion:")
+_TYPE_FIELDS = frozenset({("kind",), ("apiVersion",)})
 
 
 def load_manifests(root: Path) -> Manifests:
@@ -45,10 +45,11 @@ def policies_and_pods(found: ManifestSet) -> Manifests:
 
 
 def _decides_nothing(unread: Unread) -> bool:
+    """Whether the failure is in a plain file that cannot hold a pod, a namespace or a policy."""
     file = unread.location.file
-    if unread.message.startswith(_OF_NO_KIND) or file == kustomization_in(file.parent):
+    if unread.path in _TYPE_FIELDS or file == kustomization_in(file.parent):
         return False
-    is_plain = unread.cause is Cause.INVALID or unread.message.startswith(("a Helm template", "a template"))
+    is_plain = unread.cause is Cause.INVALID or unread.is_template
     return is_plain and read_text(file, ManifestErrors(file)) is not None and not holds_deciding_kind(file)
 
 

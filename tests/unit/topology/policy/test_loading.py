@@ -242,6 +242,26 @@ def test_unreadable_files_without_relevant_objects_are_skipped_and_named(tmp_pat
     )
 
 
+_UNREADABLE_METADATA = [
+    "metadata:\n{{- if .Values.named }}\n  name: a\n{{- end }}\n",
+    "metadata:\n{% if named %}\n  name: a\n{% endif %}\n",
+    "metadata: [\n",
+]
+
+
+@pytest.mark.parametrize("metadata", _UNREADABLE_METADATA)
+def test_unreadable_config_map_is_ignored_with_a_note(metadata: str, tmp_path: Path) -> None:
+    """The kind is quoted: a document with a plain kind that decides nothing is not even parsed."""
+    folder(tmp_path, {"a.yaml": _POD, "b.yaml": f"apiVersion: v1\nkind: 'ConfigMap'\n{metadata}"})
+    assert "not YAML, and ignored: b.yaml" in load_manifests(tmp_path).notes
+
+
+@pytest.mark.parametrize("metadata", _UNREADABLE_METADATA)
+def test_unreadable_policy_is_refused(metadata: str, tmp_path: Path) -> None:
+    folder(tmp_path, {"a.yaml": _POD, "b.yaml": f"apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\n{metadata}"})
+    assert "b.yaml:" in _refusal(tmp_path)
+
+
 def test_missing_oversized_irregular_and_too_many_files_are_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
