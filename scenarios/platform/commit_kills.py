@@ -57,7 +57,8 @@ def _kill_repeatedly(context: ScenarioContext, crowd: Crowd, points: int) -> Non
                 ops.KILL, pod, Outcome.INDETERMINATE, actor="fault", number=number, message="what it left was not seen"
             )
             continue
-        between += left > 0
+        if left > 0:
+            between += 1
         context.record(ops.KILL, pod, Outcome.OK, actor="fault", number=number, left=left, accepted=crowd.accepted)
 
 

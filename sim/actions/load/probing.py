@@ -92,7 +92,8 @@ class _Probe:
             while not self.progress.stop.is_set():
                 with self._lock:
                     due_s, wait_s = self._beats.due(), self._beats.wait_s()
-                    self.progress.attempted += due_s is not None
+                    if due_s is not None:
+                        self.progress.attempted += 1
                 if due_s is None:
                     clock.sleep_s(min(wait_s, _LONGEST_SLEEP_S))
                 elif not self._ask_once(due_s) and self._question.insists:

@@ -77,7 +77,8 @@ def _free_address(network: Network, following: Sequence[Network], taken: Collect
     """The first address of ``network`` that no pod or node has and that is in none of the blocks inside it."""
     address = type(network.network_address)
     first, last = int(network.network_address), int(network.broadcast_address)
-    first += last - first > 1  # the network address itself belongs to no host
+    if last - first > 1:
+        first += 1  # the network address itself belongs to no host
     for inner in following:
         if inner.version != network.version or int(inner.network_address) > last:
             break

@@ -26,7 +26,8 @@ class Tally:
     def add(self, seconds: float) -> None:
         self.count += 1
         self.seconds += seconds
-        self.quick += seconds <= _QUICK_S
+        if seconds <= _QUICK_S:
+            self.quick += 1
 
 
 @dataclass(slots=True)
