@@ -153,7 +153,7 @@ def new_stack_option(command: Command) -> Command:
 
 
 def check_stack_name(name: str) -> None:
-    """Raises BadInput for a name that containers and folders cannot carry; an empty one stands for a random id."""
+    """Rejects a name that containers and folders cannot have; an empty one stands for a random id. Raises BadInput."""
     if name and not _STACK_NAME.fullmatch(name):
         raise BadInput(
             f"{name!r} is not a valid stack name.", next_step="lower-case letters, digits and dashes, at most 31"

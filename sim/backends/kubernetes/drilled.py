@@ -98,7 +98,7 @@ ON_OWN_CLUSTER = Capabilities(
     deploys_workloads=True, may_change_workloads=True, controls_nodes=True, has_operators=False, knows_all_secrets=True
 )
 IN_NEW_NAMESPACES = replace(ON_OWN_CLUSTER, controls_nodes=False)
-"""With ``--context`` and ``--deploy``."""
+"""What sim can do with ``--context`` and ``--deploy``."""
 ON_EXISTING_WORKLOADS = Capabilities(
     deploys_workloads=False,
     may_change_workloads=False,
@@ -106,7 +106,7 @@ ON_EXISTING_WORKLOADS = Capabilities(
     has_operators=True,
     knows_all_secrets=False,
 )
-"""With ``--context`` alone."""
+"""What sim can do with ``--context`` alone."""
 
 
 @dataclass(frozen=True, slots=True)

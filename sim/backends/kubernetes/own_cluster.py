@@ -156,7 +156,7 @@ class OwnCluster:
         self._needed_containers = running_containers(self._client, self._running.cluster.id)
 
     def require_intact(self) -> None:
-        """Raises RigError if a node or a part of the control plane has stopped: that is no fault of a workload."""
+        """Checks that all nodes and the control plane still run. Raises RigError, since no workload is to blame."""
         if stopped := self._needed_containers - running_containers(self._client, self._running.cluster.id):
             raise RigError(f"sim's container {min(stopped)} has stopped.", next_step="sim doctor")
         self._next_look_s = time.monotonic() + _LOOK_INTERVAL_S

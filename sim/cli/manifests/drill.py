@@ -62,7 +62,7 @@ def list_drills(stack_id: str) -> None:
 
 
 def require_drillable(stack_id: str, action: str, names: Sequence[str] = (), *, yes: bool) -> ManifestStack:
-    """Raises BadInput unless it is a stack of manifests without a fault, and its owner agrees."""
+    """Returns the stack, if it runs manifests, has no fault, and its owner agrees. Raises BadInput."""
     if not meant_manifests(stack_id):
         raise BadInput(f"No stack {stack_id!r} runs your manifests.", next_step="sim ls, or sim up PATH")
     stack = open_manifests(stack_id)

@@ -132,7 +132,7 @@ def _cluster(client: docker.DockerClient, spec: ClusterSpec) -> Iterator[Running
 
 
 def _require_same(running: RunningCluster, document: TopologyFile, options: StackOptions, planned: Plan) -> None:
-    """Raises BadInput when the cluster has another topology, or another platform than the requested one."""
+    """Checks that the cluster has the requested topology and platform. Raises BadInput."""
     cluster = running.cluster
     earlier = load_platform(running.cluster)
     same = earlier is None or (

@@ -48,7 +48,7 @@ def remit_for(options: VerifyOptions, inventory: Inventory, steps: Sequence[Step
 
 
 def _require_reached(api: KubernetesApi, inventory: Inventory, consent: Consent, live: LiveOptions) -> None:
-    """Raises BadInput for a name of ``--disposable`` that no journey's writes may reach."""
+    """Rejects a name of ``--disposable`` that no journey's writes may reach. Raises BadInput."""
     reach = Reach(read_surroundings(api, inventory, consent))
     reached = [destination for path in paths_of(live.journeys, inventory) for destination in reach.destinations(path)]
     names = {*consent.namespaces, *(destination.name for destination in reached)}

@@ -67,7 +67,7 @@ def chosen_drills(options: VerifyOptions, steps: Sequence[Step]) -> tuple[str, .
 
 
 def _require_drill(name: str, drills: Mapping[str, Drill], options: VerifyOptions) -> None:
-    """Raises BadInput unless there is such a drill, and it may run on the chosen cluster."""
+    """Checks that there is such a drill, and that it may run on the chosen cluster. Raises BadInput."""
     if name not in drills:
         raise BadInput(f"There is no drill {name!r}{suggest(name, drills)}.", next_step=", ".join(drills))
     if options.is_for_users_cluster and not options.deploy and drills[name].permissions is None:

@@ -19,7 +19,7 @@ _ABOUT_A_SECRET = re.compile(
     r"|[_.-]MODE$|ALLOW|RANDOM"
 )
 _IN_ANY_URL = re.compile(r"://[^/:@\s]*:([^/\s\"']+)@")
-"""Also of one that no driver would read, or that is inside another. To redact too much does no harm."""
+"""The password of any URL, also a malformed one or one inside another. To redact too much does no harm."""
 _IN_COMMAND = re.compile(
     r"""(?:--(?:requirepass|masterauth|password)[= ]+|\bmysql\w*\b[^\n|;&]*?\s-p|\bredis-cli\b[^\n|;&]*?\s-a\s+"""
     r"""|\bmc\s+(?:alias\s+set|config\s+host\s+add)\s+\S+\s+\S+\s+\S+\s+|IDENTIFIED\s+(?:WITH\s+\w+\s+)?BY\s+)"""

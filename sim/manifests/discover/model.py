@@ -138,15 +138,15 @@ class Server:
     refused_mount: RefusedMount | None = None
     """A volume with which its image does not start. It may hold the data of an earlier version."""
     lacks_fs_group: bool = False
-    """It is not root, and its pod has no ``fsGroup`` with which it could write to a new disk."""
+    """Whether it runs as a non-root user without an ``fsGroup``, so that it cannot write to a new disk."""
     evicts_without_log: bool = False
-    """Its settings let it evict any entry, and it keeps no log of its writes."""
+    """Whether its settings let it evict any entry, while it keeps no log of its writes."""
     asks_no_password: bool | None = None
     """What the running server has shown, if its manifests do not say the same."""
     has_own_replicas: bool = False
     """Some of its running pods have said that they replicate another."""
     has_write_service: bool = False
-    """Its operator keeps the first of its ``services`` on the primary."""
+    """Whether its operator keeps the first of its ``services`` on the primary."""
     unused_pvcs: tuple[Mount, ...] = ()
     """The writable PVCs of its container that none of its settings names, and that no sidecar shares."""
 
@@ -165,7 +165,7 @@ class Server:
 
     @property
     def has_unread_settings(self) -> bool:
-        """Also where its image may have some of its own, or an init container writes them."""
+        """Whether it may have settings that sim has not read, also from its image or an init container."""
         inits = (container for container in self.workload.containers if container.init)
         written = {mount.volume for init in inits for mount in init.mounts if mount.kind == "emptyDir"}
         mounts = self.container.mounts

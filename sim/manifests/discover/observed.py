@@ -28,7 +28,7 @@ class Observed:
     program: str = ""
     port: int | None = None
     has_answered: bool = False
-    """It has accepted a login on that port."""
+    """Whether it has accepted a login on that port."""
     credentials: Credentials | None = field(default=None, repr=False)
     """A login that works, in place of the manifests'. A value with a source is all of that key."""
     asks_no_password: bool | None = None

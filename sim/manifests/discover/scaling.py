@@ -19,7 +19,7 @@ class Limit(Enum):
     SERVER = auto()
     """A second pod of a database, broker or cache has other data, unless replication is set up."""
     VOLUME = auto()
-    """It has data on a volume that is not known to be shared between nodes."""
+    """The workload has data on a volume that is not known to be shared between nodes."""
     HOST_PORT = auto()
     ANTI_AFFINITY = auto()
 

@@ -49,7 +49,7 @@ _ABOUT_A_VALUE = re.compile(
     r"|types? for comparison|unset-"
 )
 _OF_A_DEPENDENCY = re.compile(rf'no template|template "[^"]*" not defined|{_ABOUT_A_VALUE.pattern}')
-"""It brings named templates, and default values."""
+"""The errors that a missing dependency can cause, because it brings named templates and default values."""
 _REQUIRED_VALUE = re.compile(r"\brequired\b.*?\.Values\.([\w.]+)|\.Values\.([\w.]+)\s*\|\s*required\b")
 _SCAFFOLD = re.compile(r"^(?:name|version): *(?:%%\w+%%|\{\{|<\w+>|\$\{)", re.MULTILINE)
 _VERSION_TO_COME = re.compile(r"""^version: *(?:''|""|["']?[A-Z_$@]+["']?)?[ \r]*$""", re.MULTILINE)

@@ -31,7 +31,7 @@ class Installation:
     values: tuple[Path, ...]
     has_unknown_values: bool
     is_example: bool
-    """It is in a README, or for a test."""
+    """Whether it is in a README, or for a test."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -42,7 +42,7 @@ class Cause(StrEnum):
     IGNORED = "ignored"
     """A value or a key that has no effect on what helm renders."""
     UNAVAILABLE = "unavailable"
-    """It is not in the repository, or only known when it is deployed. That is no fault of the manifests."""
+    """An input is not in the repository, or only known when it is deployed. That is no fault of the manifests."""
     OVERLAP = "overlap"
     """Two GitOps objects deploy one object."""
     CONTRADICTION = "contradiction"

@@ -29,7 +29,7 @@ _NEVER_REFERRED_TO = frozenset(
     | {"Ingress", "HTTPRoute", "VirtualService", "DestinationRule", "ServiceMonitor", "PodMonitor", "Application"}
     | {"RoleBinding", "ClusterRoleBinding"}
 )
-"""They are named after what they are about."""
+"""The kinds that nothing refers to: they are named after what they are about."""
 _NO_REFERENCES = frozenset({"annotations", "labels", "schema", "validation"})
 _REFERRING = re.compile(
     r"\.(?:(?:secret|claim|service|serviceAccount|volume)Name|hosts?|value|project|namespace)$"

@@ -10,7 +10,7 @@ _RESTART_INTERVAL_S = 60.0
 _MIN_ROOM_FOR_SECOND_COPY = 1.4
 """In copies. One alone leaves the cores idle whenever its drill waits, so a second pays with less room than two."""
 _MIN_WORK_S = 50.0
-"""With fewer seconds of drills for each copy, the last one would hardly have started when they are over."""
+"""The least time of drills for each copy. With less, the last copy would hardly have started when they are over."""
 _MEMORY_GROWTH = 1.5
 """From a copy's start to its peak: a rollout adds pods, and a drain starts them on further nodes."""
 _DATA_BYTES = 2 * 2**30

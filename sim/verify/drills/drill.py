@@ -165,18 +165,18 @@ class Drill:
     usual_turn_s: int = 20
     """An estimate, by which sim sizes its copies and its shards."""
     restarts_targets: bool = True
-    """Otherwise it only waits, and needs no share of the cores."""
+    """Whether it restarts them. Otherwise it only waits, and needs no share of the cores."""
     fills_gaps: bool = False
-    """It leaves its targets as they were, so a copy may take it early, while another needs the cores."""
+    """Whether it leaves its targets as they were, so that a copy may take it early, while another needs the cores."""
     in_two_turns: bool = False
     tests_clients: bool = False
-    """It also shows how the applications cope, so no other workload stands for one that they use."""
+    """Whether it also shows how the applications cope, so that no other workload stands for one that they use."""
     restores_delays: bool = False
-    """Its new pods have the readiness delay of the manifests."""
+    """Whether its new pods have the readiness delay of the manifests."""
     writes_per_s: float = 5.0
-    """With 0 it has no ledger."""
+    """The rate of test writes. With 0 it has no ledger."""
     hits_supplied_servers: bool = False
-    """It is something that a provider does to its servers."""
+    """Whether a provider does this to its managed servers."""
     needs_own_nodes: bool = False
     without_own_nodes: Drill | None = None
     """Runs in its place with ``--deploy``."""

@@ -62,7 +62,7 @@ class Loads:
         return may_lose_latest or self.drill.facts.replaces_pod or not self.drill.tests_clients
 
     def require_measurements(self) -> None:
-        """Raises RigError if the sampling of a workload has failed."""
+        """Checks that the sampling of no workload has failed. Raises RigError."""
         for sampler, *_ in self.by_workload.values():
             if sampler.failure:
                 raise RigError(f"Stopped: sim's own measurements have failed. {sampler.failure}")

@@ -31,7 +31,7 @@ _PROCESSORS = ("x86_64", "aarch64")
 
 
 def require_local_engine(client: docker.DockerClient) -> None:
-    """Raises RigError unless the engine can run nodes, and publishes their ports on this machine."""
+    """Checks that the engine can run nodes, and publishes their ports on this machine. Raises RigError."""
     if why := _why_unfit(client):
         raise RigError(
             f"sim's Kubernetes nodes cannot run here: {why}.",

@@ -29,7 +29,7 @@ DEFAULT_TOLERATION_S = 5
 """How long a pod without a toleration of its own stays on a node that is not ready or unreachable. Default: 300."""
 
 SYSTEM_CPU_SHARES = 16 * 1024
-"""For the control plane, which a real cluster gives CPU of its own. A node has 1024."""
+"""The CPU weight of the control plane, which a real cluster gives CPU of its own. A node has 1024."""
 
 GO_ENVIRONMENT = {"GOGC": "300"}
-"""For Kubernetes' programs, not the pods: they collect garbage less often, and leave that CPU time to the pods."""
+"""Makes Kubernetes' own programs collect garbage less often, which leaves that CPU time to the pods."""

@@ -34,7 +34,7 @@ _OPTIONAL_PERMISSIONS = (
     *permissions("", "persistentvolumes", "list", cluster_wide=True),
     *permissions("rabbitmq.com", "rabbitmqclusters", "create"),
 )
-"""Only manifests with PVCs, or with that kind, need these."""
+"""The permissions that only manifests with PVCs or a RabbitmqCluster need."""
 
 
 def cluster_role() -> Object:

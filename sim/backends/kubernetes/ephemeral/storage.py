@@ -70,7 +70,10 @@ class _Storage:
 
 
 def require_new_volumes(api: KubernetesApi, claims: Sequence[Claim], trusted: Collection[str]) -> None:
-    """Raises BadInput if a PVC could get existing data. ``trusted``: the provisioners with the user's consent."""
+    """Checks that no PVC could get existing data. Raises BadInput.
+
+    ``trusted``: the provisioners with the user's consent.
+    """
     if not claims:
         return
     classes = {name_of(storage_class): storage_class for storage_class in api.items(STORAGE_CLASSES)}
@@ -100,7 +103,7 @@ def _list_volumes(api: KubernetesApi) -> Sequence[Object]:
 
 
 def _require_not_reserved(api: KubernetesApi, volume: Object, claims: Sequence[Claim]) -> None:
-    """Raises BadInput if the volume names one of the PVCs, whatever its class.
+    """Checks that the volume names none of the PVCs, whatever its class. Raises BadInput.
 
     A Released one counts too: some provisioners, such as minikube's, derive the directory from the PVC's name.
     """

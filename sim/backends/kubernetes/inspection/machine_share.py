@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 _ALIVE = frozenset({"running", "restarting"})
 _NODE_CPU_SHARES = 1024
 _YIELDING_CPU_SHARES = 256
-"""For each container. A whole control plane then weighs as much as one node of another cluster."""
+"""Each container's CPU weight while its cluster yields. Its control plane then weighs as much as another's node."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

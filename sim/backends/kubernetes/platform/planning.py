@@ -28,7 +28,7 @@ _BESIDE = ("sim deploys it, without access to the node's files", "the rendered o
 
 
 def check_options(options: StackOptions) -> None:
-    """Raises BadInput for an option that the rendered overlay decides instead."""
+    """Rejects an option that the rendered overlay decides instead. Raises BadInput."""
     given = {
         "--limits": options.environment_limits or not options.enforce_limits,
         "--policies": options.policies is not None,

@@ -25,7 +25,7 @@ from sim.topology.plan.model import ServerSpec
 _JOBS = Resource("batch/v1", "jobs", "Job")
 _POLL_S = 1.0
 _STALLED_S = 300.0
-"""Without any pod becoming ready. All pods start at once, so the whole may take far longer on a small machine."""
+"""How long a start may last without another pod becoming ready. The whole may take far longer on a small machine."""
 
 
 def wait_for_servers(stack: ClusterStack, progress: Progress) -> tuple[Span, ...]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 PYTHON_IMAGE = "python:3.13-slim"
-"""For sim's pods, which need Python 3.11 or later. sim's own nodes get its tools image under this name."""
+"""The image of sim's pods, which need Python 3.11 or later. sim's own nodes get its tools image under this name."""
 LOCUST_IMAGE = "locustio/locust:2.32.10"
 LEASE_NAME = "sim-drill"
 

@@ -54,7 +54,7 @@ class Address:
     host: str
     port: int = 0
     scheme: str = ""
-    """Without the driver's name: ``postgresql`` for ``jdbc:postgresql`` and for ``postgresql+asyncpg``."""
+    """The scheme without the driver's name: ``postgresql`` for ``jdbc:postgresql`` and for ``postgresql+asyncpg``."""
     account: Account = Account()  # noqa: RUF009 - it is frozen
     options: Mapping[str, str] = field(default_factory=dict, repr=False, compare=False)
     """By their names in lower case and without separators: ``sslmode`` for ``SSL Mode``."""

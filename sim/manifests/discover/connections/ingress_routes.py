@@ -51,7 +51,7 @@ class IngressRoute:
     """A cookie keeps each visitor with one pod."""
     obstacle: str
     is_https: bool
-    """Its visitors come with TLS."""
+    """Whether its visitors come with TLS."""
     rule: _Rule
 
     def forwarded(self, path: str) -> str:

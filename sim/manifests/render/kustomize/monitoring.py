@@ -37,7 +37,7 @@ _KUBELET = {
 }
 """The operator maintains one Service for all kubelets. Most of them have self-signed certificates."""
 _PORTS: dict[str, tuple[Object, ...]] = {"kube-state-metrics": ({"port": "http"}, {"port": "http-metrics"})}
-"""Its chart and its own manifests name the port differently."""
+"""The port names of an exporter whose chart and manifests name its port differently."""
 
 
 def monitoring_objects(plan: Plan, topology: Topology) -> list[Object]:

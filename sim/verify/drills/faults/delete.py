@@ -15,7 +15,7 @@ from sim.verify.drills.survey import READ_PDBS, Survey
 from sim.verify.events.drill_facts import DrillFacts
 
 _WORKERS_TURN = -2
-"""Also before the applications with several pods, against which their downtime would count."""
+"""The workers' turn: even before the applications with several pods, against which their downtime would count."""
 
 
 def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:

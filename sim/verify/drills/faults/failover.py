@@ -120,7 +120,7 @@ def _plan_silences(platform: Deployed, server: Workload, connections: set[Connec
 
 
 def _require_unheard_resets(platform: Deployed, silences: Sequence[Silence]) -> None:
-    """Raises RigError unless the rules have stopped the resets that the server's kernel sent."""
+    """Checks that the rules have stopped the resets that the server's kernel sent. Raises RigError."""
 
     def are_unheard() -> bool:
         return any(silence.count_unheard_packets() for silence in silences)

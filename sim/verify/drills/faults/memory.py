@@ -24,13 +24,13 @@ from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.servers import Fill
 
 _MAX_LIMIT_BYTES = 2**30
-"""It is this machine's memory that is filled."""
+"""The highest memory limit of a server that is filled, since that takes this machine's memory."""
 _FILL_TO_LIMIT_RATIO = 1.25
 _CONNECT_TIMEOUT_S = 5.0
 _FILL_TIMEOUT_S = 60.0
 _STATUS_UPDATE_TIMEOUT_S = 30.0
 _ONE_AT_A_TIME = threading.Lock()
-"""Also across drill groups, so that the machine needs room for only one full server."""
+"""Lets one server fill at a time, also across drill groups, so that the machine needs room for only one."""
 _SIGKILL = 137
 _NEARLY_FULL_SHARE = 0.8
 

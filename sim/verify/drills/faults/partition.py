@@ -27,9 +27,9 @@ from sim.verify.observers.servers.ledgers import why_not_written
 
 _REJOIN_TIMEOUT_S = 75.0
 _DETECTION_TIMEOUT_S = 120.0
-"""Without resets, a member takes a keep-alive to notice: over a minute for Erlang."""
+"""How long a member may take to notice. Without resets that needs a keep-alive: over a minute for Erlang."""
 _SPLIT_DURATION_S = 5.0
-"""For how long both sides go on once they know of the split."""
+"""How long both sides go on once they know of the split."""
 
 
 def _suits(survey: Survey, workload: Workload) -> bool:

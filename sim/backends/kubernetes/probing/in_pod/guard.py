@@ -87,7 +87,7 @@ def _is_emptied(namespace: str) -> bool:
 
 
 def _is_undone(undo: Any) -> bool:
-    """Also where the object is gone, or somebody has changed the same thing since."""
+    """Applies the undo. Returns true also if the object is gone, or somebody has changed the same field since."""
     status, patched = _ask("PATCH", undo["path"], undo["patch"], _JSON_PATCH)
     return patched is not None or status in {HTTPStatus.NOT_FOUND, HTTPStatus.UNPROCESSABLE_ENTITY}
 
