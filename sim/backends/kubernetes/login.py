@@ -119,7 +119,8 @@ def _run_plug_in(context: Context, user: Any, cluster: Any) -> float:
         if status.get("token"):
             user.value["token"] = status["token"]
         else:
-            user.value |= {key: base64.b64encode(status[its].encode()).decode() for its, key in _FROM_A_PLUG_IN.items()}
+            for status_key, user_key in _FROM_A_PLUG_IN.items():
+                user.value[user_key] = base64.b64encode(status[status_key].encode()).decode()
         expires = status.get("expirationTimestamp")
         expires_s = datetime.fromisoformat(expires).timestamp() if expires else math.inf
     except Exception as error:  # whatever the user's program does

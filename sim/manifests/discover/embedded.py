@@ -104,7 +104,8 @@ def leaves(text: str) -> Iterator[tuple[str, str]]:
             if isinstance(node, list):
                 pending += [(name, item) for item in node]
             else:
-                pending += [(str(node.get("name", key) if key == "value" else key), its) for key, its in node.items()]
+                for key, child in node.items():
+                    pending.append((str(node.get("name", key) if key == "value" else key), child))
 
 
 def base64_texts(text: str) -> Iterator[str]:

@@ -78,9 +78,12 @@ def rules_of(needs: Iterable[Permission]) -> list[Object]:
     for permission in needs:
         verbs.setdefault((permission.group, permission.resource), set()).add(permission.verb)
     resources: dict[tuple[str, tuple[str, ...]], list[str]] = {}
-    for (group, resource), its in sorted(verbs.items()):
-        resources.setdefault((group, tuple(sorted(its))), []).append(resource)
-    return [{"apiGroups": [group], "resources": of, "verbs": list(its)} for (group, its), of in resources.items()]
+    for (group, resource), needed_verbs in sorted(verbs.items()):
+        resources.setdefault((group, tuple(sorted(needed_verbs))), []).append(resource)
+    return [
+        {"apiGroups": [group], "resources": names, "verbs": list(shared_verbs)}
+        for (group, shared_verbs), names in resources.items()
+    ]
 
 
 def smallest_roles(namespaces: Iterable[str], activities: Collection[Work]) -> list[Object]:
