@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Container, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
+from sim.errors import Refused
 from sim.released_names import STORE, also_called
 from sim.servers.endpoint import Endpoint, Exec, LocalSocket
 from sim.servers.mysql import contents, holders
@@ -29,6 +30,7 @@ from sim.servers.mysql.stored_objects import StoredObjects
 from sim.servers.protocol import Account, Answer
 
 SYSTEM_SCHEMAS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
+_NEEDS_SUPER = frozenset({"1227", "1419"})
 
 
 @also_called(STORE)
@@ -156,8 +158,21 @@ class MySqlServer:
 
     def restore(self, schema: str, fresh: Tables, objects: StoredObjects | None = None) -> tuple[int, int]:
         """Restore what differs from ``fresh`` and ``objects``; returns (rows removed, rows inserted)."""
-        with self._connection(self._user, self._password, schema) as connection, map_driver_errors(self.name):
-            return contents.restore(connection, fresh, objects)
+
+        def as_root(statements: Sequence[str]) -> None:
+            self._admin.rows(
+                "\n;".join([f"USE {quoted_identifier(schema)}", *statements])
+            )  # the line break ends a comment
+
+        with self._connection(self._user, self._password, schema) as connection:
+            try:
+                with map_driver_errors(self.name):
+                    return contents.restore(connection, fresh, objects)
+            except Refused as refusal:
+                if refusal.code not in _NEEDS_SUPER:
+                    raise
+            with map_driver_errors(self.name):
+                return contents.restore(connection, fresh, objects, as_root)
 
     def release(self, spared: Container[str]) -> list[str]:
         """End the sessions that hold a transaction or a lock, except those from ``spared``; returns what was held."""

@@ -7,14 +7,15 @@ rewritten, so the cost of a restore depends on what was changed. Views, routines
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-from sim.servers.mysql import stored_objects
+from sim.servers.mysql import row_literals, stored_objects
 from sim.servers.mysql.backup.session import backticked
-from sim.servers.mysql.stored_objects import StoredObjects
+from sim.servers.mysql.row_literals import Columns
+from sim.servers.mysql.stored_objects import Session, StoredObjects
 
 _SESSION = (
     # Restore values unchanged: no time zone conversion, and a zero is not replaced by the next AUTO_INCREMENT.
@@ -24,17 +25,21 @@ _SESSION = (
 _COUNTER = re.compile(r" AUTO_INCREMENT=(\d+)")
 _IMPLIED_CHARSET = re.compile(r" CHARACTER SET \w+(?= COLLATE )")
 """Printed for a column only after its table was created from a printed definition."""
-_ROWS_AT_ONCE = 200
+_JSON_COLUMN = re.compile(r"^  `.*` json\b", re.MULTILINE)
 
 
 @dataclass(frozen=True, slots=True)
 class TableContents:
-    """``create`` is the definition, AUTO_INCREMENT included; ``rows`` are tuples of SQL literals for ``columns``."""
+    """``create`` is the definition, AUTO_INCREMENT included; ``rows`` are tuples of SQL literals for ``columns``.
+
+    ``text_checksum`` is for a table with JSON, whose bytes cannot be written again: its text lacks their types.
+    """
 
     create: str
     checksum: str
     columns: tuple[str, ...] = ()
     rows: tuple[str, ...] = ()
+    text_checksum: str = ""
 
     @property
     def definition(self) -> str:
@@ -47,7 +52,11 @@ class TableContents:
         return int(found[1]) if found else 1
 
     def like(self, other: TableContents) -> bool:
-        return (self.definition, self.counter, self.checksum) == (other.definition, other.counter, other.checksum)
+        if self.text_checksum and other.text_checksum:
+            has_same_rows = self.text_checksum == other.text_checksum
+        else:
+            has_same_rows = self.checksum == other.checksum
+        return has_same_rows and (self.definition, self.counter) == (other.definition, other.counter)
 
 
 Tables = Mapping[str, TableContents]
@@ -60,14 +69,18 @@ def read(connection: Any) -> Tables:
     return {name: _with_rows(connection, name, table) for name, table in found.items()}
 
 
-def read_checksums(connection: Any) -> Tables:
-    """Definition and checksum of every table, without its rows."""
-    names = [str(row[0]) for row in _ask(connection, "SHOW FULL TABLES WHERE Table_type = 'BASE TABLE'")]
+def table_names(connection: Any) -> list[str]:
+    return [str(row[0]) for row in _ask(connection, "SHOW FULL TABLES WHERE Table_type = 'BASE TABLE'")]
+
+
+def read_checksums(connection: Any, names: Sequence[str] | None = None) -> Tables:
+    """Definition and checksum of these tables, or of all, without their rows."""
+    names = table_names(connection) if names is None else names
     if not names:
         return {}
     listed = ", ".join(map(backticked, names))
     checksums = dict(zip(names, (str(row[1]) for row in _ask(connection, f"CHECKSUM TABLE {listed}")), strict=True))
-    return {name: TableContents(_definition(connection, name), checksums[name]) for name in names}
+    return {name: _without_rows(connection, name, checksums[name]) for name in names}
 
 
 def differences(fresh: Tables, now: Tables) -> tuple[str, ...]:
@@ -87,22 +100,65 @@ def compare(connection: Any, fresh: Tables, objects: StoredObjects | None) -> tu
     return (*differences(fresh, read_checksums(connection)), *stored)
 
 
-def restore(connection: Any, fresh: Tables, objects: StoredObjects | None = None) -> tuple[int, int]:
-    """Restore every table, and the stored objects unless None; returns the numbers of rows removed and inserted."""
+def restore(
+    connection: Any, fresh: Tables, objects: StoredObjects | None = None, as_root: Session | None = None
+) -> tuple[int, int]:
+    """Restore every table, and the stored objects unless None; returns the numbers of rows removed and inserted.
+
+    ``as_root`` creates the stored objects, where this connection may not.
+    """
     begin(connection)
-    ask = partial(_ask, connection)
     now = read_checksums(connection)
     changed = differences(fresh, now)
-    removed = sum(_count(connection, name) for name in changed if name in now)
-    if objects is not None:
-        # Triggers would fire on the restored rows.
-        triggers = [name for name in objects if changed and name.startswith("trigger ")]
-        if unwanted := [*stored_objects.differences(ask, objects), *triggers]:
-            stored_objects.drop(ask, unwanted)
-    _restore_tables(connection, changed, now, fresh)
-    if objects:
-        stored_objects.create_missing(ask, objects)
+    outdated = stored_objects.differences(partial(_ask, connection), objects) if objects is not None else []
+    removed = rewrite(connection, changed, now, fresh, objects, outdated=outdated, as_root=as_root)
     return removed, sum(len(fresh[name].rows) for name in changed if name in fresh)
+
+
+def rewrite(
+    connection: Any,
+    changed: Sequence[str],
+    now: Tables,
+    fresh: Tables,
+    objects: StoredObjects | None,
+    *,
+    rows_of: Callable[[str], Iterable[str]] | None = None,
+    outdated: Sequence[str] = (),
+    as_root: Session | None = None,
+) -> int:
+    """Restore the ``changed`` tables and the ``outdated`` stored objects; returns the number of rows removed.
+
+    ``rows_of`` gives a table's rows, if ``fresh`` does not have them. Nothing is changed if the server would reject a
+    trigger that has to be created again.
+    """
+    ask = partial(_ask, connection)
+    session = as_root or (lambda statements: list(map(ask, statements)))
+    removed = sum(_count(connection, name) for name in changed if name in now)
+    # Recreating a table also resets its counter. ALTER would too, but MySQL then prints the table's checks differently.
+    emptied = {
+        name
+        for name in changed
+        if name in fresh and name in now and now[name].definition == fresh[name].definition and fresh[name].counter == 1
+    }
+    triggers = stored_objects.triggers_in_the_way(ask, changed, emptied) if objects and changed else {}
+    connection.commit()  # its locks would block another session
+    stored_objects.try_creating(
+        session, {name: table for name, table in triggers.items() if name not in outdated}, objects
+    )
+    if unwanted := [*outdated, *triggers]:
+        stored_objects.drop(ask, unwanted)
+    # All are dropped first: a changed table's foreign key may not fit the table that is created again.
+    if dropped := [name for name in changed if name in now and name not in emptied]:
+        ask(f"DROP TABLE IF EXISTS {', '.join(map(backticked, dropped))}")
+    for name in (name for name in changed if name in fresh):
+        was = fresh[name]
+        ask(f"TRUNCATE TABLE {backticked(name)}" if name in emptied else was.create)
+        for statement in row_literals.insert_statements(name, was.columns, rows_of(name) if rows_of else was.rows):
+            ask(statement)
+        connection.commit()
+    if objects:
+        stored_objects.create_missing(ask, objects, session)
+    return removed
 
 
 def begin(connection: Any) -> None:
@@ -111,51 +167,26 @@ def begin(connection: Any) -> None:
         _ask(connection, statement)
 
 
-def _restore_tables(connection: Any, changed: Sequence[str], now: Tables, fresh: Tables) -> None:
-    # Recreating a table also resets its counter. ALTER would too, but MySQL then prints the table's checks differently.
-    emptied = {
-        name
-        for name in changed
-        if name in fresh and name in now and now[name].definition == fresh[name].definition and fresh[name].counter == 1
+def columns_of(connection: Any, table: str) -> Columns:
+    return {
+        str(row[0]): str(row[1])
+        for row in _ask(connection, f"SHOW COLUMNS FROM {backticked(table)}")
+        if "VIRTUAL" not in str(row[5]) and "STORED" not in str(row[5]) and "PERSISTENT" not in str(row[5])
     }
-    # All are dropped first: a changed table's foreign key may not fit the table that is created again.
-    if dropped := [name for name in changed if name in now and name not in emptied]:
-        _ask(connection, f"DROP TABLE IF EXISTS {', '.join(map(backticked, dropped))}")
-    for name in (name for name in changed if name in fresh):
-        table, was = backticked(name), fresh[name]
-        _ask(connection, f"TRUNCATE TABLE {table}" if name in emptied else was.create)
-        columns = ", ".join(map(backticked, was.columns))
-        for some in _batches(was.rows):
-            _ask(connection, f"INSERT INTO {table} ({columns}) VALUES {', '.join(some)}")  # noqa: S608 - quoted
-        connection.commit()
-
-
-def _batches(rows: Sequence[str]) -> Iterable[Sequence[str]]:
-    return (rows[first : first + _ROWS_AT_ONCE] for first in range(0, len(rows), _ROWS_AT_ONCE))
 
 
 def _with_rows(connection: Any, name: str, table: TableContents) -> TableContents:
-    types = {
-        str(row[0]): str(row[1])
-        for row in _ask(connection, f"SHOW COLUMNS FROM {backticked(name)}")
-        if "VIRTUAL" not in str(row[5]) and "STORED" not in str(row[5]) and "PERSISTENT" not in str(row[5])
-    }
-    columns = tuple(types)
-    # MySQL prints a FLOAT with six digits, which is another number; as a DOUBLE it is exact.
-    listed = ", ".join(f"{backticked(c)} * 1e0" if types[c].startswith("float") else backticked(c) for c in columns)
-    rows = _ask(connection, f"SELECT {listed} FROM {backticked(name)}")  # noqa: S608 - quoted
-    written = tuple(f"({', '.join(_literal(connection, value) for value in row)})" for row in rows)
-    return TableContents(table.create, table.checksum, columns, written)
+    columns = columns_of(connection, name)
+    return replace(table, columns=tuple(columns), rows=tuple(row_literals.read_rows(connection, name, columns)))
 
 
-def _literal(connection: Any, value: Any) -> str:
-    if isinstance(value, bytes):
-        return f"X'{value.hex()}'"
-    return str(connection.literal(value))
-
-
-def _definition(connection: Any, name: str) -> str:
-    return str(_ask(connection, f"SHOW CREATE TABLE {backticked(name)}")[0][1])
+def _without_rows(connection: Any, name: str, checksum: str) -> TableContents:
+    create = str(_ask(connection, f"SHOW CREATE TABLE {backticked(name)}")[0][1])
+    if not _JSON_COLUMN.search(create):
+        return TableContents(create, checksum)
+    values = ", ".join(f"IFNULL(CRC32({value}), -1)" for value in row_literals.selected(columns_of(connection, name)))
+    query = f"SELECT COUNT(*), SUM(CRC32(CONCAT_WS(' ', {values}))) FROM {backticked(name)}"  # noqa: S608 - quoted
+    return TableContents(create, checksum, text_checksum=" ".join(map(str, _ask(connection, query)[0])))
 
 
 def _count(connection: Any, name: str) -> int:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -10,6 +10,8 @@ from sim.servers.mysql.backup.session import backticked
 
 Ask = Callable[[str], tuple[tuple[Any, ...], ...]]
 """Statement → its rows, on one connection to the schema."""
+Session = Callable[[Sequence[str]], object]
+"""Runs statements in the schema, one after the other in one session."""
 
 # Triggers of one table fire in the order in which they were created.
 _NAMES = """
@@ -19,6 +21,10 @@ UNION ALL SELECT 3, 'trigger', trigger_name, action_order FROM information_schem
   WHERE trigger_schema = DATABASE()
 UNION ALL SELECT 4, 'event', event_name, 0 FROM information_schema.events WHERE event_schema = DATABASE()
 ORDER BY 1, 4
+"""
+_TRIGGERS = """
+SELECT trigger_name, event_object_table, event_manipulation FROM information_schema.triggers
+WHERE trigger_schema = DATABASE()
 """
 
 
@@ -56,15 +62,33 @@ def drop(ask: Ask, unwanted: Iterable[str]) -> None:
         ask(f"DROP {kind} IF EXISTS {backticked(name)}")
 
 
-def create_missing(ask: Ask, fresh: StoredObjects) -> None:
+def triggers_in_the_way(ask: Ask, rewritten: Collection[str], only_emptied: Collection[str]) -> dict[str, str]:
+    """Returns each trigger with its table, if that is dropped or its restored rows would fire one."""
+    triggers = [(f"trigger {name}", table, event) for name, table, event in ask(_TRIGGERS) if table in rewritten]
+    tables = {table for _, table, event in triggers if event == "INSERT" or table not in only_emptied}
+    return {name: table for name, table, _ in triggers if table in tables}
+
+
+def try_creating(session: Session, triggers: Mapping[str, str], fresh: StoredObjects | None) -> None:
+    """Raises the server's error unless it accepts triggers like these.
+
+    With a binary log that takes SUPER, and with another account as the definer a similar privilege.
+    """
+    beginnings = {fresh[name].create.partition(" TRIGGER ")[0]: table for name, table in triggers.items() if fresh}
+    for create, table in beginnings.items():
+        trial = f"{create} TRIGGER sim_trial AFTER DELETE ON {backticked(table)} FOR EACH ROW BEGIN DO 0; END"
+        session([trial, "DROP TRIGGER sim_trial"])
+
+
+def create_missing(ask: Ask, fresh: StoredObjects, session: Session) -> None:
     """Changes the session's variables."""
     present = names(ask)
     missing = {name: one for name, one in fresh.items() if name not in present}
     while missing:
         name = next((name for name in missing if not _needs_another(name, missing)), next(iter(missing)))
         one = missing.pop(name)
-        ask(f"SET sql_mode = '{one.sql_mode}', time_zone = '{one.time_zone}', collation_connection = '{one.collation}'")
-        ask(one.create)
+        variables = f"sql_mode = '{one.sql_mode}', time_zone = '{one.time_zone}'"
+        session([f"SET {variables}, collation_connection = '{one.collation}'", one.create])
 
 
 def _needs_another(name: str, missing: StoredObjects) -> bool:

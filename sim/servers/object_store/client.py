@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
@@ -112,10 +113,10 @@ class S3Server:
             found = client.list_objects(bucket, prefix=prefix, recursive=True, include_version=True)
             return bulk.take_away(client, bucket, found)
 
-    def contents(self) -> Objects:
-        """Every object with its body."""
+    def contents(self, max_bytes: float = math.inf) -> Objects:
+        """Every object, with their bodies as long as those fit into ``max_bytes``."""
         with self._map_driver_errors() as client:
-            return restoring.read(client)
+            return restoring.read(client, max_bytes)
 
     def differences(self, fresh: Objects) -> tuple[str, ...]:
         """``bucket/key`` of everything that differs from ``fresh``."""
@@ -123,7 +124,7 @@ class S3Server:
             return restoring.differences(client, fresh)
 
     def restore(self, fresh: Objects) -> tuple[int, int]:
-        """Restore every bucket's objects, with one version each: (versions deleted, objects uploaded)."""
+        """Restore every bucket's objects: (versions deleted, versions uploaded)."""
         with self._map_driver_errors() as client:
             return restoring.restore(client, fresh)
 

@@ -30,6 +30,7 @@ from sim.support.waiting import poll
 from sim.testing import resetting
 from sim.testing.platform import Platform
 from tests.docker.deadlines import DEADLINE_S
+from tests.docker.usage.borrowed_data import dump_bucket, fill_bucket
 
 SERVICE = "products"
 Sql = Callable[..., Any]
@@ -188,6 +189,44 @@ def test_sim_reset_restores_a_dropped_view_too(platform: Platform, stack: LiveSt
     assert sql("SELECT * FROM a_names") == [("top",)]
 
 
+@pytest.mark.parametrize(("count", "size_bytes"), [(200, 200_000), (1, 40_000_000), (3, 10)])
+def test_blobs_come_back_whatever_their_size(platform: Platform, stack: LiveStack, count: int, size_bytes: int) -> None:
+    """In hex, the first two are longer than the server's packets."""
+    sql = session(platform)
+    sql("CREATE TABLE pictures (id INT AUTO_INCREMENT PRIMARY KEY, body LONGBLOB)", "CREATE TABLE users (id INT)")
+    sql(*[f"INSERT INTO pictures (body) VALUES (REPEAT(RANDOM_BYTES(10), {size_bytes // 10}))"] * count)  # noqa: S608
+    before = sql("SELECT id, CRC32(body) FROM pictures")
+    with as_start_up(stack):
+        sql("DELETE FROM pictures WHERE id = 1", "INSERT INTO users VALUES (1)")
+        platform.reset()
+        assert (sql("SELECT id, CRC32(body) FROM pictures"), sql("SELECT * FROM users")) == (before, [])
+
+
+def test_json_with_decimals_and_dates_comes_back(platform: Platform, stack: LiveStack) -> None:
+    sql = session(platform)
+    document = (
+        "JSON_OBJECT('net', 1.50, 'a \"b\"', JSON_ARRAY(0.1e0, 12345678901234567890.10), 'on', DATE '2020-01-02')"
+    )
+    sql("CREATE TABLE prices (facts JSON)", f"INSERT INTO prices VALUES ({document}), (NULL), ('null')")  # noqa: S608
+    before = sql("SELECT * FROM prices")
+    with as_start_up(stack):
+        sql("UPDATE prices SET facts = JSON_SET(facts, '$.net', 1.5)")
+        platform.reset()
+        assert sql("SELECT * FROM prices") == before
+
+
+def test_trigger_that_only_root_may_create_outlasts_a_reset(platform: Platform, stack: LiveStack) -> None:
+    sql, database = session(platform), platform.mysql(SERVICE).database
+    server = stack.servers.mysql(stack.plan.of_kind("mysql")[0].name)
+    sql("CREATE TABLE names (id INT AUTO_INCREMENT PRIMARY KEY, name TEXT)", "INSERT INTO names (name) VALUES ('low')")
+    body = "BEGIN SET NEW.name = UPPER(NEW.name); END"
+    server._admin.rows(f"USE {database}; CREATE TRIGGER shout BEFORE INSERT ON names FOR EACH ROW {body}")
+    with as_start_up(stack):
+        sql("INSERT INTO names (name) VALUES ('added')")
+        platform.reset()
+        assert sql("INSERT INTO names (name) VALUES ('high')", "SELECT name FROM names") == [("low",), ("HIGH",)]
+
+
 def test_what_cannot_be_restored_is_named(stack: LiveStack, monkeypatch: pytest.MonkeyPatch) -> None:
     """Redis cannot change its number of databases while it runs."""
     monkeypatch.setattr(resetting, "_DEADLINE_S", 0.0)
@@ -340,10 +379,29 @@ def test_redis_that_locks_sim_out_comes_back(platform: Platform, command: tuple[
     assert cache(platform).keys() == [b"new"]
 
 
-def test_buckets_come_back(platform: Platform, stack: LiveStack) -> None:
-    facts, name = stack.plan.server("minio").facts, platform.bucket(SERVICE).name
+def administered_store(stack: LiveStack) -> Minio:
+    facts = stack.plan.server("minio").facts
     keys = (stack.secrets[facts[fact]] for fact in ("access_key_secret", "secret_key_secret"))
-    store: Minio = s3_client(stack.engine.endpoint("minio", "s3"), next(keys), next(keys))
+    return s3_client(stack.engine.endpoint("minio", "s3"), next(keys), next(keys))
+
+
+def test_versions_and_tags_stay_if_untouched_and_come_back_as_they_were(platform: Platform, stack: LiveStack) -> None:
+    store, name = administered_store(stack), platform.bucket(SERVICE).name
+    fill_bucket(store, name)
+    untouched, rewritten = dump_bucket(store, name), dump_bucket(store, name, with_ids=False)
+    with as_start_up(stack):
+        store.put_object(name, "letter", BytesIO(b"later"), 5)
+        store.remove_object(name, "film")
+        platform.reset()
+        assert dump_bucket(store, name) == untouched
+        stack.servers.object_store().clear(name, "")
+        store.delete_bucket_tags(name)
+        platform.reset()
+        assert dump_bucket(store, name, with_ids=False) == rewritten
+
+
+def test_buckets_come_back(platform: Platform, stack: LiveStack) -> None:
+    store, name = administered_store(stack), platform.bucket(SERVICE).name
     owner, tags = stack.servers.object_store(), Tags()
     tags["colour"] = "red"
     store.put_object(name, "logo", BytesIO(b"logo"), 4, metadata={"author": "me"})
