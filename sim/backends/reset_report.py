@@ -6,6 +6,8 @@ from dataclasses import dataclass
 
 POLICIES, LIMITS, SETTINGS = "policies", "limits", "settings"
 """Kinds of parts that have a configuration and no data."""
+FILES = "files"
+"""What a checkpoint has restored."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,6 +17,7 @@ from sim.support.settings.project import STACK_VARIABLE, default_stack, find_pro
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 _NAMED_STACK = "sim.stack"
+_WARN_THEMSELVES = frozenset({"reset", "status"})
 _STACK_NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,30}")
 
 
@@ -133,7 +134,20 @@ def stack_option(command: Command) -> Command:
 def note_stack(context: click.Context, _option: click.Parameter, stack: str | None) -> str | None:
     """Keeps the named stack for :func:`hint`."""
     context.meta[_NAMED_STACK] = stack
+    if not context.resilient_parsing:
+        mind_borrowed_stacks(stack, warns=context.command.name not in _WARN_THEMSELVES)
     return stack
+
+
+def mind_borrowed_stacks(stack: str | None, *, warns: bool) -> None:
+    from sim.backends.containers.saved import cluster_state  # noqa: PLC0415 - slow to load
+
+    if any(map(cluster_state.has_manifests, cluster_state.remembered())):
+        from sim.cli.stack import borrowed  # noqa: PLC0415
+
+        borrowed.await_test_run(stack)
+        if warns:
+            borrowed.warn_of_unreturned_data()
 
 
 def hint(text: str) -> str:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache, partial
+from pathlib import Path
+from urllib.parse import quote
 
 from sim.backends.kubernetes import streams
 from sim.backends.kubernetes.platform.view import with_variables
@@ -14,20 +16,24 @@ from sim.clock import SystemClock
 from sim.errors import RigError, SimError, Unreachable
 from sim.manifest_stack.control import WorkloadControl
 from sim.manifest_stack.workloads import Workloads
-from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.model import Server
-from sim.servers.data_parts import Part, RecordedContents
-from sim.servers.discovered.developing import OwnServer, developing_of
+from sim.servers.data_parts import RecordedContents
+from sim.servers.discovered.developing import OwnData, OwnServer, RowFiles, developing_of
 from sim.servers.discovered.login import Login
 from sim.support.waiting import poll
 
+ROWS = "rows"
+"""The key in a record's ``other``."""
 _RECORDING_TIMEOUT_S = 15.0
 
 
 @dataclass(frozen=True, slots=True)
 class ServerData:
+    """``folder`` has one for the rows of each record."""
+
     workloads: Workloads
     control: WorkloadControl
+    folder: Path
 
     def primary(self, server: Server) -> str:
         """Returns the pod that takes its writes, by its name in the plan."""
@@ -38,54 +44,61 @@ class ServerData:
                     return pod
         return pods[0]
 
-    def parts(self, fresh: RecordedContents) -> list[Part]:
+    def parts(self, fresh: RecordedContents) -> list[OwnData]:
         """Returns one for each server whose contents were recorded."""
         recorded = fresh.own_servers
-        return [self._part(name, server, recorded[name]) for name, server in self._servers() if name in recorded]
+        return [self._part(name, server, fresh) for name, server in self.servers() if name in recorded]
 
-    def record(self, fresh: RecordedContents) -> None:
-        """Adds the servers that it lacks. Its ``other`` then has ``left_out``: what no reset restores, and why."""
-        new = {name: server for name, server in self._servers() if name not in fresh.own_servers}
+    def record(
+        self, fresh: RecordedContents, how: Callable[[OwnData], None], servers: Mapping[str, Server]
+    ) -> dict[str, SimError]:
+        """Adds those servers to ``fresh``, whose ``other`` names the folder for their rows. Returns who has failed."""
+
+        def record_one(name: str) -> SimError | None:
+            def attempt() -> None:
+                fresh.own_servers[name] = RecordedContents({}, None, None)
+                part = self._part(name, servers[name], fresh)
+                part.client.rows.folder.mkdir(parents=True, exist_ok=True)
+                how(part)
+
+            try:
+                if not self._is_replica(servers[name], self.primary(servers[name])):
+                    poll(
+                        attempt,
+                        SystemClock(),
+                        deadline_s=_RECORDING_TIMEOUT_S,
+                        satisfied=lambda _: True,
+                        retry=Unreachable,
+                    )
+            except SimError as error:
+                fresh.own_servers.pop(name, None)
+                return error
+            return None
+
         with ThreadPoolExecutor() as pool:
-            left_out = list(filter(None, pool.map(lambda name: self._record(name, new[name], fresh), new)))
-        for name, workload in self.workloads.by_name.items():
-            paths = [mount.path for mount in main_container(workload).mounts if mount.claim]
-            if paths and not self.workloads.main_server(workload) and not workload.runs_to_completion:
-                left_out.append(f"{name}: its files in {', '.join(paths)}")
-        fresh.other["left_out"] = left_out
+            errors = dict(zip(servers, pool.map(record_one, servers), strict=True))
+        return {name: error for name, error in errors.items() if error}
 
-    def _record(self, name: str, server: Server, fresh: RecordedContents) -> str:
-        """Returns why that was not possible."""
-        try:
-            part = self._part(name, server, RecordedContents({}, None, None))
-            if self._is_replica(server, part.server.name):
-                return ""
-            poll(
-                part.record, SystemClock(), deadline_s=_RECORDING_TIMEOUT_S, satisfied=lambda _: True, retry=Unreachable
-            )
-        except SimError as error:
-            return f"{name}: {error.what}"
-        fresh.own_servers[name] = part.fresh
-        return ""
-
-    def _servers(self) -> Iterator[tuple[str, Server]]:
+    def servers(self) -> Iterator[tuple[str, Server]]:
+        """Yields those that have started, and that sim has a client for."""
         for name, workload in self.workloads.by_name.items():
             if self.workloads.pod_names(workload)[0] in self.control.lasting:
                 main = self.workloads.main_server(workload)
-                for server in self.workloads.servers_in(workload):
+                for server in (server for server in self.workloads.servers_in(workload) if server.store.ledger):
                     yield name if server is main else f"{name}:{server.container.name}", server
 
-    def _part(self, name: str, server: Server, fresh: RecordedContents) -> Part:
+    def _part(self, name: str, server: Server, fresh: RecordedContents) -> OwnData:
         developing, pod = developing_of(server.store), self.primary(server)
-        if developing is None or server.store.ledger is None:
+        if developing is None:
             raise RigError(f"sim has no client for {server.store.title}.")
 
         def execute(_server: str, argv: Sequence[str], variables: Mapping[str, str] | None = None) -> tuple[int, str]:
             command = with_variables(argv, variables or {}, then_input=False)
             return streams.execute(self.control.api, self.control.pods.of(pod), server.container.name, *command)
 
-        client = OwnServer(self._login(server, pod), server.port, server.store.ledger.access, execute)
-        return developing.data(name, self.control.spec(pod), client, fresh, set_up=lambda: None)
+        rows = RowFiles(self.folder / fresh.other[ROWS] / quote(name, safe=""))
+        client = OwnServer(self._login(server, pod), execute, rows)
+        return developing.data(name, self.control.spec(pod), client, fresh.own_servers[name], set_up=lambda: None)
 
     def _is_replica(self, server: Server, pod: str) -> bool:
         ask = server.store.ledger.access.is_replica if server.store.ledger else None

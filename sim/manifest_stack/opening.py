@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, TypeGuard
 
 from sim.actions.faults.table import ALL_FAULTS, FaultKind
+from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
 from sim.backends.containers.inventory import meant_manifests, resolve_stack_id
 from sim.backends.containers.saved import active_faults, cluster_state, state
@@ -37,7 +38,8 @@ def open_manifests(stack_id: str, *, only_started: bool = False) -> ManifestStac
     from sim.manifest_stack.stack import ManifestStack
 
     if has_stopped(stack_id):
-        raise RigError(f"Stack {stack_id} is stopped.", next_step=f"sim up --stack {stack_id}, which resumes it")
+        what = f"Stack {stack_id} is stopped. {freshness.unreturned_data_warning(stack_id)}".strip()
+        raise RigError(what, next_step=f"sim up --stack {stack_id}, which resumes it")
     stack = ManifestStack(stack_id, only_started=only_started)
     if any(map(active_faults.is_orphaned, active_faults.load(stack_id))) and not state.owner_alive(stack_id):
         with state.ownership(stack_id):

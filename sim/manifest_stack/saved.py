@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Container, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from pydantic import TypeAdapter
@@ -45,6 +45,14 @@ class SavedDeployment:
     """Step 3's diagnosis of each object that did not start."""
     version: str = ""
     """Changes with the workloads, and so with their migrations."""
+
+    def with_written_logins(self, workloads: Container[str] | None = None) -> SavedDeployment:
+        """Returns it without the logins that these servers, or all, were found to have in place of the manifests'."""
+        observed = [
+            replace(seen, credentials=None) if workloads is None or str(seen.workload) in workloads else seen
+            for seen in self.observed
+        ]
+        return replace(self, observed=observed)
 
     def inventory(self) -> Inventory:
         objects = dict(self.objects)

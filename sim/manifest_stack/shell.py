@@ -40,4 +40,6 @@ def run_shell(stack: ManifestStack, name: str, arguments: Sequence[str], *, admi
     streams = "-it" if sys.stdin.isatty() and sys.stdout.isatty() else "-i"
     place = ("-n", namespace_of(pod), name_of(pod), "-c", spec.facts["container"])
     kubectl = stack.running.kubectl_command("exec", streams, *place, "--", *command, *arguments)
-    return subprocess.run(kubectl, env=stack.running.kubectl_environment(), check=False).returncode
+    # Over WebSockets kubectl sometimes gets output before it expects any, discards it, and prints an error.
+    environment = stack.running.kubectl_environment() | {"KUBECTL_REMOTE_COMMAND_WEBSOCKETS": "false"}
+    return subprocess.run(kubectl, env=environment, check=False).returncode

@@ -11,7 +11,7 @@ from functools import cached_property
 
 from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import cluster_state
+from sim.backends.containers.saved import checkpoints, cluster_state
 from sim.backends.containers.saved.state import StackState
 from sim.backends.containers.stack import LiveStack
 from sim.backends.kubernetes.inspection.readiness import has_condition
@@ -21,10 +21,12 @@ from sim.backends.kubernetes.resources import Object, name_of
 from sim.backends.reset_report import Reset
 from sim.errors import Unreachable
 from sim.manifest_stack.addresses import Addresses, Ports, publish_addresses, read_addresses
-from sim.manifest_stack.attaching import migrate_again
+from sim.manifest_stack.checkpoints.checkpoints import Checkpoints
+from sim.manifest_stack.checkpoints.resetting import reset
 from sim.manifest_stack.control import WorkloadControl
 from sim.manifest_stack.data import ServerData
-from sim.manifest_stack.saved import load_deployment
+from sim.manifest_stack.saved import load_deployment, save_deployment
+from sim.manifest_stack.secret_values import adopt_secrets
 from sim.manifest_stack.variables import LocalVariables
 from sim.manifest_stack.workloads import JOB, Workloads
 from sim.manifests.discover.model import Workload
@@ -67,7 +69,8 @@ class ManifestStack(LiveStack):
             secrets={str(number): secret for number, secret in enumerate(secrets)},
         )
         super().__init__(saved, control)
-        self.data = ServerData(self.workloads, control)
+        self.data = ServerData(self.workloads, control, checkpoints.folder(stack_id))
+        self.checkpoints = Checkpoints(self.running, self.deployment, self.workloads, control, self.data)
         self.follow_pods()
 
     @property
@@ -170,28 +173,12 @@ class ManifestStack(LiveStack):
     def settings(self) -> Mapping[str, ServerSettings]:
         return {}
 
-    def record_contents(self) -> RecordedContents:
-        fresh = RecordedContents({}, None, None, other={"version": self.deployment.version})
-        self.data.record(fresh)
-        return fresh
-
     def reset(self) -> Reset:
-        """If the workloads have changed since the first start, their migrations then run again.
-
-        If a test run has not given the developer's data back, it restores that instead.
-        """
-        self.follow_pods()
-        baseline = freshness.own_data_baseline(self.id)
-        fresh = freshness.load(self.id, baseline)
-        done = self._resetter(compare_policies=False).run(baseline)
-        if baseline and not done.problem:
-            freshness.forget(self.id, baseline)
-        elif not done.problem and fresh.other["version"] != self.deployment.version:
-            began_s = self.clock.now_s()
-            freshness.begin(self.id)
-            migrate_again(self.running, self.deployment, self.workloads)
-            freshness.save(self.id, self.record_contents())
-            freshness.end(self.id)
-            done = replace(done, took_s=done.took_s + self.clock.now_s() - began_s)
-        parts = tuple(part for part in done.parts if part.kind != "services")
-        return replace(done, parts=parts, unknown=tuple(fresh.other["left_out"]))
+        """A return to the first start may change the logins: to a snapshot's, or to the manifests' present ones."""
+        first = checkpoints.load(self.id, checkpoints.FIRST_START)
+        if first is None or freshness.is_set_aside(self.id):
+            return reset(self.checkpoints)
+        adopt_secrets(self.running, first)
+        renewed = self.checkpoints.outdated_servers(first)
+        save_deployment(self.id, load_deployment(self.id).with_written_logins(renewed))
+        return reset(replace(ManifestStack(self.id, only_started=True).checkpoints, notes=self.checkpoints.notes))

@@ -11,15 +11,18 @@ from pathlib import Path
 
 from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import active_faults, cluster_state, state
+from sim.backends.containers.saved import active_faults, checkpoints, cluster_state, state
+from sim.backends.containers.saved.checkpoints import FIRST_START, SET_ASIDE
 from sim.backends.kubernetes.drilled import Provided
-from sim.backends.kubernetes.lifecycle import open_cluster, resume_cluster
+from sim.backends.kubernetes.lifecycle import last_start, open_cluster, resume_cluster, stop_cluster
 from sim.backends.kubernetes.own_cluster import was_left_in_use
 from sim.backends.kubernetes.platform.view import PodView
 from sim.backends.preparing import Say
 from sim.errors import BadInput, SimError
 from sim.history import Outcome
 from sim.manifest_stack.attaching import undo_drills
+from sim.manifest_stack.checkpoints.members import data_in_memory
+from sim.manifest_stack.checkpoints.resetting import heal
 from sim.manifest_stack.opening import has_stopped
 from sim.manifest_stack.risks import risks_of_change
 from sim.manifest_stack.saved import SavedDeployment, describe_deployment, load_deployment, save_deployment
@@ -165,9 +168,10 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mappi
         )
         save_deployment(platform.cluster.kept.id, saved)
         try:
-            _record_new_servers(ManifestStack(platform.cluster.kept.id, only_started=True))
+            with platform.symptoms.while_frozen():
+                _checkpoint_what_is_new(ManifestStack(platform.cluster.kept.id, only_started=True))
         except SimError as error:
-            platform.note(f"the data was not recorded for sim reset: {error.what}")
+            platform.note(f"sim reset has no checkpoint of what is new: {error.what} {error.evidence}")
 
     return replace(hooks, before_update=before_update, on_deployed=on_deployed)
 
@@ -187,19 +191,18 @@ def _failures(context: Verification, platform: Deployed) -> dict[str, str]:
     return {subject: text.strip() or "It is not ready." for subject, text in failures.items()}
 
 
-def _record_new_servers(stack: ManifestStack) -> None:
-    if freshness.is_recorded(stack.id, ""):
-        fresh = freshness.load(stack.id)
-        stack.data.record(fresh)
-    else:
-        fresh = stack.record_contents()
-    freshness.save(stack.id, fresh)
+def _checkpoint_what_is_new(stack: ManifestStack) -> None:
+    """A stack of release 0.6 keeps the record of its first start. Data that is not its own is no first state."""
+    has_record = freshness.is_recorded(stack.id, "") and FIRST_START not in checkpoints.names(stack.id)
+    if not has_record and not freshness.unreturned_data(stack.id):
+        stack.checkpoints.take_running(FIRST_START, only_what_is_new=True)
 
 
 def resume(stack_id: str, say: Say) -> None:
     """Starts what has stopped, and ends every fault. Raises SimError."""
     with state.ownership(stack_id):
         was_stopped = has_stopped(stack_id)
+        has_kept_data = _take_stop_mark(stack_id)
         resume_cluster(connect(), open_cluster(stack_id), say)
         if not (was_stopped or active_faults.load(stack_id) or was_left_in_use(stack_id)):
             return
@@ -211,6 +214,39 @@ def resume(stack_id: str, say: Say) -> None:
             undo_drills(stack.running, stack.deployment)
         for fault in active_faults.heal(stack_id, stack.engine, lambda _: True):
             say(f"healed: {fault.fault} of {', '.join(fault.targets)}")
+        if has_kept_data:
+            say("restoring its data")
+            for line in (*stack.checkpoints.give_back(), *stack.checkpoints.notes):
+                say(line)
+
+
+def stop_keeping_data(stack_id: str, say: Say, consent: Consent) -> None:
+    """Frees its memory. The checkpoint has what a restart would lose: Redis' keys, and files on no volume."""
+    client = connect()
+    with state.ownership(stack_id):
+        if has_stopped(stack_id) or freshness.unreturned_data(stack_id):
+            stop_cluster(client, stack_id)
+            return
+        stack = ManifestStack(stack_id, only_started=True)
+        consent([f"{workload}: {why}" for workload, why in data_in_memory(stack.workloads).items()])
+        heal(stack.checkpoints)
+        stack.checkpoints.set_aside("sim down --keep-data", restarts=False)
+        stop_cluster(client, stack_id)
+        if checkpoint := checkpoints.load(stack_id, SET_ASIDE):
+            checkpoints.save(
+                stack_id, SET_ASIDE, replace(checkpoint, stopped_after=last_start(client, stack.running.cluster))
+            )
+    for note in stack.checkpoints.notes:
+        say(note)
+
+
+def _take_stop_mark(stack_id: str) -> bool:
+    """Whether ``--keep-data`` has stopped it, and nothing has run since. Otherwise only its owner can decide."""
+    if (checkpoint := checkpoints.load(stack_id, SET_ASIDE)) is None or not checkpoint.stopped_after:
+        return False
+    stopped_after, checkpoint.stopped_after = checkpoint.stopped_after, ""
+    checkpoints.save(stack_id, SET_ASIDE, checkpoint)
+    return stopped_after == last_start(connect(), open_cluster(stack_id).cluster) and has_stopped(stack_id)
 
 
 def _is_reported(stack: ManifestStack) -> bool:

@@ -5,20 +5,26 @@ from __future__ import annotations
 import re
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from sim.backends.containers.data import freshness
 from sim.backends.containers.inventory import meant_manifests
-from sim.backends.containers.saved import state
+from sim.backends.containers.saved import checkpoints, state
+from sim.backends.containers.saved.checkpoints import FIRST_START, SET_ASIDE
 from sim.backends.preparing import Say
-from sim.errors import BadInput, RigError
+from sim.errors import BadInput, RigError, SimError
+from sim.manifest_stack.checkpoints.members import beyond_checkpoints
+from sim.manifest_stack.checkpoints.resetting import heal
 from sim.manifest_stack.opening import open_manifests
+from sim.manifest_stack.saved import load_deployment
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.starting import started_stack
+from sim.manifest_stack.workloads import Workloads
 from sim.support.settings.project import find_project
+from sim.testing import NO_RESET, QUICK, RESTART
+from sim.testing.manifest_resets import Resets, require_ready, restarting
 from sim.testing.platform import Platform, Service
-from sim.testing.resetting import reset_contents
 from sim.topology.plan.model import ServerKind
 from sim.verdict import Fidelity
 from sim.verify.images import ImageOptions, paired_builds, with_repositories
@@ -31,6 +37,7 @@ class ManifestPlatform(Platform):
 
     def __init__(self, stack_id: str) -> None:
         super().__init__(open_manifests(stack_id, only_started=True))
+        self._resets = Resets(self._stack)
 
     def service(self, name: str) -> Service:
         """Raises RigError, with step 3's diagnosis, if it or something that it needs did not start."""
@@ -47,19 +54,30 @@ class ManifestPlatform(Platform):
                 servers.setdefault(server.kind, []).append({"AWS_BUCKET": bucket, **local.of_server(server, workload)})
         return Service(stack.workloads.names[workload.id], environment, (), local.url_of(workload), servers)
 
-    def _caveats(self) -> list[str]:
+    def _caveats(self, how: str) -> list[str]:
         stack = self._stack
         lines = [f"{subject} did not start." for subject in stack.deployment.failures]
         if stand_ins := {server.app for server in stack.plan.servers if server.image.fidelity is Fidelity.STAND_IN}:
             lines.append(f"A stand-in runs for {', '.join(sorted(stand_ins))}. Set build or pull, or sim_images.")
-        left_out = freshness.load(stack.id, freshness.own_data_baseline(self.name)).other["left_out"]
-        return lines + [f"Not reset between tests: {what}" for what in left_out]
+        return lines + self._resets.not_reset(is_quick=how == QUICK)
+
+    def _last_reset(self) -> tuple[bool, list[str]]:
+        notes = [*self._resets.notes, *self._stack.checkpoints.notes]
+        del self._resets.notes[:], self._stack.checkpoints.notes[:]
+        return self._resets.was_quick, notes
 
     def _operator(self, kind: ServerKind) -> Mapping[str, str]:
         return self.service(kind).environment
 
-    def _reset_to(self, baseline: str) -> None:
-        super()._reset_to(baseline or freshness.own_data_baseline(self.name))
+    def _reset_to(self, baseline: str, how: str = QUICK) -> None:
+        self._resets.was_quick = False
+        with suppress(SimError):  # the checkpoint's turn
+            self.faults.heal_all()
+        if how != NO_RESET:
+            self._resets.reset(baseline, restarts=how == RESTART)
+
+    def _adopt(self, baseline: str) -> None:
+        self._resets.adopt(baseline)
 
 
 @contextmanager
@@ -80,7 +98,15 @@ def started_manifests(paths: Sequence[str], images: Mapping[str, str], say: Say)
     )
     with started_stack(sources, units, options, say) as started:
         started.stack.publish_addresses({})
+        if FIRST_START not in checkpoints.names(options.stack):
+            raise RigError("The stack has no checkpoint, so no test can use it.", evidence=" ".join(started.notes[-1:]))
+        Resets(open_manifests(options.stack, only_started=True)).record_rows()
         yield ManifestPlatform(options.stack)
+
+
+def not_held_of(stack_id: str) -> list[str]:
+    """Says what a checkpoint of that stack would lack. It touches nothing."""
+    return list(beyond_checkpoints(Workloads(load_deployment(stack_id)))) if meant_manifests(stack_id) else []
 
 
 @contextmanager
@@ -88,13 +114,30 @@ def borrowed_stack(stack_id: str) -> Iterator[ManifestPlatform]:
     """Tests begin with the data that it has now, and it gets that back after the last."""
     if not meant_manifests(stack_id):
         raise BadInput(f"--sim-stack: no stack {stack_id!r} runs your manifests.", next_step="sim ls, or sim up PATH")
-    if warning := freshness.unreturned_data_warning(stack_id):  # this run would overwrite the only copy
-        raise RigError(warning)
-    stack = open_manifests(stack_id, only_started=True)
-    with state.ownership(stack_id):
-        freshness.save(stack_id, stack.record_contents(), freshness.BEFORE_TESTS)
+    with ExitStack() as borrowed:
+        with restarting(stack_id):
+            stack = open_manifests(stack_id, only_started=True)
+            borrowed.enter_context(state.ownership(stack_id))
+            if warning := freshness.unreturned_data(stack_id):  # this run would overwrite the only copy
+                raise RigError(warning)
+            heal(stack.checkpoints)
+            borrowed.callback(_give_back, stack, borrowed.pop_all())
+            require_ready(stack.checkpoints.set_aside("A test run"))
+            Resets(stack).record_rows()
+        yield ManifestPlatform(stack_id)
+
+
+def _give_back(stack: ManifestStack, ownership: ExitStack) -> None:
+    """The test processes have ended by now, so what there is to say is left for pytest's summary."""
+    notes = stack.checkpoints.notes
+    with restarting(stack.id), ownership:
         try:
-            yield ManifestPlatform(stack_id)
+            if SET_ASIDE in checkpoints.names(stack.id):
+                with suppress(SimError):  # a fault that cannot be undone ends with its container
+                    heal(stack.checkpoints)
+                notes += (f"After the tests, {problem}" for problem in stack.checkpoints.give_back())
+            Resets(stack).forget()
+        except SimError as error:
+            notes.append(f"The return has failed. {error.what} {error.evidence}")
         finally:
-            reset_contents(stack, freshness.BEFORE_TESTS)
-            freshness.forget(stack_id, freshness.BEFORE_TESTS)
+            checkpoints.leave_notes(stack.id, notes)

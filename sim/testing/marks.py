@@ -12,7 +12,7 @@ from sim.testing.keeper import Request
 from sim.topology.quantities import parse_duration_s
 
 USAGE = 'mark the test: @pytest.mark.sim("orders")'
-_OPTIONS = frozenset({"broker_cluster"})
+_OPTIONS = frozenset({"broker_cluster", "reset"})
 
 
 class Mark(NamedTuple):
@@ -30,7 +30,7 @@ def names_of(mark: Mark | None, topology: Path | None) -> tuple[str, ...]:
         raise BadInput(f"A sim mark takes names, not {mark.args!r}.", next_step=USAGE)
     if mark.kwargs.keys() - _OPTIONS:
         unknown = ", ".join(sorted(mark.kwargs.keys() - _OPTIONS))
-        raise BadInput(f"A sim mark has no option {unknown}.", next_step="broker_cluster=True is the only one")
+        raise BadInput(f"A sim mark has no option {unknown}.", next_step="broker_cluster=True, or reset")
     names = tuple(mark.args)
     check_names(read_topology_file(topology), StackOptions(only=names, backing=True))
     return names

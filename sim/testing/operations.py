@@ -13,7 +13,7 @@ from sim.backends.preparing import Say
 from sim.errors import RigError, SimError
 from sim.support.redaction import redact
 from sim.support.settings.project import find_project, other_manifests
-from sim.testing import shared
+from sim.testing import QUICK, shared
 from sim.testing.faults import ActiveFault
 from sim.testing.keeper import OwnManifests, Request
 from sim.testing.marks import Mark, names_of, request_for
@@ -73,8 +73,16 @@ class Operations:
             return []
         return [f"this is the documented platform. For yours: sim_manifests = {os.path.relpath(own, root)}"]
 
-    def caveats(self, stack_id: str) -> list[str]:
-        return self._opened(stack_id)._caveats()  # noqa: SLF001 - no part of the users' API
+    def caveats(self, stack_id: str, how: str = QUICK) -> list[str]:
+        return self._opened(stack_id)._caveats(how)  # noqa: SLF001 - no part of the users' API
+
+    def last_reset(self, stack_id: str) -> tuple[bool, list[str]]:
+        return self._opened(stack_id)._last_reset()  # noqa: SLF001 - no part of the users' API
+
+    def beyond_checkpoints(self, stack_id: str) -> list[str]:
+        from sim.testing.manifests import not_held_of  # noqa: PLC0415 - slow to load
+
+        return not_held_of(stack_id)
 
     def join(self, mark: Any, all_marks: Sequence[Any], settings: Sequence[str]) -> _Stack:
         """Checks one test's mark, then uses the stack that has what all tests need, until :meth:`close`."""
@@ -106,20 +114,18 @@ class Operations:
         self._services = request.services
         return stack
 
-    def begin_turn(self, baseline: str) -> tuple[str, ...] | None:
+    def begin_turn(self, baseline: str, how: str = QUICK) -> tuple[str, ...] | None:
         """Wait for the stack and reset it. Returns the services if the caller has to migrate them first."""
         assert self._shared is not None  # noqa: S101 - join comes first
         self.end_turn()
-        self._turn.enter_context(self._shared.exclusive_use(baseline))
+        self._turn.enter_context(self._shared.exclusive_use(baseline, how))
         self._turn_began_s = time.time()
         return self._services if self._shared.needs_migration(baseline) else None
 
     def adopt_contents(self, stack_id: str, baseline: str) -> None:
         """End a migration: resets to ``baseline`` restore what the servers hold now."""
-        from sim.testing.resetting import adopt_contents  # noqa: PLC0415 - a wrong name needs no driver
-
         self.heal_all()
-        adopt_contents(self._stack(stack_id), baseline)
+        self._opened(stack_id)._adopt(baseline)  # noqa: SLF001 - no part of the users' API
         self._turn_began_s = time.time()
 
     def fail_migration(self, stack_id: str, baseline: str, reason: str, trace: str) -> None:
@@ -143,8 +149,8 @@ class Operations:
     def operator(self, stack_id: str, kind: ServerKind) -> Mapping[str, str]:
         return dict(self._opened(stack_id)._operator(kind))  # noqa: SLF001 - no part of the users' API
 
-    def reset(self, stack_id: str, baseline: str) -> None:
-        self._opened(stack_id)._reset_to(baseline)  # noqa: SLF001 - no part of the users' API
+    def reset(self, stack_id: str, baseline: str, how: str = QUICK) -> None:
+        self._opened(stack_id)._reset_to(baseline, how)  # noqa: SLF001 - no part of the users' API
 
     def inject(
         self, stack_id: str, name: str, targets: Sequence[str], against: tuple[str, ...], options: Mapping[str, float]

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from sim.errors import BadInput
 from sim.services.contract.queues import events_queue, requests_queue
-from sim.testing import accounts
+from sim.testing import NO_RESET, QUICK, RESTART, accounts
 from sim.testing.faults import Faults, LinkedFaults
 from sim.testing.link import Link, outside_of_tests
 
@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from sim.backends.containers.stack import LiveStack
     from sim.backends.preparing import Say
     from sim.topology.plan.model import Plan, ServerKind
+
+NO_RESTART = "A reset with a restart is for your own manifests: sim_manifests, --sim-stack or manifests=."
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,22 +155,35 @@ class Platform:
     def bucket(self, service: str) -> accounts.Bucket:
         return self.service(service).bucket
 
-    def reset(self) -> None:
+    def reset(self, *, restart: bool = False) -> None:
         """Heal all faults; put data, messages and definitions back to what they were after the start, or the migration.
 
-        Raises RigError when something is left.
+        ``restart``, for your own manifests, returns to their checkpoint and restarts all pods. Raises RigError when
+        something is left.
         """
-        self._reset_to("")
+        self._reset_to("", RESTART if restart else QUICK)
 
-    def _caveats(self) -> list[str]:
-        """Says in a line each how this stack differs from what was asked for."""
+    def _caveats(self, _how: str) -> list[str]:
+        """Says in a line each how this stack differs from what was asked for, with that reset between tests."""
         return []
 
-    def _reset_to(self, baseline: str) -> None:
+    def _last_reset(self) -> tuple[bool, list[str]]:
+        """Returns whether it has left applications running on older data, and what else a user should know."""
+        return False, []
+
+    def _reset_to(self, baseline: str, how: str = QUICK) -> None:
         from sim.testing.resetting import reset_contents
 
+        if how == RESTART:
+            raise BadInput(NO_RESTART)
         self.faults.heal_all()
-        reset_contents(self._stack, baseline)
+        if how != NO_RESET:
+            reset_contents(self._stack, baseline)
+
+    def _adopt(self, baseline: str) -> None:
+        from sim.testing.resetting import adopt_contents
+
+        adopt_contents(self._stack, baseline)
 
     @functools.cached_property
     def _whole_plan(self) -> Plan:
@@ -218,9 +233,9 @@ class LinkedPlatform(Platform):
         """By its key (``orders``) or its deployment's name. Raises BadInput when this stack lacks what it uses."""
         return Service(*self._look_up("service", name))
 
-    def reset(self) -> None:
+    def reset(self, *, restart: bool = False) -> None:
         """Heal all faults; put data, messages and definitions back. Raises RigError when something is left."""
-        self._link.call("reset", self._name, self._baseline)
+        self._link.call("reset", self._name, self._baseline, RESTART if restart else QUICK)
 
     def _operator(self, kind: ServerKind) -> Mapping[str, str]:
         variables: Mapping[str, str] = self._look_up("operator", kind)

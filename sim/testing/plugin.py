@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from sim.testing import CAVEAT, before_tests
+from sim.testing import CAVEAT, QUICK, RESETS, before_tests
 
 if TYPE_CHECKING:
     from sim.testing.faults import Faults
@@ -41,6 +41,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--sim-stack", metavar="ID", default="", help="Use that stack of sim up PATH, and restore its data afterwards."
     )
     parser.addini("sim_manifests", "The manifests to start instead of the documented platform.", type="args")
+    parser.addini("sim_reset", f"The reset before each test: {', '.join(RESETS)}.", type="string", default=QUICK)
     parser.addini("sim_images", "With sim_manifests: lines of NAME=REF, as for --image.", type="linelist")
     parser.addini(
         "sim_topology", "The topology file that the test servers are started from.", type="string", default=""
@@ -50,10 +51,22 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     if config.getini("sim_manifests") and config.getoption("--sim-keep") != "0s":
         raise pytest.UsageError("--sim-keep would test outdated images. Try: sim up PATH, then --sim-stack ID")
+    if config.getini("sim_reset") not in RESETS:
+        raise pytest.UsageError(f"sim_reset = {config.getini('sim_reset')}: it must be one of {', '.join(RESETS)}")
     config.addinivalue_line(
         "markers",
-        f"{_MARK}(*services, broker_cluster=False): start what these services use; see sim_service and sim_platform",
+        f"{_MARK}(*services, broker_cluster=False, reset='quick'): start what these services use; see sim_service",
     )
+
+
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """Before anything of a borrowed stack stops."""
+    config, reporter = session.config, session.config.pluginmanager.get_plugin("terminalreporter")
+    if (stack := config.getoption("--sim-stack")) and reporter and not hasattr(config, "workerinput"):
+        from sim.testing.turns import beyond_checkpoints  # noqa: PLC0415 - see above
+
+        for line in beyond_checkpoints(stack):
+            reporter.write_line(f"sim: {line}", yellow=True)
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:
@@ -88,9 +101,13 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
         terminalreporter.write_line(f"sim: {caveat}", yellow=True)
     if stack := terminalreporter.config.getoption("--sim-stack"):
         from sim.backends.containers.data import freshness  # noqa: PLC0415 - see above
-        from sim.backends.containers.saved import cluster_state  # noqa: PLC0415 - see above
+        from sim.backends.containers.saved import checkpoints, cluster_state  # noqa: PLC0415 - see above
 
-        if stack in cluster_state.remembered() and (warning := freshness.unreturned_data_warning(stack)):
+        if stack not in cluster_state.remembered():
+            return
+        for note in checkpoints.take_notes(stack):
+            terminalreporter.write_line(f"sim: {note}", yellow=True)
+        if warning := freshness.unreturned_data_warning(stack):
             terminalreporter.write_line(f"sim: {warning}", red=True)
 
 

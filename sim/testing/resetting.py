@@ -20,7 +20,7 @@ from sim.backends.containers.saved import active_faults
 from sim.backends.containers.stack import LiveStack
 from sim.backends.containers.startup import NoProgress
 from sim.errors import Refused, RigError, SimError, Unreachable
-from sim.servers.data_parts import Part
+from sim.servers.data_parts import Part, RecordedContents
 from sim.support.waiting import poll
 
 _THREADS = 6
@@ -34,14 +34,19 @@ def adopt_contents(stack: LiveStack, baseline: str) -> None:
 
     A reset follows, so that the first test finds the same as all others: queues and the cache are empty.
     """
-    for part in stack.data_parts(freshness.load(stack.id)):
-        if part.kind == "database":  # a lock that the migration still holds would block the reading
-            _release(stack, part)
+    release_databases(stack, freshness.load(stack.id))
     record_baseline(stack, baseline)
     reset_contents(stack, baseline)
 
 
-def reset_contents(stack: LiveStack, baseline: str = "") -> None:
+def release_databases(stack: LiveStack, fresh: RecordedContents) -> None:
+    """A lock that a migration still holds would block the reading."""
+    for part in stack.data_parts(fresh):
+        if part.kind == "database":
+            _release(stack, part)
+
+
+def reset_contents(stack: LiveStack, baseline: str = "", deadline_s: float = _DEADLINE_S) -> None:
     """Raises RigError, which names what is left, when something cannot be restored."""
     _heal(stack)
     fresh = freshness.load(stack.id, baseline)
@@ -61,9 +66,7 @@ def reset_contents(stack: LiveStack, baseline: str = "") -> None:
 
         # A server that was just restarted, or a busy machine, can let one call time out.
         try:
-            left = poll(
-                restore, stack.clock, deadline_s=_DEADLINE_S, satisfied=lambda left: not left, retry=Unreachable
-            )
+            left = poll(restore, stack.clock, deadline_s=deadline_s, satisfied=lambda left: not left, retry=Unreachable)
         except SimError as error:
             left = f"{error.what} {error.evidence}"
     if left:

@@ -22,6 +22,7 @@ from sim.backends.containers.saved.state import state_root
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.support.waiting import poll
+from sim.testing import QUICK
 from sim.testing.keeper import KEEPER, REQUEST, RESULT, USERS, Request, save
 from sim.testing.locks import lock, try_lock
 
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 _START, _TURN, _USED, _LOG = "start", "turn", "used", "keeper.log"
 _START_DEADLINE_S = 900.0  # on a new machine images are built first
 _TURN_DEADLINE_S = 900.0
-_REMOVAL_DEADLINE_S = 120.0  # an engine that is busy with other stacks removes slowly
+_REMOVAL_DEADLINE_S = 900.0  # a borrowed stack gets all its files back
 _POLL_S = 0.05
 _HERE = str(Path(__file__).resolve().parents[2])
 
@@ -47,7 +48,7 @@ class SharedStack:
         self.platform = open_platform(stack_id)
 
     @contextmanager
-    def exclusive_use(self, baseline: str = "") -> Iterator[Platform]:
+    def exclusive_use(self, baseline: str = "", how: str = QUICK) -> Iterator[Platform]:
         """The stack for one test: fresh, and used by nobody else. Raises RigError when it is not available.
 
         ``baseline`` names a test run with a migration. Until that has run, the stack is as it was after its start.
@@ -71,7 +72,7 @@ class SharedStack:
                 )
             used = self._folder / _USED
             if used.exists():
-                self.platform._reset_to("" if self.needs_migration(baseline) else baseline)  # noqa: SLF001 - not for users
+                self.platform._reset_to("" if self.needs_migration(baseline) else baseline, how)  # noqa: SLF001 - not for users
             used.touch()
             try:
                 yield self.platform

@@ -5,15 +5,20 @@ from __future__ import annotations
 import os
 import traceback
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from typing import Any
 
 import pytest
 
-from sim.errors import SimError
-from sim.testing import CAVEAT
+from sim.errors import BadInput, SimError
+from sim.testing import CAVEAT, RESETS, RESTART
 from sim.testing.link import outside_of_tests
-from sim.testing.platform import LinkedPlatform, Platform
+from sim.testing.platform import NO_RESTART, LinkedPlatform, Platform
+
+_AFTER_A_QUICK_RESET = (
+    "A test failed after a quick reset, which leaves the applications their memory and their files. To restart them,"
+    ' set sim_reset = restart, or mark the test with reset="restart".'
+)
 
 
 class Turns:
@@ -32,15 +37,17 @@ class Turns:
         run_id = getattr(config, "workerinput", {}).get("testrunuid", "").encode() or os.urandom(16)
         self._baseline = run_id.hex() if config.hook.pytest_sim_migrate.get_hookimpls() else ""
         self._manifests = _own_manifests(config, run_id.hex())
-        self._has_warned = False
+        self._has_warned = self._was_quick = False
 
     @contextmanager
     def turn(self, item: pytest.Item) -> Iterator[Platform]:
         """A failure has the message only: a traceback through sim would not help the user."""
         try:
             try:
+                how = self._reset_for(item)
                 name, servers = self._join(item)
-                unmigrated = self._link.call("begin_turn", self._baseline)
+                unmigrated = self._link.call("begin_turn", self._baseline, how)
+                self._note_reset(item, name)
                 if unmigrated is not None:
                     self._migrate(LinkedPlatform(self._link, name, servers), unmigrated)
                 self._stack_in_use = name
@@ -50,6 +57,22 @@ class Turns:
                 self._link.clean_up("end_turn")
         except SimError as error:
             raise pytest.fail.Exception(str(error), pytrace=False) from None
+
+    def _reset_for(self, item: pytest.Item) -> str:
+        marks = (mark for mark in item.iter_markers(self._mark_name) if "reset" in mark.kwargs)
+        how = next((mark.kwargs["reset"] for mark in marks), item.config.getini("sim_reset"))
+        if how not in RESETS:
+            raise BadInput(
+                f"A sim mark has no reset={how!r}.", next_step=", ".join(f"reset={each!r}" for each in RESETS)
+            )
+        if how == RESTART and self._manifests is None:
+            raise BadInput(NO_RESTART)
+        return str(how)
+
+    def _note_reset(self, item: pytest.Item, stack_id: str) -> None:
+        self._was_quick, notes = self._link.call("last_reset", stack_id) if self._manifests else (False, [])
+        for note in notes:
+            item.add_report_section("setup", CAVEAT, note)
 
     def _migrate(self, platform: Platform, services: tuple[str, ...]) -> None:
         try:
@@ -68,7 +91,8 @@ class Turns:
         except Exception as error:  # noqa: BLE001 - raised in a report's hook, it would end the whole run
             return [("Captured server logs", f"They could not be read: {error}")]
         sections = [(f"Captured log of {server}", log) for server, log in logs.items()]
-        return sections or [("Captured server logs", "No server logged anything during this test.")]
+        sections = sections or [("Captured server logs", "No server logged anything during this test.")]
+        return [*sections, (CAVEAT, _AFTER_A_QUICK_RESET)] if self._was_quick else sections
 
     def hold(self, item: pytest.Item) -> None:
         """Keeps the stack up for a test that runs in another process, which reports what goes wrong."""
@@ -90,13 +114,20 @@ class Turns:
             self._warn_once(item, "hint_at_manifests", self._settings)
             return self._link.call("join", mark, self._marks, self._settings)
         name, servers = self._link.call("join_manifests", mark, self._marks, self._manifests)
-        self._warn_once(item, "caveats", name)
+        self._warn_once(item, "caveats", name, item.config.getini("sim_reset"))
         return name, servers
 
-    def _warn_once(self, item: pytest.Item, operation: str, argument: object) -> None:
-        for caveat in () if self._has_warned else self._link.call(operation, argument):
+    def _warn_once(self, item: pytest.Item, operation: str, *arguments: object) -> None:
+        for caveat in () if self._has_warned else self._link.call(operation, *arguments):
             item.add_report_section("setup", CAVEAT, caveat)
         self._has_warned = True
+
+
+def beyond_checkpoints(stack_id: str) -> list[str]:
+    """Says what a checkpoint of that stack would lack. Whatever fails here fails the first test, too."""
+    with closing(outside_of_tests(os.environ)) as link, suppress(SimError):
+        return list(link.call("beyond_checkpoints", stack_id))
+    return []
 
 
 def _own_manifests(config: pytest.Config, run: str) -> dict[str, object] | None:

@@ -26,7 +26,7 @@ def meant_cluster(stack: str | None) -> str | None:
     clusters, stack = cluster_state.remembered(), stack or default_stack()
     if stack:
         return stack if stack in clusters else None
-    clusters = _developed_here() or clusters
+    clusters = developed_here() or clusters
     return clusters[0] if len(clusters) == 1 and not state.remembered() else None
 
 
@@ -36,7 +36,8 @@ def meant_manifests(stack: str | None) -> str | None:
     return cluster if cluster and cluster_state.has_manifests(cluster) else None
 
 
-def _developed_here() -> tuple[str, ...]:
+def developed_here() -> tuple[str, ...]:
+    """Returns the stacks of ``sim up PATH`` whose project the current folder is in."""
     projects = {name: cluster_state.developed_in(name) for name in cluster_state.remembered()}
     return tuple(name for name, project in projects.items() if project and Path.cwd().is_relative_to(project))
 
@@ -59,7 +60,7 @@ def resolve_stack_id(stack: str | None) -> str:
                 start = f"did you mean {near[0]}? For a new one: {start}"
             raise BadInput(f"No stack {stack!r}.", evidence=f"known: {', '.join(known) or 'none'}", next_step=start)
         return stack
-    known += _developed_here() if known else tuple(filter(cluster_state.has_manifests, cluster_state.remembered()))
+    known += developed_here() if known else tuple(filter(cluster_state.has_manifests, cluster_state.remembered()))
     if not known:
         raise BadInput("No stack is up.", next_step="sim up")
     if len(known) > 1 or not state.remembered():

@@ -6,15 +6,15 @@ import itertools
 import random
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from docker.errors import DockerException
+from docker.errors import DockerException, NotFound
 from requests.exceptions import RequestException
 
 from sim.backends.containers.diagnosis.host_limits import warn_of_limits
-from sim.backends.containers.engine import connect, engine_message
+from sim.backends.containers.engine import connect, engine_message, no_answer
 from sim.backends.containers.network.subnets import choose_subnet, create_pod_network
 from sim.backends.containers.owning import watched_ownership
 from sim.backends.containers.saved import cluster_state, state
@@ -36,7 +36,7 @@ from sim.backends.kubernetes.control_plane.prerequisites import (
     require_local_engine,
 )
 from sim.backends.kubernetes.control_plane.programs import API_SERVER, CONTROLLERS, ETCD
-from sim.backends.kubernetes.inspection.machine_share import set_cpu_weight
+from sim.backends.kubernetes.inspection.machine_share import running_containers, set_cpu_weight
 from sim.backends.kubernetes.inspection.readiness import api_unready
 from sim.backends.kubernetes.inspection.status import program_states
 from sim.backends.kubernetes.nodes.containers import Nodes
@@ -133,6 +133,26 @@ def resume_cluster(client: docker.DockerClient, running: RunningCluster, progres
             )
         if set(states.values()) != {"running"}:
             _start(client, running, progress)
+
+
+def stop_cluster(client: docker.DockerClient, cluster_id: str) -> None:
+    """Ends its agent and all its containers, as a reboot would. :func:`resume_cluster` starts them again."""
+    cluster_state.stop_agent(cluster_id)
+    try:
+        for container in sorted(running_containers(client, cluster_id), key=lambda name: name.endswith(ETCD)):
+            with suppress(NotFound):
+                client.api.stop(container, timeout=0)
+    except (DockerException, RequestException) as error:
+        raise no_answer(error) from error
+
+
+def last_start(client: docker.DockerClient, cluster: Cluster) -> str:
+    """When its nodes were last started. Raises RigError."""
+    nodes = Nodes(client, cluster)
+    with _engine_errors(cluster.id):
+        return str(
+            max(client.api.inspect_container(nodes.container(node))["State"]["StartedAt"] for node in cluster.nodes)
+        )
 
 
 def open_with_real_nodes(cluster_id: str, progress: Progress) -> RunningCluster:

@@ -1,19 +1,23 @@
-"""``sim snapshot``: saves a running stack with its data in one file, and starts a new stack from it."""
+"""``sim snapshot``: saves a running stack with its data in one file, and restores it."""
 
 from __future__ import annotations
 
 import shlex
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
+from click.core import ParameterSource
 
 from sim.backends.preparing import check_budget
 from sim.cli import options
 from sim.cli.stack.up import print_started
+from sim.cli.terminal.consent import yes_option
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
+from sim.errors import BadInput
 from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
 from sim.topology.load import parse_topology
 
@@ -37,24 +41,36 @@ def snapshot() -> None:
 def save(*, file: Path, stack: str | None) -> None:
     """Save a running stack to FILE. It includes databases, queues, messages, cache, objects and passwords.
 
-    The stack is paused while it is copied, and resumes afterwards.
+    The documented platform is paused while it is copied. The pods of your own manifests are stopped, and restart.
     """
     from sim.backends.containers.data.snapshot import save as save_stack  # noqa: PLC0415
     from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.inventory import meant_manifests, resolve_stack_id  # noqa: PLC0415
     from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.backends.containers.watchdog import start_watchdog  # noqa: PLC0415
 
+    if own := meant_manifests(stack):
+        from sim.cli.manifests.snapshot import save_manifests  # noqa: PLC0415
+
+        save_manifests(own, file)
+        _print_saved(file, f"stack {own}, {file.stat().st_size / _MIB:.0f} MiB")
+        return
     found = open_stack(connect(), resolve_stack_id(stack))
     # The watchdog resumes the stack if this process is killed.
     with state.ownership(found.id), start_watchdog(found.id) as watchdog, spinner(f"saving stack {found.id}"):
         paused_s = save_stack(found, file)
         watchdog.release()
-    click.echo(f"{file}: stack {found.id}, {file.stat().st_size / _MIB:.0f} MiB; it was paused for {paused_s:.1f} s")
+    vaults = [vault.name for vault in found.plan.of_kind("vault")]
+    summary = f"stack {found.id}, {file.stat().st_size / _MIB:.0f} MiB; it was paused for {paused_s:.1f} s"
+    _print_saved(file, summary, vaults)
+
+
+def _print_saved(file: Path, summary: str, vaults: Sequence[str] = ()) -> None:
+    click.echo(f"{file}: {summary}")
     click.echo("The file holds the stack's passwords: only you can read it (mode 0600).")
-    for vault in found.plan.of_kind("vault"):
-        click.echo(f"Not in it    what you wrote to {vault.name}: a new stack has only the entries that sim creates")
+    for vault in vaults:
+        click.echo(f"Not in it    what you wrote to {vault}: a new stack has only the entries that sim creates")
     click.echo(f"Restore it   sim snapshot restore {shlex.quote(str(file))}")
 
 
@@ -62,19 +78,36 @@ def save(*, file: Path, stack: str | None) -> None:
 @click.argument("file", type=click.Path(path_type=Path))
 @options.new_stack_option
 @options.port_option
+@yes_option
 @options.json_option
 @click.pass_context
-def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, ...], as_json: bool) -> None:
-    """Start a new stack from the snapshot in FILE. The original stack may still be running."""
+def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, ...], yes: bool, as_json: bool) -> None:
+    """Start a new stack from the snapshot in FILE. The original stack may still be running.
+
+    A snapshot of your own manifests replaces the data of the stack that --stack names, if that is up. Without
+    --stack it asks before it does that to this project's.
+    """
     from sim.backends.containers.data.snapshot import stack_spec  # noqa: PLC0415
-    from sim.backends.containers.data.snapshot_file import opened  # noqa: PLC0415
+    from sim.backends.containers.data.snapshot_file import OF_MANIFESTS, Snapshot, opened  # noqa: PLC0415
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
     from sim.backends.containers.network.taken_ports import require_free  # noqa: PLC0415
+    from sim.backends.containers.saved import cluster_state  # noqa: PLC0415
 
     options.check_stack_name(name)
     requested = requested_ports(ports)
-    with opened(file) as saved:
+    with opened(file) as archive:
+        if archive.schema == OF_MANIFESTS:
+            from sim.cli.manifests.snapshot import restore_manifests  # noqa: PLC0415
+
+            is_named = context.get_parameter_source("name") is ParameterSource.COMMANDLINE
+            context.exit(restore_manifests(archive, name, ports, yes=yes or is_named, as_json=as_json))
+        if cluster_state.has_manifests(name):
+            raise BadInput(
+                f"{file} is of the documented platform, and {name} runs your manifests.",
+                next_step="another --stack name",
+            )
+        saved = Snapshot(archive)
         held = saved.state.stack
         plan = with_fixed_ports(held.plan, requested)
         client = connect()
@@ -88,6 +121,7 @@ def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, 
             start_stack(client, order, progress) as stack,
         ):
             stack.keep = True
+            cluster_state.mark_started(stack.id, Path.cwd())
     context.exit(print_started(stack, as_json=as_json))
 
 

@@ -31,6 +31,7 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
     recovered -= {str(stack.workload_called(row.name).id) for row in rows if row.fidelity is Fidelity.STAND_IN}
     failures = {subject: why for subject, why in stack.deployment.failures.items() if subject not in recovered}
     condition = "degraded" if unwell or failures else "ready"
+    warning = freshness.unreturned_data_warning(stack.id)
     if as_json:
         document = {
             "stack": stack.id,
@@ -44,11 +45,13 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
             "next": {"kubeconfig": str(stack.running.cluster.kubeconfig)},
         }
         click.echo(json.dumps(document, indent=2))
+        if warning:
+            click.echo(wrapped(warning, "warning: ", "  "), err=True)
     else:
         lines = [f"stack {stack.id}: {condition}", *_table(rows)]
         for subject, why in failures.items():
             lines += ["", f"{subject} did not start:", *map(wrapped, why.splitlines())]
-        if warning := freshness.unreturned_data_warning(stack.id):
+        if warning:
             lines += ["", wrapped(warning, "", "")]
         click.echo(printable("\n".join([*lines, "", *fault_warnings(stack.id), *_next_steps(stack.id, rows)])))
     return EXIT_PASS if condition == "ready" else EXIT_UNKNOWN

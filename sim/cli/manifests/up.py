@@ -42,6 +42,12 @@ def up_manifests(manifests: Mapping[str, Any], name: str, ports: Sequence[str], 
 
     ``manifests``: the options that ``sim verify`` has, too. Returns the exit code.
     """
+    return print_workloads(start_manifests(manifests, name, ports, yes=yes, as_json=as_json), as_json=as_json)
+
+
+def start_manifests(
+    manifests: Mapping[str, Any], name: str, ports: Sequence[str], *, yes: bool, as_json: bool
+) -> ManifestStack:
     defaults = verify_manifests.make_context("verify", ["--only=3", "--keep", "--no-topology"]).params
     plan = make_plan(with_project_defaults(VerifyOptions(**{**defaults, **manifests, "as_json": as_json})))
     project = plan.live.project
@@ -60,12 +66,12 @@ def up_manifests(manifests: Mapping[str, Any], name: str, ports: Sequence[str], 
     ):
         cluster_state.mark_developed(name, folder)
     for note in started.notes:
-        _print_note(note)
-    started.stack.publish_addresses(_wanted_ports(started.stack, requested, are_typed=bool(ports)), _print_note)
-    return print_workloads(started.stack, as_json=as_json)
+        print_note(note)
+    started.stack.publish_addresses(_wanted_ports(started.stack, requested, are_typed=bool(ports)), print_note)
+    return started.stack
 
 
-def _print_note(note: str) -> None:
+def print_note(note: str) -> None:
     say(wrapped(one_line(note), "note: ", "  "))
 
 
@@ -92,7 +98,11 @@ def _name_for(sources: Sources, folder: Path) -> str:
     for name in filter(cluster_state.developed_in, cluster_state.remembered()):
         if (earlier := load_deployment(name).sources) and identity(earlier) == identity(sources):
             return name
-    stem = re.sub("[^a-z0-9]+", "-", folder.resolve().name.lower())[:_LONGEST_NAME].strip("-") or "manifests"
+    return free_name(folder.resolve().name)
+
+
+def free_name(wanted: str) -> str:
+    stem = re.sub("[^a-z0-9]+", "-", wanted.lower())[:_LONGEST_NAME].strip("-") or "manifests"
     taken = {*state.remembered(), *filter(cluster_state.is_kept, cluster_state.remembered())}
     numbered = (f"{stem}-{number}" for number in count(2))
     return next(name for name in chain([stem], numbered) if name not in taken)

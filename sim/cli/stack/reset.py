@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from sim.backends.reset_report import LIMITS, POLICIES, SETTINGS
+from sim.backends.reset_report import FILES, LIMITS, POLICIES, SETTINGS
 from sim.cli import options
-from sim.cli.terminal.spinner import spinner
+from sim.cli.terminal.consent import yes_option
+from sim.cli.terminal.spinner import say, spinner
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput, NotReady
 from sim.record import plain
 from sim.support.wrapping import wrapped
@@ -30,6 +31,7 @@ _WORDS = {
     "broker": ("Broker", "messages removed", "definitions restored"),
     "objects": ("Buckets", "objects removed", "seeded objects restored"),
     "cache": ("Cache", "keys removed"),
+    FILES: ("Data", "volumes and servers restored"),
     "services": ("Circuits", "open", "closed"),
 }
 """Kind of part → the title of its line, and what its one or two numbers count."""
@@ -39,9 +41,10 @@ _WITHOUT_DATA = frozenset({POLICIES, LIMITS, SETTINGS, "services"})
 
 @click.command()
 @options.stack_option
+@yes_option
 @options.json_option
 @click.pass_context
-def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
+def reset(context: click.Context, *, stack: str | None, yes: bool, as_json: bool) -> None:
     """Reset a running stack to its state after start-up; faster than sim down and sim up.
 
     Faults are healed, queues emptied, and databases, buckets, broker definitions and the cache are restored:
@@ -49,13 +52,18 @@ def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
     limits, and to the settings and users of MySQL, Redis and RabbitMQ; each is listed. A canary is first
     added to every part, to prove that leftovers would be detected. If a reset is interrupted, run it again.
     A stopped stack is resumed first. Exit 3 when the reset is incomplete.
+
+    A stack of sim up PATH returns to the files of its first start, and its pods restart. If a test run has not given
+    your data back, it returns to that instead.
     """
     from sim.backends.containers.data import freshness  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.inventory import has_stopped_balancer, is_stopped, meant_manifests  # noqa: PLC0415
     from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.cli.stack.other_project import require_own_stack  # noqa: PLC0415
     from sim.cli.stack.resuming import resume_stack  # noqa: PLC0415
-    from sim.manifest_stack.opening import has_stopped, open_meant  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.manifest_stack.opening import has_stopped, meant_stack, open_meant, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
 
+    require_own_stack("sim reset", meant_stack(stack), is_named=bool(stack), yes=yes)
     if (own := meant_manifests(stack)) and has_stopped(own):
         from sim.cli.manifests.up import resume_manifests  # noqa: PLC0415
 
@@ -70,8 +78,10 @@ def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
         with suppress(NotReady):  # a changed setting may keep it unready; the reset restores that, or reports it
             resume_stack(found)
     with state.ownership(found.id), spinner(f"resetting stack {found.id}"):
-        to = "its data from before the tests" if freshness.own_data_baseline(found.id) else _INITIAL_STATE
+        to = "its data from before the tests" if freshness.is_set_aside(found.id) else _INITIAL_STATE
         done = found.reset()
+    for note in found.checkpoints.notes if runs_manifests(found) else ():
+        say(wrapped(note, "note: ", "  "))
     if as_json:
         click.echo(json.dumps(_document(found.id, done), indent=2))
     else:
@@ -106,7 +116,8 @@ def _print(stack: str, done: Reset, to: str = _INITIAL_STATE, *, is_documented: 
         unrecorded = f"? {'Settings':<10} unknown: an earlier sim started this stack and kept no record"
         click.echo(unrecorded if is_documented else "? Not reset")
         _list(done.unknown)
-    click.echo(f"{'✗' if done.unseen else '✓'} {'Canaries':<10} {done.canaries} added, {_describe_canaries(done)}")
+    if is_documented:
+        click.echo(f"{'✗' if done.unseen else '✓'} {'Canaries':<10} {done.canaries} added, {_describe_canaries(done)}")
     left = [f"{part.part}: {what}" for part in done.parts for what in part.left]
     left += [f"{part}: its canary was not found, so its reset is not verified" for part in done.unseen]
     if left:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from sim.cli import options
+from sim.cli.terminal.consent import yes_option
 from sim.cli.terminal.spinner import spinner
 from sim.errors import SimError
 
@@ -25,6 +26,7 @@ def list_stacks(*, as_json: bool) -> None:
     from sim.backends.table import BACKENDS  # noqa: PLC0415
 
     connect()
+    options.mind_borrowed_stacks(None, warns=True)
     rows = [
         asdict(_with_workloads(backend.summary(name))) for backend in BACKENDS.values() for name in backend.stacks()
     ]
@@ -57,12 +59,15 @@ def _with_workloads(summary: StackSummary) -> StackSummary:
 @click.command()
 @options.stack_option
 @click.option("--all", "everything", is_flag=True, help="Every stack and cluster that was kept.")
-def down(*, stack: str | None, everything: bool) -> None:
+@click.option("--keep-data", is_flag=True, help="Only stop a stack of sim up PATH; sim up resumes it with its data.")
+@yes_option
+def down(*, stack: str | None, everything: bool, keep_data: bool, yes: bool) -> None:
     """Remove a stack or a cluster: its containers, network, volumes and credentials."""
     with spinner("connecting to the engine"):
         from sim.backends.containers.engine import connect  # noqa: PLC0415
         from sim.backends.containers.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415
         from sim.backends.table import BACKENDS  # noqa: PLC0415
+        from sim.cli.stack.other_project import require_own_stack  # noqa: PLC0415
 
         connect()
     owners = {name: backend for backend in BACKENDS.values() for name in backend.stacks()}
@@ -70,6 +75,12 @@ def down(*, stack: str | None, everything: bool) -> None:
         names = [name for name, backend in owners.items() if backend.summary(name).kept]
     else:
         names = [stack if stack is not None and stack in owners else meant_cluster(stack) or resolve_stack_id(stack)]
+        require_own_stack("sim down", names[0], is_named=bool(stack), yes=yes)
+    if keep_data:
+        from sim.cli.manifests.stop import stop_stacks  # noqa: PLC0415
+
+        stop_stacks(names, yes=yes)
+        return
     for name in names:
         remove_stack(owners[name], name)
 

@@ -93,6 +93,7 @@ def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
     manifests = {option: arguments.pop(option) for option in _OF_MANIFESTS}
     name, as_json = arguments["name"], arguments["as_json"]
     options.check_stack_name(name)
+    options.mind_borrowed_stacks(name, warns=False)
     if manifests["paths"]:
         _refuse_given(_OF_DOCUMENTED, "is for the documented platform", "omit it, or omit PATH")
         from sim.cli.manifests.up import up_manifests  # noqa: PLC0415
@@ -100,6 +101,8 @@ def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
         manifests["images"] = arguments["images"]
         context.exit(up_manifests(manifests, name, arguments["ports"], yes=yes, as_json=as_json))
     _refuse_given(_OF_MANIFESTS, "is for your own manifests", "sim up PATH")
+    if not name and not _given(arguments.keys() - {"as_json"}):
+        name = _stopped_with_its_data()
     if name and cluster_state.has_manifests(name):
         _refuse_given(arguments.keys() - {"name", "as_json"}, f"would change nothing on {name}", "sim up PATH")
         from sim.cli.manifests.status import print_workloads  # noqa: PLC0415
@@ -111,12 +114,28 @@ def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
     _up_documented(context, **arguments)
 
 
-def _refuse_given(names: Collection[str], why: str, next_step: str) -> None:
+def _stopped_with_its_data() -> str:
+    """Returns the stack that ``sim down --keep-data`` has stopped, if that is this project's or the only one."""
+    from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415
+    from sim.backends.containers.saved import checkpoints  # noqa: PLC0415
+    from sim.cli.stack.other_project import is_of_another_project  # noqa: PLC0415
+
+    stack_id = meant_manifests(None)
+    checkpoint = checkpoints.load(stack_id, checkpoints.SET_ASIDE) if stack_id else None
+    return (
+        stack_id if stack_id and checkpoint and checkpoint.stopped_after and not is_of_another_project(stack_id) else ""
+    )
+
+
+def _given(names: Collection[str]) -> list[click.Option]:
     context = click.get_current_context()
-    for option in context.command.params:
-        is_typed = context.get_parameter_source(option.name or "") is ParameterSource.COMMANDLINE
-        if option.name in names and is_typed and isinstance(option, click.Option):
-            raise BadInput(f"{option.opts[-1]} {why}.", next_step=next_step)
+    named = (each for each in context.command.params if each.name in names and isinstance(each, click.Option))
+    return [each for each in named if context.get_parameter_source(each.name or "") is ParameterSource.COMMANDLINE]
+
+
+def _refuse_given(names: Collection[str], why: str, next_step: str) -> None:
+    for option in _given(names):
+        raise BadInput(f"{option.opts[-1]} {why}.", next_step=next_step)
 
 
 def _up_documented(
@@ -147,6 +166,8 @@ def _up_documented(
         raise BadInput(
             "--audit counts what policies deny, and --no-policies disables them.", next_step="omit one of them"
         )
+    from sim.backends.containers.saved import cluster_state  # noqa: PLC0415
+
     project = find_project()
     document = read_topology_file(topology_path, say)
     wanted = StackOptions(
@@ -199,6 +220,7 @@ def _up_documented(
             start_stack(client, order, progress, keep_on_failure=keep_on_failure) as stack,
         ):
             stack.keep = True
+            cluster_state.mark_started(stack.id, Path.cwd())
     if audit:
         say(f"policies: audit mode, nothing is blocked; what they would deny: sim policy denied --stack {stack.id}")
     context.exit(print_started(stack, as_json=as_json))

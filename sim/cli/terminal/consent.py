@@ -15,13 +15,13 @@ from sim.support.wrapping import wrapped
 yes_option = click.option("--yes", is_flag=True, help="Do not ask when a stack of sim up PATH may lose data.")
 
 
-def require_consent(action: str, risks: Sequence[str], *, yes: bool) -> None:
+def require_consent(action: str, risks: Sequence[str], *, yes: bool, consent: str = "--yes") -> None:
     """Asks the user whether to take these risks. Raises BadInput without a terminal, or if the answer is no."""
     if yes or not risks:
         return
     warning = "\n".join([f"{action} may lose data:", *(wrapped(one_line(risk), "  ", "    ") for risk in risks)])
     if not sys.stdin.isatty():
-        raise BadInput(f"{warning}\nNothing was changed.", next_step="add --yes")
+        raise BadInput(f"{warning}\nNothing was changed.", next_step=f"add {consent}")
     with pausing_spinner():
         click.echo(warning, err=True)
         if not click.confirm("Continue?", err=True):

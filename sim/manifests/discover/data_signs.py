@@ -98,11 +98,9 @@ def sign_of_unkept_data(container: Container, outer_signs: Sequence[str] = ()) -
 
     ``outer_signs`` are those of its workload, from :func:`signs_by_workload`.
     """
+    if sign := sign_of_data_in_memory(container):
+        return sign
     settings = list(settings_of(container))
-    if _DEVELOPMENT_MODE.search(" ".join((container.command_line, *container.variables))):
-        return "it runs in development mode"
-    if in_memory := next(filter(_is_in_memory, settings), None):
-        return f"{_origin(in_memory)} keeps its data in memory"
     paths = [(setting, path) for setting in settings for path in _data_paths(setting)]
     for setting, path in paths:
         if not _outlasts_pod(path, container):
@@ -113,6 +111,14 @@ def sign_of_unkept_data(container: Container, outer_signs: Sequence[str] = ()) -
     if embedded := next(filter(_is_embedded, settings), None):
         return f"{_origin(embedded)} selects local storage"
     return "" if _only_forwards(container) else next(iter((*signs_of_a_store(container), *outer_signs)), "")
+
+
+def sign_of_data_in_memory(container: Container) -> str:
+    """Why the container may have data in no file at all; empty without a sign."""
+    if _DEVELOPMENT_MODE.search(" ".join((container.command_line, *container.variables))):
+        return "it runs in development mode"
+    in_memory = next(filter(_is_in_memory, settings_of(container)), None)
+    return f"{_origin(in_memory)} keeps its data in memory" if in_memory else ""
 
 
 def signs_of_a_store(container: Container) -> Iterator[str]:

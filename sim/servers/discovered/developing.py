@@ -2,40 +2,86 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import closing
+import hashlib
+import json
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from importlib import import_module
+from pathlib import Path
+from typing import Any, ClassVar
 from urllib.parse import quote
 
-from sim.history import Outcome
+from sim.errors import RigError
 from sim.servers.data_parts import DataPart
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.login import Credentials, Login
 from sim.servers.discovered.store import Store
 from sim.servers.endpoint import Endpoint, Exec
-from sim.servers.ledger_store import LedgerAccess
 
 Terminal = tuple[tuple[str, ...], dict[str, str]]
 """A client's command line, and its variables. Those have the password: arguments show in the process list."""
+MAX_TABLE_BYTES = 16 * 2**20
+"""A checkpoint is quicker than the rows of a larger table, so those are not recorded."""
+
+
+@dataclass(frozen=True, slots=True)
+class RowFiles:
+    """A folder with a file for each table, so that sim's memory does not grow with the data."""
+
+    folder: Path
+
+    def file(self, *names: str) -> Path:
+        return self.folder / hashlib.sha256(json.dumps(names).encode()).hexdigest()[:32]
+
+    def recorded_file(self, *names: str) -> Path:
+        """Raises RigError for a table that was too large."""
+        if not (file := self.file(*names)).exists():
+            raise RigError(f"{'.'.join(names)} has changed, and has more than {MAX_TABLE_BYTES // 2**20} MiB.")
+        return file
+
+    def write(self, rows: Iterable[object], *names: str) -> None:
+        with self.file(*names).open("w", encoding="ascii") as file:
+            file.writelines(f"{json.dumps(row)}\n" for row in rows)
+
+    def read(self, *names: str) -> Iterator[Any]:
+        with self.recorded_file(*names).open(encoding="ascii") as file:
+            yield from map(json.loads, file)
 
 
 @dataclass(frozen=True, slots=True)
 class OwnServer:
-    """``port`` is the one in its pod. ``execute`` runs a command in the pod that takes its writes."""
+    """``execute`` runs a command in the pod that takes its writes."""
 
     login: Login
-    port: int
-    ledgers: LedgerAccess
     execute: Exec
+    rows: RowFiles
 
 
 class OwnData(DataPart[OwnServer]):
-    """All that such a server holds. Its ``fresh`` is of this server alone. Canary: a ledger with one entry."""
+    """What the quick reset restores of such a server. Its ``fresh`` is of this server alone.
 
-    def add_canary(self, mark: str) -> bool:
-        with closing(self.client.ledgers.open(self.client.login, mark)) as ledger:
-            return ledger.write("canary").outcome is Outcome.OK
+    ``restore`` changes no schema, and raises SimError for whatever it cannot do: the caller has a checkpoint.
+    """
+
+    lives_in_memory: ClassVar[bool] = False
+    """Whether its files may lack all that it holds."""
+
+    def add_canary(self, mark: str) -> bool:  # noqa: ARG002 - sim reset copies files, and compares nothing
+        return False
+
+    def record_unsaved(self, *, is_shut_down: bool) -> None:
+        """Records what a copy of its files will lack. Unless it ``is_shut_down``, they are as after a crash."""
+
+    def restore_unsaved(self) -> None:
+        """Adds that, once it has started from the copy."""
+
+    def load_earlier_record(self) -> None:
+        """Restores what release 0.6 has recorded, which made no checkpoints."""
+        self.restore()
+
+    def require_same_schema(self, changes: Iterable[str]) -> None:
+        if changed := sorted(changes):
+            raise RigError(f"The schema of {self.name} has changed.", evidence=min(changed, key=len)[:80])
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

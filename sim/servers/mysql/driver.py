@@ -16,6 +16,9 @@ from sim.servers.protocol import Answer
 
 Connection: TypeAlias = "pymysql.Connection[Any]"  # quoted: only the stubs make it generic
 
+STREAMING_CURSOR = pymysql.cursors.SSCursor
+"""It reads one row at a time."""
+
 _CONNECT_TIMEOUT_S = 2.0
 _READ_TIMEOUT_S = 5.0
 _ADMIN_TIMEOUT_S = 120.0  # it also counts the rows of large tables

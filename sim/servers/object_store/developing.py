@@ -1,4 +1,4 @@
-"""A user's S3 server: its variables, and the reset of its buckets."""
+"""A user's S3 server: its variables, and the quick reset of its buckets."""
 
 from __future__ import annotations
 
@@ -10,7 +10,9 @@ from sim.servers.discovered.login import Credentials
 from sim.servers.endpoint import Endpoint
 from sim.servers.object_store.ledger import s3_server
 from sim.servers.object_store.s3.s3_connection import REGION
-from sim.servers.object_store.store import SCRATCH_BUCKET
+
+_MAX_BODIES_BYTES = 2 * 2**20
+"""They are kept in memory. Any other object that a test changes comes back with the checkpoint."""
 
 
 def _variables(endpoint: Endpoint, account: Credentials) -> dict[str, str]:
@@ -26,19 +28,21 @@ class _Buckets(OwnData):
     kind = "objects"
 
     def record(self) -> None:
-        self.fresh.objects = s3_server(self.client.login).contents()
+        self.fresh.objects = s3_server(self.client.login).contents(_MAX_BODIES_BYTES)
 
     def differences(self) -> Sequence[str]:
-        server = s3_server(self.client.login)
-        changed = server.differences(self.recorded(self.fresh.objects))
-        canaries = server.keys(SCRATCH_BUCKET, "") if f"{SCRATCH_BUCKET}/" in changed else ()
-        return (*changed, *canaries)
+        return s3_server(self.client.login).differences(self.recorded(self.fresh.objects))
 
     def restore(self) -> tuple[int, int]:
         server, buckets = s3_server(self.client.login), self.recorded(self.fresh.objects)
-        for bucket in buckets.keys() - server.buckets():
-            server.make_bucket(bucket)
+        self.require_same_schema(buckets.keys() - server.buckets())
         return server.restore(buckets)
+
+    def load_earlier_record(self) -> None:
+        server = s3_server(self.client.login)
+        for bucket in self.recorded(self.fresh.objects).keys() - server.buckets():
+            server.make_bucket(bucket)
+        self.restore()
 
 
 DEVELOPING = Developing(variables=_variables, data=_Buckets)

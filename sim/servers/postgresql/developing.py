@@ -1,18 +1,17 @@
-"""A user's PostgreSQL: its client, its variables, and the reset of all databases that sim's login owns."""
+"""A user's PostgreSQL: its client, its variables, and the quick reset of all databases that sim's login owns."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager
 
-from pg8000.native import identifier
-
-from sim.errors import Refused, RigError
+from sim.errors import Refused
 from sim.servers.discovered.container import text_of
-from sim.servers.discovered.developing import Developing, OwnData, Terminal, as_administrator, sql_variables
+from sim.servers.discovered.developing import Developing, OwnData, Terminal, sql_variables
 from sim.servers.discovered.login import Credentials
 from sim.servers.endpoint import Endpoint
-from sim.servers.postgresql.contents import OWN_SCHEMAS, Database
+from sim.servers.postgresql.contents import Database
+from sim.servers.postgresql.earlier_record import load_earlier_record
 from sim.servers.postgresql.ledger import open_session
 from sim.topology.plan.model import LOOPBACK
 
@@ -22,12 +21,6 @@ SELECT pid, host(client_addr) FROM pg_stat_activity
 WHERE backend_type = 'client backend' AND application_name <> 'sim' AND client_addr IS NOT NULL AND (
   state LIKE 'idle in transaction%' OR xact_start < now() - interval '1 second'
   OR pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory'))
-"""
-_EMPTYING = f"""
-DO $$ DECLARE own regnamespace; BEGIN
-  FOR own IN {OWN_SCHEMAS} LOOP EXECUTE format('DROP SCHEMA IF EXISTS %s CASCADE', own); END LOOP;
-END $$;
-CREATE SCHEMA public; GRANT USAGE ON SCHEMA public TO PUBLIC;
 """
 
 
@@ -54,16 +47,19 @@ class _Databases(OwnData):
 
     def record(self) -> None:
         for name in self._names():
-            with open_session(self.client.login, name) as fetch:
-                self.fresh.other[name] = {**Database(fetch).read(), "dump": self._dump_schema(name)}
+            with self._database(name) as database:
+                self.fresh.other[name] = database.record()
+
+    def record_unsaved(self, *, is_shut_down: bool) -> None:
+        for name in () if is_shut_down else self._names():
+            with self._database(name) as database:
+                self.fresh.other[name] = database.record(only_lost_in_a_crash=True)
 
     def differences(self) -> Sequence[str]:
-        present = self._names()
-        changed = sorted(present ^ self.fresh.other.keys())
-        for name in sorted(present & self.fresh.other.keys()):
-            with open_session(self.client.login, name) as fetch:
-                database, fresh = Database(fetch), self.fresh.other[name]
-                changed += [f"{name}.{what}" for what in database.schema_changes(fresh) or database.data_changes(fresh)]
+        changed = []
+        for name, fresh in self.fresh.other.items():
+            with self._database(name) as database:
+                changed += [f"{name}.{what}" for what in database.data_changes(fresh)]
         return changed
 
     def restore(self) -> tuple[int, int]:
@@ -74,20 +70,21 @@ class _Databases(OwnData):
         return self._restore()
 
     def _restore(self) -> tuple[int, int]:
-        removed = returned = 0
-        for name in self._names() ^ self.fresh.other.keys():
-            with open_session(self.client.login, "") as fetch:
-                statement = "CREATE DATABASE {}" if name in self.fresh.other else "DROP DATABASE {} WITH (FORCE)"
-                fetch(statement.format(identifier(name)))
+        self.require_same_schema(self._names() ^ self.fresh.other.keys())
+        removed = 0
         for name, fresh in self.fresh.other.items():
-            with open_session(self.client.login, name) as fetch:
-                database = Database(fetch)
-                database.drop_new_tables(fresh)
-                if database.schema_changes(fresh):
-                    fetch(_EMPTYING + fresh["dump"])  # one transaction
-                deleted, inserted = database.restore_data(fresh)
-            removed, returned = removed + deleted, returned + inserted
-        return removed, returned
+            with self._database(name) as database:
+                self.require_same_schema(database.schema_changes(fresh))
+                removed += database.restore_data(fresh)
+        return removed, 0
+
+    def restore_unsaved(self) -> None:
+        for name, fresh in self.fresh.other.items():
+            with self._database(name) as database:
+                database.restore_data(fresh, refreshes_views=False)
+
+    def load_earlier_record(self) -> None:
+        load_earlier_record(self.client, self._names(), self.fresh.other)
 
     def release(self, spared: Collection[str]) -> Sequence[str]:
         with open_session(self.client.login, "") as fetch:
@@ -100,15 +97,10 @@ class _Databases(OwnData):
         with open_session(self.client.login, "") as fetch:
             return {name for (name,) in fetch(_DATABASES)}
 
-    def _dump_schema(self, database: str) -> str:
-        account = self.client.login.account
-        if text_of(account.root_password):
-            account = as_administrator(account)
-        variables = _libpq_variables(Endpoint(LOOPBACK, self.client.port), account) | {"PGDATABASE": database}
-        code, output = self.client.execute(self.name, ("pg_dump", "--schema-only", "--no-publications"), variables)
-        if code:
-            raise RigError(f"pg_dump failed in {self.name}.", evidence=output[-300:])
-        return re.sub(r"^(?:\\(?:un)?restrict|pg_dump:) .*", "", output, flags=re.MULTILINE)  # these are no SQL
+    @contextmanager
+    def _database(self, name: str) -> Iterator[Database]:
+        with open_session(self.client.login, name) as fetch:
+            yield Database(fetch, name, self.client.rows)
 
 
 DEVELOPING = Developing(variables=_variables, data=_Databases, terminal=_terminal)

@@ -2,20 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
+from itertools import islice
 from operator import methodcaller
+from typing import Any
 
 from sim.errors import Refused, RigError
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.developing import Developing, OwnData, Terminal, url_of
 from sim.servers.discovered.login import Credentials
 from sim.servers.endpoint import Endpoint
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.redis import holders
 from sim.servers.redis.discovered.connection import Connection
 from sim.servers.redis.discovered.inspection import DEFAULT_USER
+
+_KEYS_AT_ONCE = 200
+_EXPIRED = -2
+_Entry = Sequence[Any]
+"""A key in hex, its lifetime in ms or 0, and its ``DUMP`` in hex."""
 
 
 def _variables(endpoint: Endpoint, account: Credentials) -> dict[str, str]:
@@ -37,55 +43,81 @@ def _terminal(port: int, account: Credentials) -> Terminal:
 
 
 class _Keys(OwnData):
-    """Applications write keys all the time, so only canaries are compared.
+    """Applications write keys all the time, so nothing is compared.
 
     It is not just emptied: a worker makes its stream's group, or its queue's binding, only when it starts.
     """
 
     kind = "cache"
+    lives_in_memory = True
 
     def record(self) -> None:
         with closing(Connection(self.client.login)) as connection:
             if connection.ask(methodcaller("info", "cluster")).get("cluster_enabled"):
                 raise RigError("It is a Redis Cluster.")
             for database, keys in self._keys(connection):
-                values = connection.ask_all([("DUMP", key) for key in keys])
-                lifetimes_ms = connection.ask_all([("PTTL", key) for key in keys])
-                if keys and not any(values):
+                self.client.rows.write(self._dumps(connection, keys), database)
+                self.fresh.other[database] = {}
+
+    def _dumps(self, connection: Connection, keys: Iterator[bytes]) -> Iterator[_Entry]:
+        while some := list(islice(keys, _KEYS_AT_ONCE)):
+            values = connection.ask_all([("DUMP", key) for key in some])
+            lifetimes_ms = connection.ask_all([("PTTL", key) for key in some])
+            for key, lifetime_ms, value in zip(some, lifetimes_ms, values, strict=True):
+                if lifetime_ms == _EXPIRED:
+                    continue
+                if not value:
                     raise RigError("It does not answer DUMP.")
-                rows = zip(keys, lifetimes_ms, values, strict=True)
-                self.fresh.other[database] = {key.hex(): [max(0, ms), value.hex()] for key, ms, value in rows if value}
+                yield key.hex(), max(0, lifetime_ms), value.hex()
+
+    def record_unsaved(self, *, is_shut_down: bool) -> None:  # noqa: ARG002 - it may save nothing either way
+        self.record()
 
     def differences(self) -> Sequence[str]:
-        with closing(Connection(self.client.login)) as connection:
-            return list(connection.ask(lambda client: set(client.scan_iter(f"{SCRATCH}:sim_canary*", count=1000))))
+        return ()
 
     def restore(self) -> tuple[int, int]:
+        return self._restore(self.client.rows.read)
+
+    def restore_unsaved(self) -> None:
+        self.restore()
+
+    def load_earlier_record(self) -> None:
+        self._restore(lambda database: ((key, *rest) for key, rest in self.fresh.other[database].items()))
+
+    def _restore(self, entries_of: Callable[[str], Iterator[_Entry]]) -> tuple[int, int]:
         removed = returned = 0
         with closing(Connection(self.client.login)) as connection:
             for database, keys in self._keys(connection):
-                recorded = self.fresh.other.get(database, {})
-                removals = [("UNLINK", key) for key in keys if key.hex() not in recorded]
-                returns = [
-                    ("RESTORE", bytes.fromhex(key), lifetime_ms, bytes.fromhex(value), "REPLACE")
-                    for key, (lifetime_ms, value) in recorded.items()
-                ]
-                if None in connection.ask_all([*removals, *returns]):
-                    raise RigError(f"{self.name} has rejected UNLINK or RESTORE.")
-                removed, returned = removed + len(removals), returned + len(returns)
+                added = set(keys)
+                entries = entries_of(database) if database in self.fresh.other else iter(())
+                while some := list(islice(entries, _KEYS_AT_ONCE)):
+                    returns = [
+                        ("RESTORE", bytes.fromhex(key), lifetime_ms, bytes.fromhex(value), "REPLACE")
+                        for key, lifetime_ms, value in some
+                    ]
+                    self._send(connection, returns)
+                    added.difference_update(command[1] for command in returns)
+                    returned += len(returns)
+                self._send(connection, [("UNLINK", key) for key in added])
+                removed += len(added)
         return removed, returned
+
+    def _send(self, connection: Connection, commands: Sequence[Sequence[object]]) -> None:
+        if None in connection.ask_all(commands):
+            raise RigError(f"{self.name} has rejected {commands[0][0]}.")
 
     def release(self, spared: Collection[str]) -> Sequence[str]:
         with closing(Connection(self.client.login)) as connection, suppress(Refused):  # CLIENT may be disabled
             return list(connection.ask(lambda client: holders.close_waiting(client, spared)))
         return ()
 
-    def _keys(self, connection: Connection) -> Iterator[tuple[str, list[bytes]]]:
+    def _keys(self, connection: Connection) -> Iterator[tuple[str, Iterator[bytes]]]:
         """Selects each database that has or had keys, and yields its number and its present keys."""
         used = {name.removeprefix("db") for name in connection.ask(methodcaller("info", "keyspace"))}
         for database in sorted(used | self.fresh.other.keys()):
             connection.ask(methodcaller("execute_command", "SELECT", database))
-            yield database, connection.ask(lambda client: list(client.scan_iter(count=1000, NEVER_DECODE=True)))
+            yield database, iter(connection.ask(lambda client: set(client.scan_iter(count=1000, NEVER_DECODE=True))))
 
 
 DEVELOPING = Developing(variables=_variables, data=_Keys, terminal=_terminal)

@@ -12,6 +12,7 @@ import yaml
 
 from sim.backends.containers.engine import connect
 from sim.backends.containers.saved import cluster_state
+from sim.servers.discovered.developing import RowFiles
 from sim.servers.postgresql.contents import Database
 from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.ports import free_port
@@ -174,16 +175,43 @@ def test_a_port_for_no_workload_is_refused_before_anything_is_applied(project):
 
 
 @pytest.mark.usefixtures("project")
-def test_an_owner_who_is_no_superuser_restores_rows_past_foreign_keys():
+def test_an_owner_who_is_no_superuser_restores_rows_past_foreign_keys(tmp_path):
     _sim("shell", "db", "-c", "CREATE USER clerk PASSWORD 'fake'", "-c", "CREATE DATABASE clerk OWNER clerk")
     port = int(json.loads(_sim("env", "db", "--format=json"))["PGPORT"])
     with pg8000.native.Connection("clerk", "127.0.0.1", port=port, password="fake") as sql:
         sql.run(_SCHEMA)
-        database = Database(sql.run)
-        fresh = database.read()
-        sql.run('COMMIT; UPDATE public."Books" SET t = NULL')
-        assert database.restore_data(fresh) == (1, 1)
-        assert database.read() == fresh
+        database = Database(sql.run, "clerk", RowFiles(tmp_path))
+        fresh = database.record()
+        sql.run('UPDATE public."Books" SET t = NULL')
+        assert database.restore_data(fresh) == 1
+        assert database.record() == fresh
+
+
+@pytest.mark.parametrize(
+    ("change", "is_noticed"),
+    [
+        ("DROP POLICY own ON t", True),
+        ("CREATE OR REPLACE VIEW v AS SELECT 2 AS n", True),
+        ("ALTER TABLE t ALTER n SET DEFAULT 2", True),
+        ("REVOKE ALL ON t FROM CURRENT_USER", True),
+        ("DROP INDEX i; CREATE INDEX i ON t (n DESC)", True),
+        (
+            "TRUNCATE t; REFRESH MATERIALIZED VIEW m; CREATE TEMP TABLE x (n serial); ANALYZE",
+            False,
+        ),
+    ],
+)
+@pytest.mark.usefixtures("project")
+def test_the_quick_reset_tells_a_changed_schema_from_changed_data(tmp_path, change, is_noticed):
+    _sim("shell", "db", "-c", "DROP DATABASE IF EXISTS changes", "-c", "CREATE DATABASE changes")
+    port = int(json.loads(_sim("env", "db", "--format=json"))["PGPORT"])
+    with pg8000.native.Connection("postgres", "127.0.0.1", "changes", port, _PASSWORD) as sql:
+        sql.run("CREATE TABLE t (n int DEFAULT 1); CREATE INDEX i ON t (n); CREATE POLICY own ON t USING (n = 1)")
+        sql.run("CREATE VIEW v AS SELECT 1 AS n; CREATE MATERIALIZED VIEW m AS TABLE t")
+        database = Database(sql.run, "changes", RowFiles(tmp_path))
+        fresh = database.record()
+        sql.run(f"SET search_path = public; {change}; SET search_path = pg_catalog")
+        assert bool(database.schema_changes(fresh)) is is_noticed
 
 
 @pytest.mark.usefixtures("project")

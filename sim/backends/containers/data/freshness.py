@@ -13,12 +13,12 @@ from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
 
-from sim.backends.containers.saved import state
+from sim.backends.containers.saved import checkpoints, cluster_state, state
 from sim.errors import RigError
 from sim.servers.data_parts import RecordedContents
 
 BEFORE_TESTS = "before-tests"
-"""The baseline with a developer's own data. It exists until a test run has given that back."""
+"""The baseline in which release 0.6 has a developer's own data, if its test run has not given that back."""
 _BEGUN = "reset-begun"
 _FRESH = TypeAdapter(RecordedContents)
 
@@ -65,14 +65,30 @@ def own_data_baseline(stack_id: str) -> str:
     return BEFORE_TESTS if is_recorded(stack_id, BEFORE_TESTS) else ""
 
 
+def is_set_aside(stack_id: str) -> bool:
+    """Whether its developer's data waits for its return."""
+    return checkpoints.SET_ASIDE in checkpoints.names(stack_id) or bool(own_data_baseline(stack_id))
+
+
+def unreturned_data(stack_id: str) -> str:
+    """Says that the stack does not have its developer's data, or only a part of any; empty if it does."""
+    finishing = f"The next sim reset --stack {stack_id} does"
+    if checkpoint := checkpoints.load(stack_id, checkpoints.SET_ASIDE):
+        if not checkpoint.is_complete:
+            return f"{checkpoint.taken_by} has not restarted all of stack {stack_id}. {finishing}, and keeps its data."
+        who, file = checkpoint.taken_by, checkpoints.file_of(stack_id, checkpoints.SET_ASIDE)
+    elif own_data_baseline(stack_id):
+        who, file = "A test run", _file(stack_id, BEFORE_TESTS)
+    else:
+        return f"A reset of stack {stack_id} has not finished. {finishing}." if is_half_reset(stack_id) else ""
+    return f"{who} has not restored the data of stack {stack_id}. {finishing}. To keep what it has now, delete {file}"
+
+
 def unreturned_data_warning(stack_id: str) -> str:
-    """Empty unless a test run has ended without restoring the developer's data."""
-    if not own_data_baseline(stack_id) or state.owner_alive(stack_id):
-        return ""
-    return (
-        f"A test run has not restored the data of stack {stack_id}. The next sim reset --stack {stack_id} does. "
-        f"To keep what it has now, delete {_file(stack_id, BEFORE_TESTS)}"
-    )
+    """As :func:`unreturned_data`, but empty while a process is at work on it, or ``sim up`` will see to it."""
+    checkpoint = checkpoints.load(stack_id, checkpoints.SET_ASIDE)
+    waits_for_up = checkpoint and checkpoint.stopped_after and cluster_state.agent_pid(stack_id) is None
+    return "" if waits_for_up or state.owner_alive(stack_id) else unreturned_data(stack_id)
 
 
 def _file(stack_id: str, baseline: str) -> Path:

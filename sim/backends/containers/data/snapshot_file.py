@@ -1,5 +1,7 @@
 """The file of ``sim snapshot``: a ZIP archive with a stack's saved state and one tar archive per data directory.
 
+Format 1 is of the documented platform, and format 2 of a user's manifests (:mod:`sim.manifest_stack.snapshot`).
+
 It holds the stack's passwords, so only its owner may read it. A ZIP archive has its table of contents at the end: a
 truncated file has none, and is recognised before anything is started.
 """
@@ -16,6 +18,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import IO, Any, TypeVar
 
 from pydantic import TypeAdapter, ValidationError
 
@@ -24,11 +27,11 @@ from sim.backends.containers.saved.state import StackState
 from sim.errors import BadInput, RigError
 
 _FORMAT = "sim-snapshot"
-_SCHEMA = 1
+OF_DOCUMENTED, OF_MANIFESTS = 1, 2
 _STATE = "snapshot.json"
 _CHUNK_BYTES = 1 << 20
 _OWNER_ONLY = 0o600
-_DAMAGED = (zipfile.BadZipFile, zlib.error, EOFError)
+_DAMAGED = (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError)
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,23 +45,40 @@ class SnapshotState:
     stack: StackState
 
 
-_ADAPTER = TypeAdapter(SnapshotState)
+_ADAPTER, _STACK = TypeAdapter(SnapshotState), TypeAdapter(StackState)
+_Description = TypeVar("_Description")
 
 
 class SnapshotWriter:
-    """Adds data directories to a file that is being written."""
+    """Adds to a file that is being written."""
 
-    def __init__(self, archive: zipfile.ZipFile) -> None:
-        self._archive = archive
+    def __init__(self, archive: zipfile.ZipFile, schema: int) -> None:
+        self._archive, self._schema = archive, schema
+
+    def describe(self, stack: object) -> None:
+        now = datetime.now(UTC).isoformat(timespec="seconds")
+        header = {"format": _FORMAT, "schema": self._schema, "saved_by": __version__, "saved_at": now}
+        self._archive.writestr(_STATE, json.dumps(header | {"stack": stack}))
 
     def add(self, server: str, tar: Iterable[bytes]) -> None:
-        with self._archive.open(_member(server), "w", force_zip64=True) as member:
-            for chunk in tar:
+        self.add_member(_member(server), tar)
+
+    def add_member(self, name: str, chunks: Iterable[bytes]) -> None:
+        with self._archive.open(name, "w", force_zip64=True) as member:
+            for chunk in chunks:
                 member.write(chunk)
 
 
 @contextmanager
 def write_snapshot(target: Path, stack: StackState) -> Iterator[SnapshotWriter]:
+    """As :func:`write_archive`, for a stack of the documented platform."""
+    with write_archive(target, OF_DOCUMENTED) as writer:
+        writer.describe(_STACK.dump_python(stack, mode="json"))
+        yield writer
+
+
+@contextmanager
+def write_archive(target: Path, schema: int) -> Iterator[SnapshotWriter]:
     """Write a snapshot in the block. ``target`` appears, or is replaced, only when the block ends without an error.
 
     Raises BadInput for a place that cannot be written, before the block runs, and RigError when the disk is full.
@@ -74,10 +94,7 @@ def write_snapshot(target: Path, stack: StackState) -> Iterator[SnapshotWriter]:
     try:
         with os.fdopen(descriptor, "wb") as file:
             with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as archive:
-                now = datetime.now(UTC).isoformat(timespec="seconds")
-                state = SnapshotState(_FORMAT, _SCHEMA, __version__, now, stack)
-                archive.writestr(_STATE, _ADAPTER.dump_json(state))
-                yield SnapshotWriter(archive)
+                yield SnapshotWriter(archive, schema)
             file.flush()
             os.fsync(file.fileno())
             if not named:
@@ -112,29 +129,59 @@ def _name(descriptor: int, path: Path) -> None:
         os.close(opened)
 
 
-class Snapshot:
-    """A snapshot that was opened for reading."""
+class SnapshotFile:
+    """A snapshot of either format that was opened for reading. Raises BadInput for whatever is damaged."""
 
-    def __init__(self, source: Path, archive: zipfile.ZipFile, state: SnapshotState) -> None:
-        self._source = source
-        self._archive = archive
-        self.state = state
-        members = set(archive.namelist())
-        self.servers = tuple(s.name for s in state.stack.plan.servers if _member(s.name) in members)
+    def __init__(self, source: Path, archive: zipfile.ZipFile, header: dict[str, Any]) -> None:
+        self.source, self._archive, self.header = source, archive, header
+        self.schema, self.saved_at = header["schema"], header.get("saved_at", "")
+
+    def description(self, adapter: TypeAdapter[_Description]) -> _Description:
+        try:
+            return adapter.validate_python(self.header.get("stack"))
+        except ValidationError as error:  # its text may quote a password
+            raise self.damaged(f"{_STATE} has a wrong {'.'.join(map(str, error.errors()[0]['loc']))}") from error
+
+    def names(self, prefix: str = "") -> list[str]:
+        return [name for name in self._archive.namelist() if name.startswith(prefix)]
+
+    @contextmanager
+    def member(self, name: str, title: str = "") -> Iterator[IO[bytes]]:
+        """Its checksum is compared once it has been read to its end."""
+        try:
+            with self._archive.open(name) as member:
+                yield member
+        except (KeyError, *_DAMAGED) as error:
+            raise self.damaged(f"{title or name} is damaged: {error}") from error
+
+    def chunks(self, name: str, title: str = "") -> Iterator[bytes]:
+        with self.member(name, title) as member:
+            while chunk := member.read(_CHUNK_BYTES):
+                yield chunk
+
+    def damaged(self, why: str) -> BadInput:
+        return _refused(self.source, why)
+
+
+class Snapshot:
+    """One of the documented platform."""
+
+    def __init__(self, file: SnapshotFile) -> None:
+        self._file = file
+        try:
+            self.state = _ADAPTER.validate_json(json.dumps(file.header))
+        except ValidationError as error:
+            raise file.damaged(str(error)[:300]) from error
+        self.servers = tuple(s.name for s in self.state.stack.plan.servers if file.names(_member(s.name)))
         """The servers whose data directories the file holds."""
 
     def data(self, server: str) -> Iterator[bytes]:
         """The tar archive of the server's data directory. Raises BadInput when it is damaged."""
-        try:
-            with self._archive.open(_member(server)) as member:
-                while chunk := member.read(_CHUNK_BYTES):
-                    yield chunk
-        except _DAMAGED as error:
-            raise _refused(self._source, f"the data of {server} is damaged: {error}") from error
+        return self._file.chunks(_member(server), f"the data of {server}")
 
 
 @contextmanager
-def opened(source: Path) -> Iterator[Snapshot]:
+def opened(source: Path) -> Iterator[SnapshotFile]:
     """Open a snapshot. Raises BadInput for a file that is no snapshot, is truncated, or has a newer format."""
     try:
         archive = zipfile.ZipFile(source)
@@ -143,27 +190,23 @@ def opened(source: Path) -> Iterator[Snapshot]:
     except OSError as error:
         raise BadInput(f"{source} cannot be read.", evidence=str(error)) from error
     with archive:
-        yield Snapshot(source, archive, _state(source, archive))
+        yield SnapshotFile(source, archive, _header(source, archive))
 
 
-def _state(source: Path, archive: zipfile.ZipFile) -> SnapshotState:
+def _header(source: Path, archive: zipfile.ZipFile) -> dict[str, Any]:
     try:
-        content = archive.read(_STATE)
-        told = json.loads(content)
+        told: dict[str, Any] = json.loads(archive.read(_STATE))
         kind, schema = told["format"], told["schema"]
     except (KeyError, TypeError, ValueError, *_DAMAGED) as error:
         raise _refused(source, f"it has no readable {_STATE}") from error
     if kind != _FORMAT:
         raise _refused(source, f"its format is {kind!r}")
-    if schema != _SCHEMA:
+    if schema not in (OF_DOCUMENTED, OF_MANIFESTS):
         raise BadInput(
-            f"{source} has format {schema}; this version of sim reads format {_SCHEMA}.",
+            f"{source} has format {schema}; this version of sim reads formats {OF_DOCUMENTED} and {OF_MANIFESTS}.",
             next_step=f"restore it with sim {told.get('saved_by', '')}, which wrote it",
         )
-    try:
-        return _ADAPTER.validate_json(content)
-    except ValidationError as error:
-        raise _refused(source, str(error)[:300]) from error
+    return told
 
 
 def _member(server: str) -> str:

@@ -21,6 +21,7 @@ from sim.support.waiting import poll
 APPLIED_FILE = "applied.json"
 """What has been applied of the user's manifests."""
 _PROJECT_FILE = "developed-in"
+_STARTED_IN = "started-in"
 _AGENT_LOCK = "agent.lock"
 _LOCK_DEADLINE_S = 2.0
 _STOP_DEADLINE_S = 30.0
@@ -63,6 +64,18 @@ def developed_in(cluster_id: str) -> Path | None:
     with suppress(FileNotFoundError):
         return Path(os.fsdecode((state.folder(cluster_id) / _PROJECT_FILE).read_bytes()))
     return None
+
+
+def mark_started(stack_id: str, folder: Path) -> None:
+    """For a stack of the documented platform."""
+    (state.folder(stack_id) / _STARTED_IN).write_bytes(bytes(folder.resolve()))
+
+
+def started_in(stack_id: str) -> Path | None:
+    """Returns the folder in which ``sim up`` has started a stack of either kind, if that is known."""
+    with suppress(FileNotFoundError):
+        return Path(os.fsdecode((state.folder(stack_id) / _STARTED_IN).read_bytes()))
+    return developed_in(stack_id)
 
 
 def lock_as_agent(cluster_id: str) -> TextIO | None:

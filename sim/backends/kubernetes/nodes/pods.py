@@ -26,6 +26,7 @@ from sim.support.waiting import wait_until
 if TYPE_CHECKING:
     import docker
 
+HOLDS = "/run/holds"
 _RUNTIME = "crun --root /run/containerd/runc/k8s.io"
 _FOLLOWS_S = 30.0
 _PERIOD_US = 100_000
@@ -164,9 +165,13 @@ class NodePods:
         return output
 
 
+def hold_name(pod: Object, container: str) -> str:
+    """The file in :data:`HOLDS` that ``guarded-runtime`` waits for."""
+    return f"{uid_of(pod)}_{container}"
+
+
 def _hold(pod: Object, status: Object) -> str:
-    """The file that ``guarded-runtime`` waits for."""
-    return f"/run/holds/{uid_of(pod)}_{status['name']}"
+    return f"{HOLDS}/{hold_name(pod, status['name'])}"
 
 
 class _PodNamespaces(NetworkNamespaces):

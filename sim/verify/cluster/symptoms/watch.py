@@ -38,6 +38,8 @@ _SIGKILL = 137
 _KILL_DELAY_S = 30.0
 """From a liveness probe's first failure to the kill, with the default period and threshold."""
 
+_OF_PROBES = frozenset({Kind.PROBE_FAILURE, Kind.PROBE_KILL, Kind.UNREADY})
+
 _Run = tuple[str, str | None]
 """A container's name, and the id of one of its runs."""
 
@@ -102,6 +104,19 @@ class SymptomWatch:
             yield self
         finally:
             stop.set()
+
+    @contextmanager
+    def while_frozen(self) -> Iterator[None]:
+        """The pods are frozen in this block, so their probes prove nothing. One that stays unready still counts."""
+        began_s = self._clock.now_s()
+        try:
+            yield
+        finally:
+            self.look()
+            with self._lock:
+                self.sightings[:] = [
+                    each for each in self.sightings if each.began_s < began_s or each.kind not in _OF_PROBES
+                ]
 
     def look(self) -> None:
         """Brings the sightings up to date."""

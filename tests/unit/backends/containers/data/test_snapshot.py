@@ -11,7 +11,7 @@ import pytest
 from docker.errors import APIError
 
 from sim.backends.containers.data.snapshot import save, stack_spec
-from sim.backends.containers.data.snapshot_file import opened
+from sim.backends.containers.data.snapshot_file import Snapshot, opened
 from sim.backends.containers.saved import active_faults
 from sim.backends.containers.saved.state import StackState
 from sim.backends.memory.platform import FakePlatform
@@ -121,7 +121,8 @@ def test_stack_with_a_stopped_server_or_an_active_fault_is_not_saved(
 
 def test_restored_stack_has_the_same_servers_and_secrets_in_another_subnet(stack: Any, tmp_path: Path) -> None:
     save(stack, tmp_path / "s")
-    with opened(tmp_path / "s") as found:
+    with opened(tmp_path / "s") as file:
+        found = Snapshot(file)
         order = stack_spec(found, "again", found.state.stack.plan)
         moved = order.plan_on("10.213.7.0/24")
     assert order.secrets == stack.saved.secrets

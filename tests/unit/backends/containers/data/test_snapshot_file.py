@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.data.snapshot_file import opened, write_snapshot
+from sim.backends.containers.data.snapshot_file import Snapshot, opened, write_snapshot
 from sim.backends.containers.saved.secrets import generate
 from sim.backends.containers.saved.state import StackState
 from sim.errors import BadInput, RigError
@@ -42,7 +42,8 @@ def test_snapshot_reads_back_equal_and_is_private_to_its_owner(tmp_path: Path) -
     with write_snapshot(tmp_path / "s", state) as file:
         file.add("redis", [_DATA])
     assert (tmp_path / "s").stat().st_mode & 0o777 == 0o600
-    with opened(tmp_path / "s") as found:
+    with opened(tmp_path / "s") as file:
+        found = Snapshot(file)
         assert found.state.stack == state
         assert found.servers == ("redis",)
         assert b"".join(found.data("redis")) == _DATA
@@ -90,7 +91,7 @@ def test_file_that_is_no_snapshot_or_a_newer_one_is_bad_input(tmp_path: Path) ->
     text.write_text("hello")
     for path, content in (
         (other, "{}"),
-        (newer, json.dumps({"format": "sim-snapshot", "schema": 2, "saved_by": "9.9"})),
+        (newer, json.dumps({"format": "sim-snapshot", "schema": 3, "saved_by": "9.9"})),
     ):
         with zipfile.ZipFile(path, "w") as archive:
             archive.writestr("snapshot.json", content)
@@ -109,5 +110,5 @@ def test_damaged_data_is_bad_input_when_it_is_read(tmp_path: Path) -> None:
     content = bytearray(target.read_bytes())
     content[len(content) // 2] ^= 0xFF
     target.write_bytes(content)
-    with opened(target) as found, pytest.raises(BadInput, match="data of redis is damaged"):
-        list(found.data("redis"))
+    with opened(target) as file, pytest.raises(BadInput, match="data of redis is damaged"):
+        list(Snapshot(file).data("redis"))

@@ -1,0 +1,83 @@
+"""``sim snapshot`` for a stack of manifests."""
+
+from __future__ import annotations
+
+import shutil
+import tempfile
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import yaml
+
+from sim.backends.containers.data import freshness
+from sim.backends.containers.data.snapshot_file import SnapshotFile
+from sim.backends.containers.engine import connect
+from sim.backends.containers.inventory import developed_here
+from sim.backends.containers.saved import cluster_state, state
+from sim.cli.manifests.status import print_workloads
+from sim.cli.manifests.up import free_name, print_note, resume_manifests, start_manifests
+from sim.cli.terminal.consent import require_consent
+from sim.cli.terminal.spinner import say, spinner
+from sim.errors import BadInput
+from sim.manifest_stack.checkpoints.members import beyond_checkpoints
+from sim.manifest_stack.opening import has_stopped, open_manifests
+from sim.manifest_stack.saved import load_deployment, save_deployment
+from sim.manifest_stack.snapshot import SavedStack, StackSnapshot, save_snapshot
+from sim.report.printable import one_line
+from sim.verify.sources import Sources
+
+
+def save_manifests(stack_id: str, file: Path) -> None:
+    stack = open_manifests(stack_id, only_started=True)
+    for line in beyond_checkpoints(stack.workloads):
+        print_note(line)
+    with state.ownership(stack_id), spinner(f"saving stack {stack_id}; its pods restart"):
+        problems = save_snapshot(stack, file)
+    for line in (*stack.checkpoints.notes, *problems):
+        print_note(line)
+
+
+def restore_manifests(file: SnapshotFile, name: str, ports: Sequence[str], *, yes: bool, as_json: bool) -> int:
+    """Restores it to the stack of that name or of this project, or else to a new one. Returns the exit code."""
+    with spinner(f"checking {file.source}"):
+        snapshot = StackSnapshot.read(file)
+    if not name and len(own := developed_here()) > 1:
+        raise BadInput(f"This project has several stacks: {', '.join(own)}.", next_step=f"--stack {own[0]}")
+    name = name or next(iter(developed_here()), "") or free_name(snapshot.saved.id)
+    say(one_line(f"{file.source}: stack {snapshot.saved.id}, saved at {file.saved_at}"))
+    if is_new := not (cluster_state.is_kept(name) and cluster_state.has_manifests(name)):
+        _start_for(snapshot.saved, name, ports)
+    elif ports:
+        raise BadInput(f"--port is for a new stack, and {name} is up.", next_step="sim up PATH --port …")
+    elif has_stopped(name):
+        resume_manifests(name)
+    stack = open_manifests(name, only_started=True)
+    with state.ownership(name):
+        if freshness.is_set_aside(name):
+            raise BadInput(freshness.unreturned_data(name))
+        snapshot.require_fit(stack, is_its_own=is_new)
+        risks = [f"stack {name}: its data, its Secrets and what sim reset returns to are replaced"]
+        require_consent(
+            "Restoring this snapshot", risks, yes=yes or is_new, consent="--yes, or --stack with a new name"
+        )
+        with spinner(f"restoring stack {name}"):
+            snapshot.make_first_start(stack)
+            problem = stack.reset().problem
+    for line in filter(None, (*stack.checkpoints.notes, problem)):
+        print_note(line)
+    return print_workloads(open_manifests(name), as_json=as_json)
+
+
+def _start_for(saved: SavedStack, name: str, ports: Sequence[str]) -> None:
+    """Starts the objects that the snapshot has. If their files are here, too, ``sim up PATH`` goes on with it."""
+    images = {image: ran for image, ran in saved.images.items() if connect().images.list(ran)}
+    replaced = tuple(f"{image}={ran}" for image, ran in images.items())
+    with tempfile.TemporaryDirectory(prefix="sim-") as folder:
+        manifests = Path(folder, "snapshot.yaml")
+        manifests.write_text(yaml.safe_dump_all(saved.objects), encoding="utf-8")
+        start_manifests({"paths": (manifests,), "images": replaced}, name, ports, yes=False, as_json=False)
+        sources = Sources((Path(shutil.copy(manifests, state.folder(name))),))
+    if saved.sources and all(path.exists() for path in saved.sources.paths):
+        sources = replace(saved.sources, base=Path.cwd())
+    save_deployment(name, replace(load_deployment(name), sources=sources, built=images))

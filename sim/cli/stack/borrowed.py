@@ -1,0 +1,31 @@
+"""What any command does first about stacks that a test run has borrowed."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from sim.backends.containers.data import freshness
+from sim.backends.containers.inventory import meant_manifests
+from sim.backends.containers.saved import checkpoints, cluster_state
+from sim.cli.terminal.spinner import say, spinner
+from sim.errors import RigError
+from sim.support.wrapping import wrapped
+from sim.testing.locks import lock, try_lock
+
+
+def await_test_run(stack: str | None) -> None:
+    """Waits while one restarts the stack that is meant. Its process goes on after pytest itself has been killed."""
+    stack_id = meant_manifests(stack)
+    if stack_id and (file := checkpoints.restart_lock(stack_id)).exists():
+        if (free := try_lock(file, shared=True, create=False)) is None:
+            with spinner(f"waiting for a test run that restarts stack {stack_id}"):
+                free = lock(file, deadline_s=checkpoints.RESTART_TIMEOUT_S, shared=True)
+        if free:
+            free.close()
+
+
+def warn_of_unreturned_data() -> None:
+    for stack_id in cluster_state.remembered():
+        with suppress(RigError):  # a command on that stack reports it
+            if warning := freshness.unreturned_data_warning(stack_id):
+                say(wrapped(warning, "warning: ", "  "))

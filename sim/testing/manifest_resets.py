@@ -1,0 +1,122 @@
+"""Resets a stack of manifests between two tests: quickly by its rows where that works, and else by its checkpoint."""
+
+from __future__ import annotations
+
+import shutil
+from contextlib import suppress
+from dataclasses import dataclass, field
+from operator import methodcaller
+from typing import TextIO
+
+from sim.backends.containers.data import freshness
+from sim.backends.containers.saved import checkpoints
+from sim.backends.containers.saved.checkpoints import FIRST_START, SET_ASIDE, Checkpoint
+from sim.errors import RigError, SimError
+from sim.manifest_stack.checkpoints.resetting import heal
+from sim.manifest_stack.data import ROWS
+from sim.manifest_stack.stack import ManifestStack
+from sim.manifests.discover.connections.dependencies import main_container
+from sim.report.printable import one_line
+from sim.servers.data_parts import RecordedContents
+from sim.testing.locks import lock
+from sim.testing.resetting import release_databases, reset_contents
+
+_WITHOUT_MIGRATION = "rows"
+_QUICK_DEADLINE_S = 5.0
+_UNREAD = "unread"
+
+
+@dataclass(slots=True)
+class Resets:
+    """``baseline`` names a test run with a migration, and is empty for any other. Raises SimError."""
+
+    stack: ManifestStack
+    was_quick: bool = False
+    notes: list[str] = field(default_factory=list)
+
+    def checkpoint(self, baseline: str = "") -> tuple[str, Checkpoint]:
+        """Returns that with which each test begins, and its name."""
+        name = baseline or (SET_ASIDE if SET_ASIDE in checkpoints.names(self.stack.id) else FIRST_START)
+        if (checkpoint := checkpoints.load(self.stack.id, name)) is None:
+            raise RigError(f"Stack {self.stack.id} has no checkpoint, so no test can use it.")
+        return name, checkpoint
+
+    def record_rows(self, baseline: str = "") -> None:
+        """They are read with the applications running, so that they have what those write when they start."""
+        _, checkpoint = self.checkpoint(baseline)
+        fresh = RecordedContents({}, None, None, other={ROWS: f"{checkpoint.id}/.rows"})
+        shutil.rmtree(self.stack.data.folder / fresh.other[ROWS], ignore_errors=True)
+        servers = {
+            name: each for name, each in self.stack.data.servers() if str(each.workload.id) not in checkpoint.left_out
+        }
+        failures = self.stack.data.record(fresh, methodcaller("record"), servers)
+        fresh.other[_UNREAD] = [f"{name} could not be read: {error.what}" for name, error in failures.items()]
+        freshness.save(self.stack.id, fresh, baseline or _WITHOUT_MIGRATION)
+
+    def adopt(self, baseline: str) -> None:
+        """Makes what a migration has left the beginning of each test."""
+        release_databases(self.stack, freshness.load(self.stack.id, _WITHOUT_MIGRATION))
+        self.stack.checkpoints.take_running(baseline or FIRST_START)
+        self.record_rows(baseline)
+        if not self._unread(baseline):
+            self.reset(baseline, restarts=False)
+
+    def reset(self, baseline: str, *, restarts: bool) -> None:
+        self.was_quick = False
+        if not restarts and not freshness.is_half_reset(self.stack.id):
+            if not (why_not := self._unread(baseline) or self._reset_rows(baseline)):
+                self.was_quick = True
+                return
+            self.notes.append(f"A reset returned to the checkpoint, and restarted all pods. {why_not}")
+        with restarting(self.stack.id):
+            with suppress(SimError):  # a fault that cannot be undone ends with its container
+                heal(self.stack.checkpoints)
+            require_ready(self.stack.checkpoints.return_to(self.checkpoint(baseline)[0]))
+        freshness.begin(self.stack.id)  # until the record is whole
+        self.record_rows(baseline)
+        freshness.end(self.stack.id)
+
+    def _unread(self, baseline: str) -> str:
+        return " ".join(freshness.load(self.stack.id, baseline or _WITHOUT_MIGRATION).other[_UNREAD])
+
+    def _reset_rows(self, baseline: str) -> str:
+        """Returns why that has failed."""
+        try:
+            reset_contents(self.stack, baseline or _WITHOUT_MIGRATION, _QUICK_DEADLINE_S)
+        except SimError as error:
+            return one_line(error.evidence or error.what)[:200]
+        return ""
+
+    def not_reset(self, *, is_quick: bool) -> list[str]:
+        """Says what that reset leaves out."""
+        stack, left_out = self.stack, self.checkpoint()[1].left_out
+        with_client = {server.workload.id for _, server in stack.data.servers()}
+        lines = []
+        for name, workload in stack.workloads.by_name.items():
+            paths = ", ".join(mount.path for mount in main_container(workload).mounts if mount.claim)
+            if why := left_out.get(str(workload.id)):
+                lines.append(f"Never reset: {name}, since {why}")
+            elif is_quick and workload.id not in with_client and not workload.runs_to_completion:
+                files = paths or ", ".join(server.data_path for server in stack.workloads.servers_in(workload))
+                if files:
+                    lines.append(f"Not reset between tests: {name}: its files in {files}, unless sim_reset = restart")
+        return lines
+
+    def forget(self) -> None:
+        """Deletes what the tests have added to a stack that stays."""
+        migrated = set(checkpoints.names(self.stack.id)) - {FIRST_START, SET_ASIDE}
+        for baseline in (*migrated, _WITHOUT_MIGRATION):
+            freshness.forget(self.stack.id, baseline)
+        self.stack.checkpoints.forget(*migrated)
+
+
+def restarting(stack_id: str) -> TextIO:
+    """Other commands wait for this lock, also when the tests have been killed and only this process is left."""
+    if (held := lock(checkpoints.restart_lock(stack_id), deadline_s=checkpoints.RESTART_TIMEOUT_S)) is None:
+        raise RigError(f"Another test run is still restarting stack {stack_id}.", next_step="wait for it")
+    return held
+
+
+def require_ready(problems: list[str]) -> None:
+    if problems:
+        raise RigError("An application has not started again.", evidence="; ".join(problems), next_step="sim logs NAME")

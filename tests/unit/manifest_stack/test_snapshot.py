@@ -1,0 +1,79 @@
+"""A snapshot is read to its end before anything is done with it, and its paths stay inside its volumes."""
+
+import io
+import tarfile
+
+import pytest
+
+from sim.backends.containers.data.snapshot_file import OF_MANIFESTS, opened, write_archive
+from sim.errors import BadInput
+from sim.manifest_stack.snapshot import StackSnapshot
+
+_ID = "0123456789abcdef"
+_PVC, _CONTAINER = f"{_ID}/pvc,data", f"{_ID}/container,web"
+_DIRECTORIES = [(name, tarfile.DIRTYPE, "") for name in (_ID, _PVC, _CONTAINER)]
+_FILE, _LINK, _HARD_LINK = tarfile.REGTYPE, tarfile.SYMTYPE, tarfile.LNKTYPE
+
+
+def _read(folder, entries, rows="rows/cache/0", directories=_DIRECTORIES, **checkpoint):
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w") as archive:
+        for name, kind, target in (*directories, *entries):
+            member = tarfile.TarInfo(name)
+            member.type, member.linkname = kind, target
+            archive.addfile(member)
+    checkpoint = {"id": _ID, "version": "", "directories": ["pvc,data", "container,web"]} | checkpoint
+    with write_archive(folder / "s", OF_MANIFESTS) as writer:
+        writer.describe(
+            {"id": "shop", "checkpoint": checkpoint, "workloads": [], "objects": [], "sources": None, "images": {}}
+        )
+        writer.add_member("files.tar", [packed.getvalue()])
+        writer.add_member(rows, [b"[]\n"])
+    with opened(folder / "s") as file:
+        return StackSnapshot.read(file)
+
+
+def test_links_that_servers_make_are_accepted(tmp_path):
+    entries = [
+        (f"{_PVC}/table", _FILE, ""),
+        (f"{_PVC}/same", _HARD_LINK, f"{_PVC}/table"),
+        (f"{_PVC}/mysql.sock", _LINK, "/run/mysqld/mysqld.sock"),
+        (f"{_CONTAINER}/layer", tarfile.DIRTYPE, ""),
+    ]
+    assert _read(tmp_path, entries).saved.id == "shop"
+
+
+@pytest.mark.parametrize(
+    "entries",
+    [
+        [(f"{_PVC}/../other", _FILE, "")],
+        [("/etc/hosts", _FILE, "")],
+        [(f"{_ID}/pvc,unlisted", tarfile.DIRTYPE, "")],
+        [(f"{_PVC}/out", _LINK, "/etc"), (f"{_PVC}/out/hosts", _FILE, "")],
+        [
+            (f"{_PVC}/out", _LINK, "/etc"),
+            (f"{_PVC}/same", _HARD_LINK, f"{_PVC}/out"),
+            (f"{_PVC}/same/hosts", _FILE, ""),
+        ],
+        [(f"{_PVC}/same", _HARD_LINK, "/etc/hosts")],
+        [(_PVC, _LINK, "/")],
+        [(f"{_CONTAINER}/layer", _LINK, "/")],
+    ],
+)
+def test_a_path_that_leaves_its_volume_is_refused(tmp_path, entries):
+    with pytest.raises(BadInput, match="leaves its volume"):
+        _read(tmp_path, entries)
+
+
+@pytest.mark.parametrize(
+    ("damage", "message"),
+    [
+        ({"rows": "rows/../../other"}, "leaves its folder"),
+        ({"directories": _DIRECTORIES[:2]}, "container,web is missing"),
+        ({"id": "../other"}, "no valid id"),
+        ({"pods": 3}, "has a wrong checkpoint.pods"),
+    ],
+)
+def test_other_damage_is_refused(tmp_path, damage, message):
+    with pytest.raises(BadInput, match=message):
+        _read(tmp_path, [], **damage)
