@@ -29,7 +29,16 @@ from tests.bench import (
     start_up,
     tracing,
 )
-from tests.bench.manifests import application_load, auditing, blank, causes, drilling, own_manifests, repositories
+from tests.bench.manifests import (
+    application_load,
+    auditing,
+    blank,
+    causes,
+    checkpoints,
+    drilling,
+    own_manifests,
+    repositories,
+)
 from tests.bench.mistakes import command as mistakes
 
 _KINDS = ("initialising", "golden")
@@ -60,6 +69,7 @@ _ON_A_STACK = {
     "own-tests": own_tests.measure,
     "between-tests": between_tests.measure,
     "application-load": application_load.measure,
+    "checkpoints": checkpoints.measure,
     "up": own_manifests.measure,
 }
 
