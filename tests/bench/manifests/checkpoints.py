@@ -31,15 +31,15 @@ with sim.platform(manifests="overlays/corrected") as shop:
         times_s.append(time.monotonic() - began_s)
 print(statistics.median(times_s))
 """
-# One process does what the keeper and the agent of a test run do.
+# One process does what the keeper and the agent of a test run do. Its ru_maxrss would start at this process's.
 _PEAK_MEMORY = """
-import resource, sys, requests
+import sys, requests
 from sim.testing.manifests import borrowed_stack
 
 with borrowed_stack(sys.argv[1]) as shop:
     requests.post(f"{shop.url('orders')}/orders", data={"item": "lamp"}, timeout=10).raise_for_status()
     shop.reset()
-print(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
+print(next(line.split()[1] for line in open("/proc/self/status") if line.startswith("VmHWM")))
 """
 
 
