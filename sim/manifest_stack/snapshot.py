@@ -153,14 +153,12 @@ class StackSnapshot:
         checkpoint = self.saved.checkpoint
         facts = server_facts(with_secrets(stack.deployment, checkpoint.secrets))
         found = stack.checkpoints.survey()
-        present = {volume.directory for volume in found.volumes}
         differences = [f"it lacks {each}" for each in self.saved.workloads if each not in _lasting(stack.workloads)]
         for workload, saved in () if is_its_own else checkpoint.servers.items():
             differences += [
                 f"{workload} has another {fact}" for fact in saved if facts.get(workload, {}).get(fact) != saved[fact]
             ]
-        absent = sorted(name for name in checkpoint.directories - present if name.startswith("pvc,"))
-        if differences := differences or [f"it lacks the PVC {name.split(',')[2]}" for name in absent]:
+        if differences := differences or [f"it lacks the {pvc}" for pvc in found.absent_pvcs(checkpoint)]:
             raise BadInput(
                 f"{self.file.source} is of other manifests than stack {stack.id}. Nothing was changed.",
                 evidence="; ".join(differences[:3]),

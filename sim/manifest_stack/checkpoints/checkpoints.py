@@ -196,8 +196,10 @@ class Checkpoints:
         if not awaits_applications:
             checkpoint.ready -= {member.name for member in found.applications}
         problems = self._start(checkpoint, found, pods.members, f"{CHECKPOINTS}/{checkpoint.id}", emptied=emptied)
-        if name == SET_ASIDE and (absent := found.absent_servers(checkpoint, self.workloads)):
-            raise RigError(f"{absent[0]} has no pod to return its files to.", next_step="sim status")
+        if name == SET_ASIDE and (
+            absent := [*found.absent_servers(checkpoint, self.workloads), *found.absent_pvcs(checkpoint)]
+        ):
+            raise RigError(f"{absent[0]} is gone, so its files could not be returned.", next_step="sim up PATH")
         freshness.end(self._stack_id)
         return problems
 
@@ -221,15 +223,17 @@ class Checkpoints:
         pods = found.pods
         filled = [member for member in stopped if member.workload_id not in emptied]
         directories = checkpoint.directories & {
-            each.directory_of(c) for each in filled for c in each.lasting_containers
+            member.directory_of(name) for member in filled for name in member.lasting_containers
         }
         servers = [member for member in found.servers if member.name in checkpoint.ready]
         applications = [member for member in found.applications if member.name in checkpoint.ready]
 
+        def is_on_no_volume(member: Member) -> bool:
+            known = self.workloads.servers_in(member.workload) if member.workload else ()
+            return not found.mounted[member.name] or any(server.data is None for server in known)
+
         def finish_servers() -> None:
-            crashed = [
-                f"{each.plan_name} has crashed" for each in pods.crashed(servers) if not found.mounted[each.name]
-            ]
+            crashed = [f"{each.plan_name} has crashed" for each in pods.crashed(servers) if is_on_no_volume(each)]
             if problems := [*unfilled, *crashed, *pods.await_ready(servers)]:
                 raise RigError("A server has not started again.", evidence="; ".join(problems), next_step="sim status")
             self._restore_unsaved(checkpoint, emptied)

@@ -125,6 +125,10 @@ class Survey:
             if name in checkpoint.pods.keys() - present and name.rpartition(" ")[0] not in checkpoint.left_out
         ]
 
+    def absent_pvcs(self, checkpoint: Checkpoint) -> list[str]:
+        absent = sorted(checkpoint.directories - {volume.directory for volume in self.volumes})
+        return [f"PVC {'/'.join(name.split(',')[1:3])}" for name in absent if name.startswith("pvc,")]
+
     def mounted_paths(self) -> list[str]:
         paths: list[str] = []
         for member in self.pods.members:
