@@ -217,7 +217,7 @@ def test_json_with_decimals_and_dates_comes_back(platform: Platform, stack: Live
 
 def test_trigger_that_only_root_may_create_outlasts_a_reset(platform: Platform, stack: LiveStack) -> None:
     sql, database = session(platform), platform.mysql(SERVICE).database
-    server = stack.servers.mysql(stack.plan.of_kind("mysql")[0].name)
+    server = stack.servers.sql(stack.plan.of_kind("mysql")[0].name)
     sql("CREATE TABLE names (id INT AUTO_INCREMENT PRIMARY KEY, name TEXT)", "INSERT INTO names (name) VALUES ('low')")
     body = "BEGIN SET NEW.name = UPPER(NEW.name); END"
     server._admin.rows(f"USE {database}; CREATE TRIGGER shout BEFORE INSERT ON names FOR EACH ROW {body}")
