@@ -43,9 +43,9 @@ def read_rows(connection: Any, table: str, columns: Columns, cursor_class: type 
 def _literal(connection: Any, value: Any, kind: str) -> str:
     if isinstance(value, bytes):
         return f"X'{value.hex()}'"
-    literal = str(connection.literal(value))
+    literal = str(connection.escape(value))
     if kind == "json" and value and (decimals := list(_decimals(json.loads(value, parse_float=_Number), "$"))):
-        changes = ", ".join(f"{connection.literal(path)}, {number}" for path, number in decimals)
+        changes = ", ".join(f"{connection.escape(path)}, {number}" for path, number in decimals)
         return f"JSON_SET({literal}, {changes})"
     return literal
 
