@@ -43,6 +43,8 @@ class SavedStack:
 
     id: str
     checkpoint: Checkpoint
+    rows: list[str]
+    """The members with what the files lack. Unlike the archive's table of contents, this list has a checksum."""
     workloads: list[str]
     objects: list[Object] = field(repr=False)
     sources: Sources | None
@@ -68,24 +70,26 @@ def save_snapshot(stack: ManifestStack, target: Path) -> list[str]:
         # The stack has its data, so this checkpoint must not be offered for a return.
         checkpoint = stack.checkpoints.rename(SET_ASIDE, "snapshot")
         try:
-            archive.describe(_SAVED.dump_python(_describe(stack, checkpoint), mode="json"))
+            folder = stack.data.folder / checkpoint.id
+            rows = {f"{_ROWS}{file.relative_to(folder)}": file for file in folder.glob("*/*")}
+            archive.describe(_SAVED.dump_python(_describe(stack, checkpoint, list(rows)), mode="json"))
             archive.add_member(_FILES, found.pods.copies.export(checkpoint.id))
-            rows = stack.data.folder / checkpoint.id
-            for file in filter(Path.is_file, rows.glob("*/*")):
+            for name, file in rows.items():
                 with file.open("rb") as lines:
-                    archive.add_member(f"{_ROWS}{file.relative_to(rows)}", lines)
+                    archive.add_member(name, lines)
         finally:
             stack.checkpoints.forget("snapshot")
     return problems
 
 
-def _describe(stack: ManifestStack, checkpoint: Checkpoint) -> SavedStack:
+def _describe(stack: ManifestStack, checkpoint: Checkpoint, rows: list[str]) -> SavedStack:
     applied = json.loads((stack.running.cluster.folder / cluster_state.APPLIED_FILE).read_bytes())
     namespaces = {workload.namespace for workload in stack.workloads.by_name.values()}
     sources = stack.deployment.sources
     return SavedStack(
         id=stack.id,
         checkpoint=replace(checkpoint, secrets=read_secrets(stack.running, namespaces)),
+        rows=rows,
         workloads=_lasting(stack.workloads),
         objects=list(_written_objects(stack.deployment, applied)),
         images=dict(_replaced_images(stack.workloads, applied)),
@@ -132,7 +136,7 @@ class StackSnapshot:
         saved = file.description(_SAVED)
         if not _ID.fullmatch(saved.checkpoint.id):
             raise file.damaged("its checkpoint has no valid id")
-        for name in file.names(_ROWS):
+        for name in saved.rows:
             if not _is_plain(name):
                 raise file.damaged(f"the path {name!r} leaves its folder")
             sum(map(len, file.chunks(name)))  # which compares its checksum
@@ -172,7 +176,7 @@ class StackSnapshot:
         checkpoint = replace(saved, id=secrets.token_hex(8), version=stack.deployment.version, is_complete=True)
         copies = stack.checkpoints.survey().pods.copies
         copies.import_as(checkpoint.id, saved.id, self.file.chunks(_FILES))
-        for name in self.file.names(_ROWS):
+        for name in self.saved.rows:
             file = stack.data.folder / checkpoint.id / name.removeprefix(_ROWS)
             file.parent.mkdir(parents=True, exist_ok=True)
             with file.open("wb") as rows:

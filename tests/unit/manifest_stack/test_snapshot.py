@@ -2,6 +2,7 @@
 
 import io
 import tarfile
+from contextlib import suppress
 
 import pytest
 
@@ -25,7 +26,15 @@ def _read(folder, entries, rows="rows/cache/0", directories=_DIRECTORIES, **chec
     checkpoint = {"id": _ID, "version": "", "directories": ["pvc,data", "container,web"]} | checkpoint
     with write_archive(folder / "s", OF_MANIFESTS) as writer:
         writer.describe(
-            {"id": "shop", "checkpoint": checkpoint, "workloads": [], "objects": [], "sources": None, "images": {}}
+            {
+                "id": "shop",
+                "checkpoint": checkpoint,
+                "rows": [rows],
+                "workloads": [],
+                "objects": [],
+                "sources": None,
+                "images": {},
+            }
         )
         writer.add_member("files.tar", [packed.getvalue()])
         writer.add_member(rows, [b"[]\n"])
@@ -77,3 +86,14 @@ def test_a_path_that_leaves_its_volume_is_refused(tmp_path, entries):
 def test_other_damage_is_refused(tmp_path, damage, message):
     with pytest.raises(BadInput, match=message):
         _read(tmp_path, [], **damage)
+
+
+def test_a_changed_byte_anywhere_is_bad_input_or_of_no_consequence(tmp_path):
+    whole = _read(tmp_path, [(f"{_PVC}/table", _FILE, "")])
+    content = (tmp_path / "s").read_bytes()
+    for place in range(len(content)):
+        (tmp_path / "s").write_bytes(content[:place] + bytes([content[place] ^ 0xFF]) + content[place + 1 :])
+        with suppress(BadInput), opened(tmp_path / "s") as file:
+            found = StackSnapshot.read(file)
+            assert (found.saved, found.size_bytes) == (whole.saved, whole.size_bytes)
+            assert list(file.chunks("rows/cache/0")) == [b"[]\n"]

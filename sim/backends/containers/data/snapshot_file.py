@@ -31,7 +31,8 @@ OF_DOCUMENTED, OF_MANIFESTS = 1, 2
 _STATE = "snapshot.json"
 _CHUNK_BYTES = 1 << 20
 _OWNER_ONLY = 0o600
-_DAMAGED = (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError)
+_DAMAGED = (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, UnicodeDecodeError)
+"""A changed flag can announce a password or another compression, and both are a RuntimeError."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,8 +143,8 @@ class SnapshotFile:
         except ValidationError as error:  # its text may quote a password
             raise self.damaged(f"{_STATE} has a wrong {'.'.join(map(str, error.errors()[0]['loc']))}") from error
 
-    def names(self, prefix: str = "") -> list[str]:
-        return [name for name in self._archive.namelist() if name.startswith(prefix)]
+    def has(self, name: str) -> bool:
+        return name in self._archive.namelist()
 
     @contextmanager
     def member(self, name: str, title: str = "") -> Iterator[IO[bytes]]:
@@ -151,7 +152,7 @@ class SnapshotFile:
         try:
             with self._archive.open(name) as member:
                 yield member
-        except (KeyError, *_DAMAGED) as error:
+        except (KeyError, OSError, *_DAMAGED) as error:
             raise self.damaged(f"{title or name} is damaged: {error}") from error
 
     def chunks(self, name: str, title: str = "") -> Iterator[bytes]:
@@ -172,7 +173,7 @@ class Snapshot:
             self.state = _ADAPTER.validate_json(json.dumps(file.header))
         except ValidationError as error:
             raise file.damaged(str(error)[:300]) from error
-        self.servers = tuple(s.name for s in self.state.stack.plan.servers if file.names(_member(s.name)))
+        self.servers = tuple(s.name for s in self.state.stack.plan.servers if file.has(_member(s.name)))
         """The servers whose data directories the file holds."""
 
     def data(self, server: str) -> Iterator[bytes]:
@@ -197,7 +198,7 @@ def _header(source: Path, archive: zipfile.ZipFile) -> dict[str, Any]:
     try:
         told: dict[str, Any] = json.loads(archive.read(_STATE))
         kind, schema = told["format"], told["schema"]
-    except (KeyError, TypeError, ValueError, *_DAMAGED) as error:
+    except (KeyError, TypeError, ValueError, OSError, *_DAMAGED) as error:
         raise _refused(source, f"it has no readable {_STATE}") from error
     if kind != _FORMAT:
         raise _refused(source, f"its format is {kind!r}")
