@@ -16,6 +16,7 @@ from sim.backends.kubernetes.backend import Kubernetes
 from sim.cli import options
 from sim.cli.cluster_power import power
 from sim.cli.stack.stacks import remove_stack
+from sim.cli.terminal.consent import yes_option
 from sim.cli.terminal.spinner import say, spinner
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 
@@ -142,12 +143,15 @@ def status(*, stack: str | None, as_json: bool) -> int:
 
 @cluster.command()
 @_cluster_option
-def down(*, stack: str | None) -> None:
+@yes_option
+def down(*, stack: str | None, yes: bool) -> None:
     """Remove a cluster: its control plane, nodes, agent, network, volumes and credentials."""
     with spinner("connecting to the engine"):
         from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
+        from sim.cli.stack.other_project import require_own_stack  # noqa: PLC0415
 
         cluster_id = resolve_cluster_id(stack)
+    require_own_stack("sim cluster down", cluster_id, is_named=bool(stack), yes=yes)
     remove_stack(Kubernetes(), cluster_id)
 
 

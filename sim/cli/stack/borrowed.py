@@ -8,14 +8,16 @@ from sim.backends.containers.data import freshness
 from sim.backends.containers.inventory import meant_manifests
 from sim.backends.containers.saved import checkpoints, cluster_state
 from sim.cli.terminal.spinner import say, spinner
-from sim.errors import RigError
+from sim.errors import BadInput, RigError
 from sim.support.wrapping import wrapped
 from sim.testing.locks import lock, try_lock
 
 
 def await_test_run(stack: str | None) -> None:
     """Waits while one restarts the stack that is meant. Its process goes on after pytest itself has been killed."""
-    stack_id = meant_manifests(stack)
+    stack_id = None
+    with suppress(BadInput, OSError):  # the command reports wrong settings if it needs them
+        stack_id = meant_manifests(stack)
     if stack_id and (file := checkpoints.restart_lock(stack_id)).exists():
         if (free := try_lock(file, shared=True, create=False)) is None:
             with spinner(f"waiting for a test run that restarts stack {stack_id}"):

@@ -14,7 +14,7 @@ from sim.support.settings.project import default_stack, find_project, other_mani
 
 def require_own_stack(action: str, stack_id: str, *, is_named: bool, yes: bool) -> None:
     """Raises BadInput unless the stack is this project's or was named, or the user agrees."""
-    if not is_named and not default_stack() and is_of_another_project(stack_id):
+    if not is_named and default_stack() != stack_id and is_of_another_project(stack_id):
         risk = f"stack {stack_id} belongs to the project in {cluster_state.started_in(stack_id)}"
         require_consent(action, [risk], yes=yes, consent=f"--stack {stack_id}, or --yes")
 

@@ -191,8 +191,8 @@ def test_a_stack_that_is_stopped_with_its_data_resumes_with_it(before):
 def test_another_projects_folder_does_not_take_the_only_stack(tmp_path):
     (tmp_path / "sim.toml").touch()
     restarts = _restarts()
-    for command in ("reset", "down"):
-        assert f"--stack {_STACK}, or --yes" in sim(command, cwd=tmp_path, code=2)
+    for command in ("reset", "down", "cluster down"):
+        assert f"--stack {_STACK}, or --yes" in sim(*command.split(), cwd=tmp_path, code=2)
     assert _restarts() == restarts
 
 
@@ -213,7 +213,8 @@ def test_a_damaged_or_foreign_snapshot_changes_nothing(snapshot, tmp_path):
         header = json.loads(ours.read("snapshot.json"))
         header["stack"]["checkpoint"]["servers"]["StatefulSet default/pg"]["software"] = "postgresql 12"
         foreign.writestr("snapshot.json", json.dumps(header))
-        foreign.writestr("files.tar", ours.read("files.tar"))
+        for name in set(ours.namelist()) - {"snapshot.json"}:
+            foreign.writestr(name, ours.read(name))
     assert "pg has another software" in sim("snapshot", "restore", tmp_path / "foreign.sim", "--yes", code=2)
     assert "--yes" in sim("snapshot", "restore", snapshot, code=2)
     assert _restarts() == restarts
