@@ -22,7 +22,9 @@ from sim.backends.kubernetes.nodes.configuration import IMAGES
 from sim.backends.kubernetes.nodes.containers import DISKS, Nodes
 from sim.backends.kubernetes.nodes.pods import HOLDS
 from sim.backends.kubernetes.resources import Object
-from sim.errors import RigError
+from sim.clock import SystemClock
+from sim.errors import RigError, Unreachable
+from sim.support.waiting import poll
 
 if TYPE_CHECKING:
     import docker
@@ -37,6 +39,7 @@ Pairs = Iterable[tuple[str, str]]
 
 _TIMEOUT_S = 540
 """A hold ends by itself after ten minutes."""
+_LISTING_TIMEOUT_S = 10.0
 _OF_THE_RUNTIME = "io.kubernetes.cri."
 _IMAGE_VOLUME = re.compile(rf"{IMAGES}/[^/]+/containers/\w+/volumes/\w+")
 
@@ -69,7 +72,13 @@ class NodeCopies:
     def containers(self, nodes: Iterable[str]) -> list[RuntimeContainer]:
         """As the runtime has them now. The API hears of a change later, and not while a container is held."""
         with ThreadPoolExecutor() as pool:
-            return list(chain.from_iterable(pool.map(lambda node: _listed(node, self._run(node, "list")), set(nodes))))
+            return list(chain.from_iterable(pool.map(self._containers_on, set(nodes))))
+
+    def _containers_on(self, node: str) -> list[RuntimeContainer]:
+        def read() -> list[RuntimeContainer]:
+            return list(parse_containers(node, self._run(node, "list")))
+
+        return poll(read, SystemClock(), deadline_s=_LISTING_TIMEOUT_S, satisfied=lambda _: True, retry=Unreachable)
 
     def hold(self, node: str, holds: Sequence[str]) -> None:
         self._shell(node, f'cd {HOLDS} && touch -- "$@"', *holds)
@@ -153,15 +162,16 @@ def _with_parents(paths: Iterable[str]) -> str:
     return "\n".join({str(each) for path in map(PurePosixPath, paths) for each in (path, *path.parents)})
 
 
-def _listed(node: str, output: str) -> Iterator[RuntimeContainer]:
-    """A container may come or go between the three lists."""
+def parse_containers(node: str, output: str) -> Iterator[RuntimeContainer]:
+    """Raises Unreachable if one has ended between the three lists: to skip one that still runs would spoil a copy."""
     states, specs, mount_table = (json.loads(line) for line in output.splitlines() if line.startswith("["))
     by_id: dict[str, Object] = {spec["id"]: spec for spec in specs}
     layers = dict(re.findall(r"/(\w+)/rootfs overlay .*upperdir=([^,\s]+)", "\n".join(mount_table)))
-    for state in states:
-        spec = by_id.get(state["id"])
-        name = spec and spec["annotations"].get(f"{_OF_THE_RUNTIME}container-name")
-        if spec and name and state["status"] != "stopped" and state["id"] in layers:
+    for state in (state for state in states if state["status"] != "stopped"):
+        if state["id"] not in by_id or state["id"] not in layers:
+            raise Unreachable(f"The files of a container on {node} were not found.", evidence=state["id"])
+        spec = by_id[state["id"]]
+        if name := spec["annotations"].get(f"{_OF_THE_RUNTIME}container-name"):  # a pod's sandbox has none
             volumes = (mount for mount in spec["mounts"] if _IMAGE_VOLUME.fullmatch(mount.get("source", "")))
             yield RuntimeContainer(
                 node=node,

@@ -8,10 +8,19 @@ CHECKPOINTS=/disks/.checkpoints
 runtime() { crun --root /run/containerd/runc/k8s.io "$@"; }
 
 # Prints the runtime's containers, their mounts, and the node's mount table, each as a line of JSON.
+# "crun list" would fail for all if one is just being created or deleted. One that has a state has a whole spec.
 verb_list() {
-  runtime list --format json | jq -c .
-  { jq -c '{id: (input_filename | split("/")[-2]), annotations, mounts}' $TASKS/*/config.json || true; } | jq -sc .
-  grep -F " $TASKS/" /proc/mounts | jq -Rsc 'split("\n")'
+  local task states='' state specs=()
+  for task in "$TASKS"/*; do
+    if state=$(runtime state "${task##*/}" 2> /dev/null); then
+      states+=$state
+      specs+=("$task/config.json")
+    fi
+  done
+  jq -sc . <<< "$states"
+  { jq -c '{id: (input_filename | split("/")[-2]), annotations, mounts}' /dev/null "${specs[@]}" 2> /dev/null || true; } |
+    jq -sc .
+  { grep -F " $TASKS/" /proc/mounts || true; } | jq -Rsc 'split("\n")'
 }
 
 is_alive() { grep -qsP '^State:\t[^ZX]' "/proc/$1/status"; }
