@@ -1,8 +1,13 @@
-"""sim's connections to pods and Services. Each is opened by a pod of sim's, and reaches that through a port-forward."""
+"""sim's connections to pods and Services. Each is opened by a pod of sim's, and reaches that through a port-forward.
+
+Each port-forward costs the API server a TLS handshake, and takes every byte through it, a kubelet and containerd. So
+a cluster that lasts for one run publishes the relay's port instead.
+"""
 
 from __future__ import annotations
 
 import queue
+import secrets
 import socket
 import threading
 from collections.abc import Iterator
@@ -13,6 +18,7 @@ from sim.backends.kubernetes.drilled import DrilledCluster
 from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.probing import own_pods
 from sim.backends.kubernetes.probing.containers import source_of
+from sim.backends.kubernetes.probing.in_pod.relay import pass_on
 from sim.backends.kubernetes.resources import DEPLOYMENTS, NETWORK_POLICIES, PODS, Object, name_of
 from sim.clock import SystemClock
 from sim.errors import RigError, SimError
@@ -64,10 +70,12 @@ def _require_admission(cluster: DrilledCluster, role: str) -> None:
 
 
 class Relay:
-    """Safe to share between threads."""
+    """Safe to share between threads. With a ``token``, its pod takes connections to a published port."""
 
-    def __init__(self, cluster: DrilledCluster) -> None:
+    def __init__(self, cluster: DrilledCluster, token: str = "") -> None:
         self._cluster = cluster
+        self._greeting = f"{token}\n".encode() if token else b""
+        self._published: Endpoint | None = None
         self._pod: Object = {}
         self._lock = threading.Lock()
         self._listeners: dict[tuple[str, int], socket.socket] = {}
@@ -101,6 +109,9 @@ class Relay:
 
     def line(self) -> socket.socket:
         """A connection of the caller's own to the relay's program. It ends at once if the relay is gone."""
+        with suppress(OSError):
+            if self._published:
+                return self._connect(self._published, b"")
         line, far = socket.socketpair()
         line.settimeout(_ANSWER_S)
         self._forward(far, b"")
@@ -108,6 +119,14 @@ class Relay:
 
     def find_pod(self) -> None:
         self._pod = ready_pod(self._cluster, _ROLE)
+        if self._greeting:
+            self._published = self._cluster.endpoint(self._pod["status"]["podIP"], _PORT)
+
+    def _connect(self, published: Endpoint, first: bytes) -> socket.socket:
+        line = socket.create_connection((published.host, published.port), _ANSWER_S)
+        line.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        line.sendall(self._greeting + first)
+        return line
 
     def _accept(self, listener: socket.socket, first: bytes) -> None:
         with suppress(OSError):
@@ -118,8 +137,16 @@ class Relay:
 
     def _forward(self, local: socket.socket, first: bytes) -> None:
         def forward() -> None:
-            with suppress(SimError):  # the client sees its connection end
-                streams.forward(self._cluster.api, self._pod, _PORT, local, first)
+            with local, suppress(SimError, OSError):  # the client sees its connection end
+                if self._published is None:
+                    streams.forward(self._cluster.api, self._pod, _PORT, local, self._greeting + first)
+                    return
+                with self._connect(self._published, first) as line:
+                    line.settimeout(None)
+                    upwards = threading.Thread(target=pass_on, args=(local, line), name="to the relay", daemon=True)
+                    upwards.start()
+                    pass_on(line, local)
+                    upwards.join()
 
         threading.Thread(target=forward, name="port-forward", daemon=True).start()
 
@@ -138,11 +165,12 @@ def relay_in(cluster: DrilledCluster) -> Iterator[Relay]:
     Its objects go with the rest of sim's. It reaches no isolated pod before :func:`admit_clients`.
     """
     program = source_of("sim.backends.kubernetes.probing.in_pod.relay")
-    spec = own_pods.python_spec(cluster.probe_image, program, str(_PORT))
+    token = secrets.token_hex() if cluster.capabilities.controls_nodes and not cluster.kept else ""
+    spec = own_pods.python_spec(cluster.probe_image, program, str(_PORT), *filter(None, [token]))
     cluster.create(DEPLOYMENTS, own_pods.deployment(_ROLE, cluster.home, spec))
     if cluster.kept:
         poll(lambda: not _has_other_program(cluster, spec), SystemClock(), deadline_s=_READY_S, poll_s=0.2)
-    relay = Relay(cluster)
+    relay = Relay(cluster, token)
 
     def silence() -> str | None:
         """Says why the relay does not answer yet. Its pod is Ready before its program listens."""

@@ -99,3 +99,17 @@ def test_a_kept_connection_that_the_server_has_closed_is_no_failure(port: int) -
 def test_a_relay_that_fails_gives_no_answers_but_an_error(port: int) -> None:
     with pytest.raises(RigError, match="relay"):
         get(port, "/", works=False)
+
+
+@pytest.mark.parametrize(("greeting", "answer"), [(b"secret\n", b"\n"), (b"guess!\n", b""), (b"", b"")])
+def test_a_relay_with_a_published_port_serves_only_those_who_have_its_token(port, greeting, answer) -> None:
+    near, far = socket.socketpair()
+    near.sendall(greeting + f"try 127.0.0.1 {port}\n".encode())
+    near.shutdown(socket.SHUT_WR)
+
+    relay._serve(far, b"secret")
+
+    received = b""
+    with near, suppress(ConnectionResetError):
+        received = near.recv(100)
+    assert received == answer

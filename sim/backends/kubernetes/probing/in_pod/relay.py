@@ -1,5 +1,7 @@
 """Opens sim's connections from inside the cluster. It listens on its pod's loopback, which only a port-forward reaches.
 
+Given a token, it listens on its pod's address too, and each connection must first send that as a line.
+
 A connection begins with the line ``join ADDRESS PORT``, and is then joined with one to there. Or it has any number of
 lines ``try ADDRESS PORT``, each answered by a line with the reason why no connection could be opened.
 
@@ -13,6 +15,7 @@ connection, and its answer comes back as a line of JSON.
 from __future__ import annotations
 
 import base64
+import hmac
 import http.client
 import json
 import queue
@@ -34,7 +37,7 @@ _MOST_CHUNKS = 16
 _REPORT_S = 0.2
 
 
-def _pass_on(source: socket.socket, target: socket.socket) -> None:
+def pass_on(source: socket.socket, target: socket.socket) -> None:
     with suppress(OSError):
         target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         while data := source.recv(_CHUNK_BYTES):
@@ -190,14 +193,15 @@ def _body_of(response: http.client.HTTPResponse, ends_s: float, max_bytes: int) 
 
 
 def _send_each(client: socket.socket) -> None:
-    client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     with client.makefile("rb") as requests:
         for request in map(json.loads, requests):
             client.sendall(json.dumps(_send_once(request)).encode() + b"\n")
 
 
-def _serve(client: socket.socket) -> None:
+def _serve(client: socket.socket, token: bytes = b"") -> None:
     with client, client.makefile("rb", buffering=0) as lines, suppress(OSError, ValueError):
+        if token and not hmac.compare_digest(lines.readline(len(token) + 1), token + b"\n"):
+            return
         for line in lines:
             if line == b"get\n":
                 _request(client, json.loads(lines.readline()))
@@ -209,13 +213,15 @@ def _serve(client: socket.socket) -> None:
             if verb == "join":
                 with socket.create_connection((address, int(port)), _JOIN_S) as server:
                     server.settimeout(None)
-                    threading.Thread(target=_pass_on, args=(client, server), daemon=True).start()
-                    _pass_on(server, client)
+                    threading.Thread(target=pass_on, args=(client, server), daemon=True).start()
+                    pass_on(server, client)
                 return
             client.sendall(f"{_refusal(address, int(port))}\n".encode())
 
 
 if __name__ == "__main__":
-    _listener = socket.create_server(("127.0.0.1", int(sys.argv[1])), backlog=1024)
+    _token = "".join(sys.argv[2:]).encode()
+    _listener = socket.create_server(("" if _token else "127.0.0.1", int(sys.argv[1])), backlog=1024)
+    _listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # its connections inherit that
     while True:
-        threading.Thread(target=_serve, args=(_listener.accept()[0],), daemon=True).start()
+        threading.Thread(target=_serve, args=(_listener.accept()[0], _token), daemon=True).start()
