@@ -10,6 +10,8 @@ from sim.verify.events.event import NOT_WRITTEN, Event, Record, inline_for
 
 TURNED_AWAY = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.TOO_MANY_REQUESTS})
 """A program may decide at any time that sim asks too often."""
+RATE_LIMITS = frozenset({HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE})
+"""What a limit answers; that of nginx is the second."""
 DEADLOCK = "Deadlock"
 """The ``reason`` of a server that has said that it waited in vain for its peers."""
 

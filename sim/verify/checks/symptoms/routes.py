@@ -14,7 +14,7 @@ from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import NOT_CHECKED, end_of_log, last_error_line
 from sim.verify.checks.survives.requests import how_it_failed
 from sim.verify.checks.symptoms.rules import NOT_SERVED, PODS_DIFFER, REQUESTS_FAIL, ROUTE_FAILS, URL_FAILS
-from sim.verify.events.common import TURNED_AWAY
+from sim.verify.events.common import RATE_LIMITS, TURNED_AWAY
 from sim.verify.events.routes import Reply, RouteChecked, Source
 
 _RULES = {Source.URL: URL_FAILS, Source.INGRESS: ROUTE_FAILS, Source.GUESS: REQUESTS_FAIL}
@@ -86,7 +86,7 @@ def _is_wrong(route: RouteChecked, reply: Reply) -> bool:
 
 def _rejects_its_host(route: RouteChecked, reply: Reply) -> bool:
     return reply.status in _OF_A_WRONG_HOST and any(
-        other.status not in {0, reply.status} for other in route.other_hosts
+        other.status not in {0, reply.status, *RATE_LIMITS} for other in route.other_hosts
     )
 
 
@@ -128,5 +128,5 @@ def _differences(route: RouteChecked, wrong: Sequence[Reply]) -> Iterator[str]:
     elif pods:
         yield f"{sent}: the same on {'each pod' if len(pods) > 1 else 'its pod'} alone"
     for other in route.other_hosts:
-        if other.status != first.status:
+        if other.status not in {first.status, *RATE_LIMITS}:
             yield f"with Host: {other.host}: {how_it_failed(other)}"

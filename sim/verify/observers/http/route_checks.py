@@ -18,6 +18,7 @@ from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
+from sim.verify.events.common import RATE_LIMITS
 from sim.verify.events.routes import Reply, RouteChecked, Source
 from sim.verify.observers.availability import open_ports
 from sim.verify.observers.http.dead_ends import dead_end_of
@@ -61,6 +62,10 @@ class _Trial:
         statuses = {answer.status for answer in self.answers.values()} - {HTTPStatus.NOT_IMPLEMENTED}
         is_missing = self.source is Source.URL and HTTPStatus.NOT_FOUND in statuses
         return is_missing or any(not status or status >= HTTPStatus.INTERNAL_SERVER_ERROR for status in statuses)
+
+
+def _is_good(answer: HttpAnswer) -> bool:
+    return 0 < answer.status < HTTPStatus.BAD_REQUEST
 
 
 def _is_client_error(answer: HttpAnswer) -> bool:
@@ -161,7 +166,7 @@ class _Checks:
         def have_settled() -> bool:
             if failing := [trial for trial in awaited if trial.may_be_warming_up]:
                 platform.say(f"waiting until {failing[0].route.service.id.name} answers GET {failing[0].route.path}")
-                self._ask_everywhere(failing)
+                self._ask_everywhere(failing, only_failing=True)
             return not failing
 
         poll(have_settled, platform.recorder.clock, deadline_s=_WARM_UP_TIMEOUT_S * platform.patience(), poll_s=1.0)
@@ -180,13 +185,19 @@ class _Checks:
             destinations[backend.pod] = backend.address, backend.port
         return destinations
 
-    def _ask_everywhere(self, trials: Sequence[_Trial]) -> None:
-        """Has one client for each destination, so that many routes do not become a load."""
+    def _ask_everywhere(self, trials: Sequence[_Trial], *, only_failing: bool = False) -> None:
+        """Has one client for each destination, so that many routes do not become a load.
+
+        To ask those again that have answered well could be what makes a rate limit refuse the others.
+        """
         by_destination: dict[tuple[str, int], list[tuple[_Trial, str]]] = {}
         for trial in trials:
-            trial.answers = {}
-            for pod, destination in self._destinations(trial.route).items():
-                by_destination.setdefault(destination, []).append((trial, pod))
+            destinations = self._destinations(trial.route)
+            kept = trial.answers.keys() & destinations.keys() if only_failing else ()
+            trial.answers = {pod: trial.answers[pod] for pod in kept if _is_good(trial.answers[pod])}
+            for pod, destination in destinations.items():
+                if pod not in trial.answers:
+                    by_destination.setdefault(destination, []).append((trial, pod))
         clients = []
         for destination, asked in by_destination.items():
             clients.append(_client(destination, [(trial.host, trial.route.target) for trial, _ in asked]))
@@ -204,12 +215,15 @@ class _Checks:
         destination = next(iter(self._destinations(route).values()), None)
         if not hosts or destination is None:
             return
-        answers = ask(self.platform, [_client(destination, [(host, route.target) for host in hosts])])
-        trial.other_hosts = {hosts[answer.request]: answer for answer in answers}
+        *answers, own = ask(
+            self.platform, [_client(destination, [(host, route.target) for host in (*hosts, trial.host)])]
+        )
         own_statuses = {answer.status for answer in trial.answers.values()}
-        accepted = [
-            host for host in hosts if host in public and trial.other_hosts[host].status not in {0, *own_statuses}
-        ]
+        if own.status not in own_statuses:  # the answers have changed with the number of requests, not with the host
+            return
+        trial.other_hosts = {hosts[answer.request]: answer for answer in answers}
+        no_sign = {0, *own_statuses, *RATE_LIMITS}
+        accepted = [host for host in hosts if host in public and trial.other_hosts[host].status not in no_sign]
         if accepted and not (trial.rule and trial.rule.host):
             trial.accepted_host = min(accepted, key=lambda host: trial.other_hosts[host].status)
             del trial.other_hosts[trial.accepted_host]
@@ -249,7 +263,7 @@ class _Checks:
         for workload in workloads:
             for pod in map(name_of, self.platform.view.ready_pods(workload)):
                 answer = trial.answers.get(pod) or trial.answers.get(_SERVICE)
-                if answer and not 0 < answer.status < HTTPStatus.BAD_REQUEST:
+                if answer and not _is_good(answer):
                     return workload, self.platform.log_with_error(workload, [pod])
         return next(iter(workloads), None), ""
 

@@ -99,6 +99,8 @@ _BUSY = {"contention": ((0, 30, 0.8, 0, 0),)}
         (Source.INGRESS, [502], _PREFIX, "error route-fails"),
         (Source.INGRESS, [400], {"other_hosts": _replies(200)}, "error route-fails"),
         (Source.INGRESS, [400], {"other_hosts": _replies(400)}, "warning route-not-served"),
+        (Source.INGRESS, [400], {"other_hosts": _replies(429)}, "warning route-not-served"),
+        (Source.INGRESS, [400], {"other_hosts": _replies(503)}, "warning route-not-served"),
         (Source.INGRESS, ["not HTTP"], {"speaks_http": False}, "UNKNOWN route-fails"),
     ],
 )
