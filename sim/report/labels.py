@@ -23,6 +23,7 @@ LABELS = {
     "beyond": "NOT CHECKED",
     "untested": "NOT TESTED",
     "skipped": "NOT RUN",
+    "withdrawn": "WITHDRAWN",
 }
 
 

@@ -10,7 +10,9 @@ from functools import partial
 
 from sim.errors import SimError
 from sim.result import Origin, Result, Step, StepRun, unfinished
+from sim.verdict import Status
 from sim.verify.checks.judge import judge_step
+from sim.verify.checks.survives.journeys.rules import may_be_withdrawn
 from sim.verify.context import Verification
 from sim.verify.events import operations as ops
 from sim.verify.events.event import LaneId, lane_of
@@ -25,9 +27,19 @@ def accounting_step(context: Verification) -> Step:
     return Step.STARTS if Step.STARTS in context.steps else context.steps[-1]
 
 
-def tell_so_far(step: Step, context: Verification, until_s: Mapping[LaneId, float] | None = None) -> None:
+def tell_so_far(step: Step, context: Verification) -> None:
     """Passes on what a live step has found so far, since it takes minutes."""
-    context.hooks.on_results(step, results_of(step, context, partial(judged_so_far, step, until_s=until_s)))
+    context.hooks.on_results(step, results_of(step, context, partial(judged_so_far, step)))
+
+
+def tell_between_drills(context: Verification, until_s: Mapping[LaneId, float] | None = None) -> None:
+    """Passes on only what is final: another attempt may decide what is unknown."""
+
+    def final(_context: Verification) -> Iterable[Result]:
+        results = judged_so_far(Step.SURVIVES, context, until_s)
+        return (result for result in results if result.status is not Status.UNKNOWN and not may_be_withdrawn(result))
+
+    context.hooks.on_results(Step.SURVIVES, results_of(Step.SURVIVES, context, final))
 
 
 def judged_so_far(step: Step, context: Verification, until_s: Mapping[LaneId, float] | None = None) -> Iterable[Result]:

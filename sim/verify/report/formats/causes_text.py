@@ -9,6 +9,7 @@ from sim.report.groups import Alike, carried_from, whose
 from sim.report.labels import LABELS
 from sim.report.printable import printable
 from sim.result import Result
+from sim.verdict import Status
 from sim.verify.checks.telling_lines import telling_lines
 from sim.verify.report.causes import Cause, advice_of, causes_of, summary_of
 from sim.verify.report.fixes import Fix, FixState
@@ -105,6 +106,7 @@ class CausesText(FindingsText):
 class News:
     """Announces a cause when it is first found, gets worse or is first measured, and each failed start or journey.
 
+    One that is gone from the report is withdrawn.
     ``is_comparing``: only the old side will tell which findings count, so it announces just the starts and journeys.
     """
 
@@ -112,16 +114,30 @@ class News:
         self._columns = columns
         self._is_comparing = is_comparing
         self._announced: set[Hashable] = set()
+        self._standing: dict[str, Cause] = {}
 
     def text(self, so_far: Report) -> str:
         """The lines about what is new since the last call; empty if nothing is."""
         text = CausesText(self._columns, everything=False)
-        for entry in in_order(causes_of(so_far), gaps_of(so_far)):
+        causes = causes_of(so_far)
+        self._withdraw(text, causes, so_far.results)
+        for entry in in_order(causes, gaps_of(so_far)):
             if isinstance(entry, Cause):
                 self._add_cause(text, entry)
             elif entry.topic <= Topic.JOURNEY and self._is_new(map(_state, _failed(entry.group.results))):
                 text.untested(entry, Detail.EVIDENCE)
         return str(text)
+
+    def _withdraw(self, text: CausesText, causes: Sequence[Cause], results: Iterable[Result]) -> None:
+        """A cause whose findings have become part of another one still stands."""
+        failing = {(result.rule.name, result.subject) for result in results if result.status is Status.FAIL}
+        titles = {cause.title for cause in causes}
+        for title, cause in list(self._standing.items()):
+            if title not in titles and failing.isdisjoint((each.rule.name, each.subject) for each in cause.results):
+                text.add(title, styled(LABELS["withdrawn"], "accepted") + "  ", "  ")
+                text.add("Later evidence does not bear it out.", "  ")
+                del self._standing[title]
+                self._announced -= _states_of(cause)
 
     def _add_cause(self, text: CausesText, cause: Cause) -> None:
         stopped = [_state(result) for result in cause.results if topic_of(result) <= Topic.JOURNEY]
@@ -131,6 +147,7 @@ class News:
         is_new_for_a_workload = self._is_new((*state, subject) for subject in cause.subjects)
         if not self._is_new([state, *stopped]) and not (cause.shares_key and is_new_for_a_workload):
             return
+        self._standing[cause.title] = cause
         text.title(cause)
         if cause.where and not cause.is_hygiene:
             text.place(cause.where)
@@ -149,6 +166,11 @@ class News:
 def _failed(results: Iterable[Result]) -> Iterable[Result]:
     """Without those that were merely not checked, such as a journey that has met no drill yet."""
     return (result for result in results if not result.beyond_fidelity or result.evidence)
+
+
+def _states_of(cause: Cause) -> set[Hashable]:
+    state = (cause.key, cause.severity, cause.is_measured)
+    return {state, *((*state, subject) for subject in cause.subjects), *map(_state, cause.results)}
 
 
 def _state(result: Result) -> Hashable:

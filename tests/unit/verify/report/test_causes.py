@@ -228,6 +228,17 @@ def test_a_cause_is_news_again_only_when_it_is_measured(audited: list[Result]) -
     assert not news.text(later)
 
 
+def test_a_cause_that_is_gone_is_withdrawn_and_one_that_is_explained_is_not(audited: list[Result]) -> None:
+    crash = _crash("log: getaddrinfo ENOTFOUND cache.shop.svc")
+    news = News(80)
+    title = click.unstyle(news.text(_report(crash))).splitlines()[0].partition("  ")[2]
+
+    assert click.unstyle(news.text(_report())).startswith(f"WITHDRAWN  {title}")
+    assert not news.text(_report())
+    assert title in news.text(_report(crash))
+    assert "WITHDRAWN" not in news.text(_report(*audited, crash))
+
+
 def test_fixes_are_in_every_format_and_text_stays_text() -> None:
     fix = Fix("A <b>PVC</b>\x1b[2J", (), ("db.yaml",), FixState.PROVED, "the present rows", "9 lost", "0 lost")
     missing = _AUDIT["reference-missing"].failed("Pod <i>@all\x1b[2J", "Secret a is absent", place=Place("`<i>\x1b", 1))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from sim.result import Rule, Severity, Step, measured
+from sim.result import Result, Rule, Severity, Step, measured
 from sim.verify.checks.predicted import upgrade
 
 LOSES_WRITES = Rule(
@@ -13,8 +13,8 @@ LOSES_WRITES = Rule(
     Severity.CRITICAL,
     "The application loses writes that it has accepted",
     promise="Writes that the application accepts survive the drills that ran",
-    finds="A write of a journey was acknowledged, and after a drill it is missing and in no queue, although later "
-    "writes arrive.",
+    finds="A write of a journey was acknowledged, and after a drill it is missing, and no queue or other place "
+    "has a job for it.",
     reason="The customer has been told that the order is accepted, and nobody will ever see it.",
     mend="Answer only once the write is committed or its message is confirmed, and acknowledge a job only once its "
     "result is stored.",
@@ -35,10 +35,10 @@ STUCK_WRITES = Rule(
     "journey-writes-stuck",
     Step.SURVIVES,
     Severity.ERROR,
-    "Accepted writes stay in a queue",
+    "Accepted writes are not carried out",
     promise="Accepted writes are carried out after a drill",
-    finds="A write of a journey is still in a queue when nothing has moved for 60 s, or neither it nor later writes "
-    "arrive. It is a warning if a worker had taken it, so that the broker may still redeliver it.",
+    finds="A write of a journey is still in a queue when nothing has moved for 60 s, or its workers get neither it nor "
+    "later writes done. It is a warning if a worker had taken it or it is set aside, so that it may still return.",
     reason="Nothing is lost yet, but the customer waits until somebody notices, or for an hour's visibility timeout.",
     mend="Have the worker consume again after a connection error, and retry the jobs that have failed.",
 )
@@ -78,12 +78,17 @@ UPGRADE_REPEATS_WRITES = replace(
 UPGRADE_STUCK_WRITES = replace(
     STUCK_WRITES,
     name=f"{upgrade.PREFIX}leaves-writes-stuck",
-    title="Accepted writes stay in a queue after the upgrade",
+    title="Accepted writes are not carried out after the upgrade",
     promise="Accepted writes are carried out after the upgrade",
     finds="With `--against`: as `journey-writes-stuck`, for the writes before and during the upgrade.",
     reason="The jobs that the old version has queued wait for a worker that no longer exists.",
     mend="Let the new version consume the queues and the message format of the old one until they are empty.",
 )
+
+
+def may_be_withdrawn(result: Result) -> bool:
+    """A write that no store has lost may still turn up, and a later drill may show which program drops them."""
+    return result.rule is LOSES_WRITES and result.facts.problem is None
 
 
 @dataclass(frozen=True, slots=True)
