@@ -35,6 +35,7 @@ from tests.bench.manifests import (
     blank,
     causes,
     checkpoints,
+    copies,
     drilling,
     own_manifests,
     repositories,
@@ -70,6 +71,7 @@ _ON_A_STACK = {
     "between-tests": between_tests.measure,
     "application-load": application_load.measure,
     "checkpoints": checkpoints.measure,
+    "copies": copies.measure,
     "up": own_manifests.measure,
 }
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 
 from sim.clock import Clock
@@ -32,6 +32,7 @@ class Searching:
     clock: Clock
     is_complete: bool = True
     counts: dict[Location, Counter[str]] = field(default_factory=lambda: defaultdict(Counter))
+    keys: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
     _spent_bytes: int = 0
     _ends_s: float = field(init=False)
 
@@ -53,17 +54,18 @@ class Searching:
         self._spent_bytes += size_bytes
         return True
 
-    def count(self, location: Location, ids: Iterable[str]) -> None:
-        """Counts one entry. A location that was asked for gets it whatever its role is by now."""
+    def count(self, location: Location, ids: Iterable[str], keys: Collection[str] = ()) -> None:
+        """Counts one entry, stored under ``keys``. A location that was asked for gets it whatever its role is now."""
         asked = {other for other in self.search.only if (other.kind, other.name) == (location.kind, location.name)}
         for entry_id in ids:
+            self.keys[entry_id].update(keys)
             for counted_in in asked if self.search.only else {location}:
                 self.counts[counted_in][entry_id] += 1
 
     def count_other_job(self, location: Location) -> None:
-        if self.search.counts_other_jobs and location.role.is_of_a_job:
+        if self.search.counts_other_jobs and (location.role.is_of_a_job or self.search.keys):
             self.counts[location][OTHER_JOBS] += 1
 
     def result(self) -> SearchResult:
         empty: dict[Location, Counter[str]] = {location: Counter() for location in self.search.only}
-        return SearchResult(empty | self.counts, self.is_complete)
+        return SearchResult(empty | self.counts, self.is_complete, self.keys)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -9,7 +10,7 @@ from typing import Any
 
 from sim.errors import Refused
 from sim.servers.discovered.searching import Searching, is_transient_name, words_of
-from sim.servers.discovered.usage import Location, Role
+from sim.servers.discovered.usage import IdSearch, Location, Role
 from sim.servers.discovered.usage_access import Contents
 
 Fetch = Callable[[str], Sequence[Sequence[Any]]]
@@ -28,6 +29,8 @@ _END_COLUMNS = ("finished_at", "completed_at", "processed_at", "done_at", "finis
 _RESERVATION_COLUMNS = ("reserved_at", "locked_at", "claimed_at", "reserved_until", "locked_until")
 _DUE_COLUMNS = ("available_at", "run_at", "scheduled_at", "start_after", "run_after", "next_attempt_at")
 _JOB_COLUMNS = frozenset({"queue", "queue_name", "attempts", "payload", "handler", "args", "run_at", "locked_at"})
+_REFERENCE = re.compile(r"(?:[a-z_]+_)?(?:id|uuid|number)")
+"""The name of a column that has the key of its row, or of another."""
 _FINISHED = frozenset({"completed", "complete", "done", "finished", "succeeded", "success", "processed", "sent"})
 _GIVEN_UP = frozenset({"failed", "dead", "discarded", "error"})
 _RUNNING = frozenset({"executing", "running", "active", "doing", "processing", "started", "in-progress", "in_progress"})
@@ -59,11 +62,15 @@ class Table:
         """The column that would tell how far a job is; empty if there is none."""
         return next((column for column in (*_STATE_COLUMNS, *_END_COLUMNS) if column in self.columns), "")
 
+    @property
+    def key_columns(self) -> set[str]:
+        return {"id", "uuid", "number", f"{self.name.removesuffix('s')}_id"}
+
 
 def search_tables(searching: Searching, tables: Sequence[Table], fetch: Fetch, gone_codes: Collection[str]) -> None:
     """Searches the smallest first. ``gone_codes``: the errors for a table that has been dropped meanwhile."""
     for table in sorted(tables, key=lambda table: table.size_bytes):
-        is_of_use = table.row_text or (searching.search.counts_other_jobs and table.role is Role.QUEUED)
+        is_of_use = table.row_text or _counts_all_rows(searching.search, table)
         if not (is_of_use and searching.wants(table.label) and searching.may_read(table.size_bytes)):
             continue
         try:
@@ -73,25 +80,35 @@ def search_tables(searching: Searching, tables: Sequence[Table], fetch: Fetch, g
                 searching.is_complete = False
 
 
+def _counts_all_rows(search: IdSearch, table: Table) -> bool:
+    return search.counts_other_jobs and (table.role is Role.QUEUED or bool(search.keys))
+
+
 def _search_table(searching: Searching, table: Table, fetch: Fetch) -> None:
-    search, is_queue = searching.search, table.role is Role.QUEUED
+    """In a search by keys, a table of any name is a queue if its rows can be reserved or postponed."""
+    search = searching.search
+    has_leases = not {*_RESERVATION_COLUMNS, *_DUE_COLUMNS}.isdisjoint(table.columns)
+    is_queue = table.role is Role.QUEUED or (table.role is Role.STORED and has_leases and bool(search.keys))
     telling = (table.progress_column, *_RESERVATION_COLUMNS, "delivered_at", *_DUE_COLUMNS) if is_queue else ()
-    columns = [column for column in telling if column in table.columns]
+    references = list(filter(_REFERENCE.fullmatch, table.columns))
+    columns = [*references, *(column for column in telling if column in table.columns)]
     row_text = table.row_text or "''"
-    condition = "" if is_queue and search.counts_other_jobs else f" WHERE POSITION('{search.prefix}' IN {row_text}) > 0"
+    condition = "" if _counts_all_rows(search, table) else f" WHERE POSITION('{search.prefix}' IN {row_text}) > 0"
     rows = fetch(
         f"SELECT {', '.join((row_text, *columns))} FROM {table.quoted} AS sim_row"  # noqa: S608 - quoted
         f"{condition} LIMIT {_MAX_FOUND_ROWS}"
     )
     if len(rows) == _MAX_FOUND_ROWS:
         searching.is_complete = False
-    role = table.role
+    role, key_columns = table.role, table.key_columns.intersection(references)
     for text, *values in rows:
+        row = dict(zip(columns, values, strict=True))
         if is_queue:
-            role = _role_of_job(dict(zip(columns, values, strict=True)), table.progress_column)
+            role = _role_of_job(row, table.progress_column)
         location = Location("table", table.label, role)
-        if ids := search.ids_in(text.encode() if isinstance(text, str) else text):
-            searching.count(location, ids)
+        referred_to = "".join(f" {row[column]}" for column in references).encode() if search.keys else b""
+        if ids := search.ids_meant_by((text.encode() if isinstance(text, str) else text) + referred_to):
+            searching.count(location, ids, [str(row[column]) for column in key_columns if row[column]])
         else:
             searching.count_other_job(location)
 

@@ -57,12 +57,21 @@ class IdSearch:
     only: Collection[Location] = ()
     """Where to look; everywhere if empty."""
     counts_other_jobs: bool = False
+    keys: Mapping[str, Collection[str]] = field(default_factory=dict)
+    """The ids that are stored under each of these keys. With any, every location counts its ``OTHER_JOBS``."""
     max_bytes: int = 64 * 2**20
     timeout_s: float = 15.0
 
     def ids_in(self, data: bytes) -> set[str]:
         pattern = rf"{self.prefix}[0-9]{{{ID_DIGITS}}}".encode()
         return {found.decode() for found in re.findall(pattern, data)}
+
+    def ids_meant_by(self, data: bytes) -> set[str]:
+        """Those in it, or else those whose key is a word of it, and no part of a time, a decimal or an address."""
+        if (ids := self.ids_in(data)) or not self.keys:
+            return ids
+        pattern = rf"(?<![0-9A-Za-z])(?<!\d[.:-])(?:{'|'.join(map(re.escape, self.keys))})(?![0-9A-Za-z]|[.:-]\d)"
+        return {entry_id for key in re.findall(pattern, data.decode(errors="replace")) for entry_id in self.keys[key]}
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +83,8 @@ class SearchResult:
 
     counts: Mapping[Location, Counter[str]] = field(default_factory=dict)
     is_complete: bool = True
+    keys: Mapping[str, Collection[str]] = field(default_factory=dict)
+    """By id: the keys of the rows, fields and hashes that have it."""
 
 
 @dataclass(frozen=True, slots=True)

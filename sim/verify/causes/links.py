@@ -254,7 +254,7 @@ LINKS = (
         keeps_key=True,
     ),
     Link(
-        "does-not-reconnect",
+        "does-not-reconnect does-not-recover",
         "writes-lost data-not-persistent",
         _has(Problem.STORED_DATA_LOST),
         about=_faulted,

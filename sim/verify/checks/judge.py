@@ -26,7 +26,7 @@ from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import Subjects, is_shared
 from sim.verify.checks.supplied import about_applications
-from sim.verify.checks.survives.attempts import all_attempt_observations, judge_all_attempts
+from sim.verify.checks.survives.attempts import all_attempt_observations, finished_attempts, judge_all_attempts
 from sim.verify.checks.survives.clients.cascades import judge_cascades
 from sim.verify.checks.survives.clients.cut_connections import judge_cuts
 from sim.verify.checks.survives.clients.logins import judge_logins
@@ -81,8 +81,6 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_memory,
 )
 """The checks of step 5. Each gets what all drills have recorded, and how the workloads started."""
-_CHECKS_OF_OWN_USE = (judge_logins, judge_journeys, judge_open_servers)
-"""Their results say nothing of another workload of the same shape, which has other accounts and other writes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,14 +200,20 @@ def _judge_drills(evidence: Evidence) -> Iterator[Result]:
     if has_only_tried_journeys(drilled):
         yield from judge_trials([*started, *drilled], evidence.inventory)
     elif has_drills or not upgraded:  # otherwise the upgrade was the only drill
-        yield from judge_all_attempts(partial(_judge_drills_and_same_shapes, evidence.inventory), [*started, *drilled])
+        judge = partial(_judge_drills_and_same_shapes, evidence.inventory, finished_attempts(drilled))
+        yield from judge_all_attempts(judge, [*started, *drilled])
     yield from judge_upgrade(upgraded, evidence.inventory)
     yield from judge_journeys(upgraded, evidence.inventory)
 
 
-def _judge_drills_and_same_shapes(inventory: Inventory, drilled: Sequence[Observation]) -> list[Result]:
+def _judge_drills_and_same_shapes(
+    inventory: Inventory, all_attempts: Sequence[Observation], drilled: Sequence[Observation]
+) -> list[Result]:
     results = judge_with_same_shapes(partial(_run_drill_checks, drilled), drilled, inventory)
-    results += (result for check in _CHECKS_OF_OWN_USE for result in check(drilled, inventory))
+    # These say nothing of another workload of the same shape, which has other accounts and other writes.
+    results += judge_logins(drilled, inventory)
+    results += judge_journeys(drilled, inventory, all_attempts)
+    results += judge_open_servers(drilled, inventory)
     return ranked_by_contents(results, drilled, inventory)
 
 

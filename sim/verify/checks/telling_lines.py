@@ -18,6 +18,12 @@ _LOST_CONNECTION = re.compile(
     r"|no route|no such host|not known|resol[vu]|communications link|stream ?lost|missed heartbeat",
     re.IGNORECASE,
 )
+_MISSING_DATA = re.compile(
+    r"(?:relation|table|database|schema|role|bucket)\b.* does ?n.t exist|no such table|unknown (?:database|table)"
+    r"|UndefinedTable|NoSuchBucket|NOGROUP|NOT_FOUND - no (?:queue|exchange)",
+    re.IGNORECASE,
+)
+"""How a server says that it lacks what a client has once created. To say so, it must have been reached."""
 
 
 def error_lines(log: str) -> list[str]:
@@ -31,6 +37,10 @@ def has_lost_a_connection(log: str) -> bool:
     """Whether its last error, or else its last line, says that a server had gone or could not be reached."""
     lines = error_lines(log) or log.splitlines()
     return bool(lines and _LOST_CONNECTION.search(lines[-1]))
+
+
+def misses_data(log: str) -> bool:
+    return bool(_MISSING_DATA.search(log))
 
 
 def telling_lines(log: str, most: int = 4) -> list[str]:

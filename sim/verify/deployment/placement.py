@@ -46,11 +46,11 @@ def fits_on_any_node(workload: Workload, among: Collection[Workload]) -> bool:
     must_spread = any(at(spread, "whenUnsatisfiable") != "ScheduleAnyway" for spread in spreads)
     ports = (port for container in workload.containers for port in entries(container.spec.get("ports")))
     has_host_port = any(at(port, "hostPort") for port in ports)
-    pods_on_its_pvcs = sum(other.replicas for other in among if _named_pvcs(other) & _named_pvcs(workload))
+    pods_on_its_pvcs = sum(other.replicas for other in among if named_pvcs(other) & named_pvcs(workload))
     return not (is_selective or has_affinity or must_spread or has_host_port or pods_on_its_pvcs > 1)
 
 
-def _named_pvcs(workload: Workload) -> set[tuple[str, str]]:
+def named_pvcs(workload: Workload) -> set[tuple[str, str]]:
     names = (at(volume, "persistentVolumeClaim", "claimName") for volume in entries(workload.spec.get("volumes")))
     return {(workload.namespace, str(name)) for name in names if name}
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from sim.backends.kubernetes.drilled import Activity, Provided
@@ -15,6 +15,7 @@ from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import secrets_of
+from sim.verify.cluster.not_ready import Cause
 from sim.verify.context import Verification
 from sim.verify.deployment.applying import Manifests
 from sim.verify.deployment.inspection import PortFinder
@@ -47,12 +48,7 @@ class Startup:
 
     def apply_and_wait(self) -> None:
         platform, manifests = self.platform, self.manifests
-        servers = {server.workload.id: server.workload for server in platform.real_servers()}
-        programs = {
-            workload.id: workload
-            for workload in platform.workloads
-            if workload.id not in servers and any(platform.provided[workload.id].values())
-        }
+        servers, programs = self._servers_and_programs()
         platform.say(f"applying {len(manifests.objects) - len(self.unstarted)} objects")
         manifests.prepare_cluster()
         operators, self.operators = self.operators, None  # they start once
@@ -66,6 +62,24 @@ class Startup:
             self._apply_in_order(self._accepted(servers.values()), list(programs.values()))
         self._wait_and_record()
         manifests.release_jobs()
+
+    def apply_again(self) -> Mapping[ObjectId, Cause]:
+        """Applies workloads that were removed, in the same order. Returns why some are not up, and records nothing."""
+        servers, programs = self._servers_and_programs()
+        self.manifests.apply(self.manifests.objects.keys() - programs.keys())
+        if programs:
+            self._apply_in_order(list(servers.values()), list(programs.values()))
+        return self.platform.wait_for(self.platform.workloads, self._is_up, "starting again")
+
+    def _servers_and_programs(self) -> tuple[dict[ObjectId, Workload], dict[ObjectId, Workload]]:
+        platform = self.platform
+        servers = {server.workload.id: server.workload for server in platform.real_servers()}
+        programs = {
+            workload.id: workload
+            for workload in platform.workloads
+            if workload.id not in servers and any(platform.provided[workload.id].values())
+        }
+        return servers, programs
 
     def only_wait(self) -> None:
         """Waits for workloads that somebody else has applied."""

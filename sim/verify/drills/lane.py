@@ -7,13 +7,15 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
+from sim.errors import SimError
 from sim.manifests.discover.model import Workload
 from sim.support.contention import MOST_ATTEMPTS
+from sim.topology.object_id import ObjectId
 from sim.verify.checks.contention import shortage_behind
 from sim.verify.checks.unconfirmed import Unconfirmed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.drills.drill import Target
-from sim.verify.drills.runner import DrillRunner
+from sim.verify.drills.runner import DrillRunner, UnsteadyError
 from sim.verify.drills.schedule import Losses, Schedule, Turn
 from sim.verify.events.drills import DroppedOut, Healing
 from sim.verify.events.event import FIRST_COPY, lane_of
@@ -44,6 +46,8 @@ class Lane:
     attempts: DrillAttempts
     unconfirmed: Callable[[], Iterable[Unconfirmed]]
     after_turn: Callable[[], None]
+    is_needed_afterwards: bool = False
+    """Whether a later step uses the first copy."""
     trust: Trust = field(default_factory=Trust)
     _late: list[Workload] = field(default_factory=list)
     """Those that have not recovered, perhaps only because of the other copies."""
@@ -64,23 +68,58 @@ class Lane:
         self._work_alone()
 
     def _help(self) -> None:
-        """A copy on which a workload is down leaves the other turns to those that are whole."""
-        workloads = len(self.runner.running)
-        while len(self.runner.running) == workloads and math.isinf(self.trust.until_s):
-            turn = self.schedule.take(self._recorder.lane)
-            if turn is None:
+        """A copy that stays damaged leaves the other turns to those that are whole."""
+        runner, workloads = self.runner, len(self.runner.running)
+        while math.isinf(self.trust.until_s) and self._has_turns():
+            self._repair()
+            is_whole = len(runner.running) == workloads and not runner.clients.why_unsteady()
+            if not (is_whole or runner.restoration) or (turn := self.schedule.take(self._recorder.lane)) is None:
                 return
             self._run_beside_others(turn)
 
     def _lead(self) -> None:
         """Takes turns until the further copies are gone. The wait needs no deadline: each of theirs has one."""
-        platform = self.runner.platform
-        while self.schedule.further_copies:
-            if not self._late and (turn := self.schedule.take(self._recorder.lane)):
+        platform, schedule = self.runner.platform, self.schedule
+        while schedule.further_copies or (schedule.may_get_copies and not self._late):
+            if not self._late and self._has_turns():
+                self._repair()
+            if not self._late and (turn := schedule.take(self._recorder.lane)):
                 self._run_beside_others(turn)
             else:
                 platform.stopwatch.begin(Phase.QUEUED, "the other copies")
                 self._recorder.clock.sleep_s(_POLL_S)
+        schedule.may_get_copies = False
+
+    def _has_turns(self) -> bool:
+        return any(turn.may_run_in(self._recorder.lane) for turn in self.schedule.waiting())
+
+    def _repair(self, why: str = "") -> None:
+        """Restores a damaged copy. If that fails, a further one is given up, and the first goes on as it is."""
+        if not (why := why or self.runner.damage()):
+            return
+        began_s = self._recorder.elapsed_s()
+        try:
+            self.runner.restore(why)
+        except SimError as error:
+            if self._recorder.copy != FIRST_COPY:
+                self.trust.end_at(began_s)
+                raise
+            platform = self.runner.platform
+            platform.cluster.raise_if_stopped()
+            platform.note(f"the workloads were installed anew in vain, since {why}: {error.what}")
+            self.runner.running = list(filter(platform.view.is_complete, self.runner.running))
+        else:
+            self.runner.platform.note(f"the workloads were installed anew, since {why}")
+
+    def _drill(self, turn: Turn, targets: Sequence[Target], part: str) -> None:
+        """Without a steady state, it restores the copy and begins again."""
+        began_s = self._recorder.clock.now_s()
+        try:
+            self.runner.drill(turn.drill, targets, part)
+        except UnsteadyError as error:
+            self.attempts.record_broken_off(turn.drill.name, turn.number, part, began_s)
+            self._repair(error.what)
+            self.runner.drill(turn.drill, self.runner.running_targets(targets), part)
 
     def _run_beside_others(self, turn: Turn) -> None:
         """Makes one attempt: a second would meet the same contention."""
@@ -100,7 +139,7 @@ class Lane:
             self._late = down
             self.trust.end_at(began_s)
         else:
-            losses.dropped_out.update(workload.id for workload in down)
+            losses.dropped_out = self._dropped_out(turn, down)
         if turn.drill.facts.replaces_pod:
             losses.lost_with_its_pod.update(self.runner.lost_with_its_pod())
         self.schedule.losses[turn] = losses
@@ -109,8 +148,13 @@ class Lane:
         else:
             self.schedule.skip(turn)
 
+    def _dropped_out(self, turn: Turn, down: Iterable[Workload]) -> set[ObjectId]:
+        """Those that no later turn waits for again. One that has only suffered with them is drilled once restored."""
+        hit = {target.workload.id for target in turn.targets}
+        return {workload.id for workload in down if workload.id in hit or not self.runner.restoration}
+
     def _drill_and_settle(self, turn: Turn, targets: Sequence[Target], part: str) -> None:
-        self.runner.drill(turn.drill, targets, part)
+        self._drill(turn, targets, part)
         self.runner.wait_until_ready(_BEFORE_NEXT)
         self.trust.require_intact()
 
@@ -132,6 +176,7 @@ class Lane:
                 return
             turn = turns[doubt.attempt.turn]
             self.runner.wait_until_ready(_BEFORE_NEXT)
+            self._repair()
             targets = self.runner.running_targets(turn.targets)
             if len(targets) < len(turn.targets):
                 del turns[turn.number]
@@ -149,25 +194,34 @@ class Lane:
         """The history numbers the turns as they were planned. The progress counts those that run, so it has no gaps."""
         schedule = self.schedule
         while turn := schedule.take(self._recorder.lane):
-            targets = self._wanted_targets(turn)
+            targets = self._wanted_targets(turn, repairs=True)
             if not targets:
                 schedule.skip(turn)
                 continue
             self.runner.platform.say(f"drill {len(schedule.done) + 1} of {len(schedule.turns)}")
-            drill = partial(self.runner.drill, turn.drill, targets)
+            drill = partial(self._drill_alone, turn, targets)
             is_as_before = partial(self._has_targets, turn, len(targets))
             self.attempts.run_until_decided(turn.drill.name, turn.number, drill, is_as_before)
             self._finish(turn)
         self.runner.wait_until_ready("after the drills")
+        if self.is_needed_afterwards:
+            self._repair()
 
-    def _wanted_targets(self, turn: Turn) -> list[Target]:
+    def _drill_alone(self, turn: Turn, targets: Sequence[Target], part: str) -> None:
+        self._drill(turn, targets, part)
+        down = [target.workload for target in targets if target.workload not in self.runner.running]
+        self.schedule.losses[turn] = Losses(dropped_out=self._dropped_out(turn, down))
+
+    def _wanted_targets(self, turn: Turn, *, repairs: bool = False) -> list[Target]:
         self.runner.wait_until_ready(_BEFORE_NEXT)
         losses = self.schedule.losses_before(turn)
         targets = [target for target in turn.targets if target.workload.id not in losses.dropped_out]
+        if repairs and targets:
+            self._repair()
         return self.runner.still_wanted(turn.drill, targets, lost_elsewhere=losses.lost_with_its_pod)
 
     def _has_targets(self, turn: Turn, count: int) -> bool:
-        return len(self._wanted_targets(turn)) == count
+        return len(self._wanted_targets(turn, repairs=True)) == count
 
     def _finish(self, turn: Turn) -> None:
         self.schedule.done.append(turn)

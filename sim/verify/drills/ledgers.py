@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import secrets
 import threading
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
@@ -51,10 +52,13 @@ class Ledgers:
     usable: dict[ObjectId, Server] = field(default_factory=dict)
     refusing: set[ObjectId] = field(default_factory=set)
     stopping: threading.Event = field(default_factory=threading.Event)
+    restorations: Counter[ObjectId] = field(default_factory=Counter)
+    """How often each server was installed anew. A hostPath outlasts that, with the earlier ledgers."""
     _failover_observers: dict[ObjectId, FailoverObserver] = field(default_factory=dict)
 
     def name(self, server: Server, drill: str) -> str:
-        return re.sub("[^a-z]", "", drill) + own_suffix(self.consent, server.workload.namespace) + self.of_this_run
+        stem = re.sub("[^a-z]", "", drill) + "x" * self.restorations[server.workload.id]
+        return stem + own_suffix(self.consent, server.workload.namespace) + self.of_this_run
 
     def try_all(self, recorder: Recorder, servers: Sequence[Server]) -> None:
         """Tries a control write on each server, and prepares those that take it for the drills."""

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from sim.actions.load.pacing import Progress
 from sim.actions.load.writing import Entries, writing
 from sim.checks import operations as ledger_ops
+from sim.checks.recovery import STEADY_SHARE
 from sim.errors import RigError
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
@@ -23,6 +24,7 @@ _FULL_BASELINE_ANSWERS = 15
 _SHORT_BASELINE_ANSWERS = 3
 """The previous turn has ended with the proof that all is well. These only mark where a downtime begins."""
 _BASELINE_TIMEOUT_S = 60.0
+_STALL_S = 10.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,13 +44,25 @@ class Loads:
         def is_steady(load: Progress) -> bool:
             has_failed = load.attempted > len(load.confirmed_sent_s)
             wanted = _SHORT_BASELINE_ANSWERS if may_be_short and not has_failed else _FULL_BASELINE_ANSWERS
-            return len(load.confirmed_sent_s) >= wanted
+            return len(load.confirmed_sent_s) >= wanted and self._is_answered(load)
 
         def has_baseline() -> bool:
             self.attempt.platform.cluster.raise_if_stopped()
             return all(is_steady(load) for loads in self.by_workload.values() for load in loads)
 
         poll(has_baseline, self.attempt.recorder.clock, deadline_s=_BASELINE_TIMEOUT_S)
+
+    def why_unsteady(self) -> str:
+        for workload_id, loads in self.by_workload.items():
+            if not all(map(self._is_answered, loads)):
+                return f"{workload_id.name} did not answer steadily before the fault"
+        return ""
+
+    def _is_answered(self, load: Progress) -> bool:
+        """As steadily as the check of a ledger demands, and up to now."""
+        confirmed_s = tuple(load.confirmed_sent_s)
+        is_recent = bool(confirmed_s) and self.attempt.recorder.clock.now_s() - confirmed_s[-1] < _STALL_S
+        return is_recent and len(confirmed_s) >= STEADY_SHARE * load.attempted
 
     def _has_writes_at_stake(self, workload: Workload) -> bool:
         """Whether the drill asks what becomes of the writes before it, so that it needs some that are seconds old.

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.shared.consent import Consent
+from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
@@ -24,6 +25,7 @@ from sim.verify.drills.ledgers import Ledgers
 from sim.verify.drills.loads import under_load
 from sim.verify.drills.recovery import Recovery, stays_gone
 from sim.verify.drills.restart_limit import RestartLimit
+from sim.verify.drills.restoration import Restoration
 from sim.verify.drills.survey import Survey, read_pdbs
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import Reason
@@ -84,6 +86,10 @@ def record_skipped(platform: Deployed, drill: Drill, workload: Workload, reason:
     )
 
 
+class UnsteadyError(RigError):
+    """An attempt has ended before its fault, since its copy had no steady state."""
+
+
 @dataclass(slots=True, kw_only=True)
 class DrillRunner:
     """Hits only what the plan names, and less where a workload has failed or changed since."""
@@ -96,11 +102,36 @@ class DrillRunner:
     """Those that are still drilled. One that does not recover drops out."""
     restarts: RestartLimit
     options: LiveOptions
+    restoration: Restoration | None = None
+    """None where the workloads cannot be installed anew, or that has been in vain."""
     _has_drilled: bool = False
+    _is_just_restored: bool = False
 
     @property
     def _needs_safeguards(self) -> bool:
         return not self.platform.cluster.capabilities.may_change_workloads
+
+    def damage(self) -> str:
+        """Says what a restoration would mend; empty if nothing is broken, or none is possible."""
+        if self.restoration is None:
+            return ""
+        lasting = (workload for workload in self.restoration.platform.workloads if not workload.runs_to_completion)
+        gone = [workload for workload in lasting if workload not in self.running]
+        down = [workload.name for workload in gone if not self.platform.view.is_complete(workload)]
+        return f"{listed(down)} stayed down" if down else self.clients.why_unsteady()
+
+    def restore(self, why: str) -> None:
+        """Installs the workloads anew, if that is possible. Raises SimError, and is then never tried again."""
+        restoration, self.restoration = self.restoration, None
+        if restoration is None:
+            return
+        self.platform.stopwatch.begin(Phase.STARTING, "the workloads anew")
+        self.platform.say(f"installing the workloads anew: {why}")
+        self.ledgers.restorations.update(restoration.platform.provided.keys())
+        self.running = [workload for workload in restoration.platform.workloads if not workload.runs_to_completion]
+        with self.clients.restoring():
+            restoration.reinstall()
+        self.restoration, self._has_drilled, self._is_just_restored = restoration, False, True
 
     def running_targets(self, targets: Sequence[Target]) -> list[Target]:
         """Returns the targets that still run, with this copy's workloads: each copy generates its own passwords."""
@@ -146,7 +177,7 @@ class DrillRunner:
         self.running = [workload for workload in self.running if workload.id not in causes]
 
     def drill(self, drill: Drill, targets: Sequence[Target], part: str) -> None:
-        """Makes one attempt of the drill, which writes to that part of the history."""
+        """Makes one attempt of the drill, which writes to that part of the history. Raises UnsteadyError."""
         recorder = self.platform.recorder.of(part)
         if self._needs_safeguards:
             self._drill_in_batches(drill, targets, recorder)
@@ -205,7 +236,7 @@ class DrillRunner:
                 nodes.close()  # an application that does not reconnect must not keep other groups waiting
                 attempt.begin(Phase.RECOVERY)
                 watch.await_programs(self.running, {workload.id for workload in workloads} - recovered)
-        self._has_drilled = True
+        self._has_drilled, self._is_just_restored = True, False
         if not self._needs_safeguards:
             rolled_back = attempt.undos.keys() - recovered
             self._readmit([workload for workload in workloads if workload.id in rolled_back])
@@ -270,6 +301,9 @@ class DrillRunner:
             if watch.fault_s is None:
                 self._begin_fault(drill, attempt, watch, cores)
                 attempt.check()  # a journey's backlog takes seconds to build
+            may_start_over = self.restoration and not self._is_just_restored
+            if may_start_over and (why := loads.why_unsteady() or self.clients.why_unsteady()):
+                raise UnsteadyError(why)
             attempt.begin(Phase.FAULT)
             watched = replace(attempt, why_work_stopped=watch.why_work_stopped)
             recovery = Recovery(platform, drill.inject(watched), loads.by_workload)

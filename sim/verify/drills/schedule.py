@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
@@ -26,6 +27,14 @@ class Turn:
         return lane.drill_group == self.drill_group and (lane.copy == FIRST_COPY or not targets_a_node)
 
 
+def longest_group_s(turns: Iterable[Turn]) -> float:
+    """Estimates how long one copy would need for them."""
+    durations_s: Counter[int] = Counter()
+    for turn in turns:
+        durations_s[turn.drill_group] += turn.drill.usual_turn_s
+    return max(durations_s.values(), default=0)
+
+
 @dataclass(slots=True)
 class Losses:
     """The workloads that have stayed down, and the servers that have lost their data."""
@@ -39,6 +48,7 @@ class Schedule:
     """Safe to share between threads. It also has what one copy has found out, and no other need wait for again."""
 
     has_copies: bool = False
+    may_get_copies: bool = False
     further_copies: set[int] = field(default_factory=set)
     """Those that take CPU time: from before their start until they have stopped."""
     losses: dict[Turn, Losses] = field(default_factory=dict)

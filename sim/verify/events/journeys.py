@@ -64,6 +64,10 @@ class JourneyTried(Event):
     transcript: str = ""
     """How each of its steps was last answered, in a line for each."""
 
+    @property
+    def has_queue(self) -> bool:
+        return bool(self.queues or self.workers)
+
 
 @dataclass(frozen=True, kw_only=True)
 class JourneyWrite(Write):

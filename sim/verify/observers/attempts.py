@@ -83,6 +83,11 @@ class DrillAttempts:
         finally:
             self._record_attempt(drill, turn, number, (began_s, self._now_s()), is_finished=is_finished)
 
+    def record_broken_off(self, drill: str, turn: int, part: str, began_s: float) -> None:
+        """What that part of the history has got since then does not count. The attempt may begin again."""
+        number = next(number for number in range(1, MOST_ATTEMPTS + 1) if part_of(drill, number) == part)
+        self._record_attempt(drill, turn, number, (began_s, self._now_s()), is_finished=False)
+
     def _undecided(self, began_s: float) -> Sequence[Result]:
         """The results that contention has left undecided.
 

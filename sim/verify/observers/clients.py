@@ -10,6 +10,7 @@ from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import dependencies, is_program, may_serve
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
+from sim.support.wording import listed
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
@@ -157,6 +158,27 @@ class Clients:
                     lost_s=platform.lost_s(watch.fault_s),
                 )
             )
+
+    def why_unsteady(self) -> str:
+        """Says what no longer works as it did before the first drill; empty if all does."""
+        if failing := sorted(program.name for program in self.reconnecting.still_failing):
+            return f"{listed(failing)} kept failing"
+        return next(filter(None, (observer.why_unsteady() for observer in self.observers)), "")
+
+    @contextmanager
+    def restoring(self) -> Iterator[None]:
+        """What happens to the pods in this block says nothing about them."""
+        recorder = self.platform.recorder.of(ops.SURVIVES)
+        began_s = recorder.clock.now_s()
+        self.changes.recorder, self.reconnecting.still_failing = None, ()
+        try:
+            yield
+            await_routing(self.platform, self.routes)
+            for observer in self.observers:
+                observer.after_restoration(recorder)
+        finally:
+            self.changes.recorder = recorder
+            record_disturbance(self.platform, began_s, self.platform.provided)
 
     def _record_disturbance(self, watch: Watch) -> None:
         if watch.fault_s is None:

@@ -56,6 +56,8 @@ class Reconnecting:
     needs: Mapping[ObjectId, Collection[ObjectId]]
     workers: Workers | None = None
     stuck: set[ObjectId] = field(default_factory=set)
+    still_failing: Collection[ObjectId] = ()
+    """Those that not even a restart has helped after the latest drill."""
     _were_ready: Collection[tuple[str, int]] = ()
 
     def note_ready_pods(self) -> None:
@@ -85,6 +87,7 @@ class Reconnecting:
             self._restart_and_record(recorder, stuck, routes, recorder.clock.now_s() - began_s)
             failing = self._failing_pods(programs, routes)
             awaited.update(first)
+        self.still_failing = failing.keys() & awaited
         for program in programs:
             works = program.id not in failing and self.platform.view.is_complete(program)
             if works and any(route.leads_to(program) for route in routes):

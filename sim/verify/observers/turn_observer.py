@@ -42,6 +42,13 @@ class TurnObserver:
     def after_fault(self, turn: Disturbance, down: Collection[ObjectId]) -> None:
         """Called if the fault took effect, once the programs answer again. ``down`` have not recovered."""
 
+    def why_unsteady(self) -> str:
+        """Says what no longer worked when it last looked, before a fault or after one; empty if all did."""
+        return ""
+
+    def after_restoration(self, recorder: Recorder) -> None:
+        """Called between two turns, once the workloads have been installed anew."""
+
 
 def record_disturbance(
     platform: Deployed,

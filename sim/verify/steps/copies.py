@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import threading
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
@@ -19,10 +19,10 @@ from sim.verify.context import Hooks, RunState, Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.image_supply import images_under_way
 from sim.verify.deployment.operators.preparation import operators_under_way
-from sim.verify.drills.copy_count import copies_for
+from sim.verify.drills.copy_count import CoreWatch, copies_that_fit, copies_with_work
 from sim.verify.drills.lane import Trust
 from sim.verify.drills.ledgers import keeping_ledgers
-from sim.verify.drills.schedule import Schedule
+from sim.verify.drills.schedule import Schedule, Turn, longest_group_s
 from sim.verify.drills.side_by_side import LaneProgress, run_side_by_side
 from sim.verify.events import operations as ops
 from sim.verify.events.event import FIRST_COPY, LaneId
@@ -39,30 +39,37 @@ from sim.verify.steps.results import judged_so_far, results_of
 _POLL_S = 0.1
 
 
-def count_copies(context: Verification, *, turns: int, drills_s: float) -> int:
-    """Returns how many copies should share the drills, the first among them."""
-    options = context.options
-    platform = context.once(deployed)
-    if not isinstance(platform.cluster, OwnCluster) or options.reuse:
+def count_copies(context: Verification, turns: Sequence[Turn]) -> int:
+    """Returns how many copies may share the drills, the first among them."""
+    with_work = len(turns) if context.options.jobs else _copies_with_work(context.once(deployed), turns)
+    return max(1, min(with_work, most_clusters(context) - context.state.clusters_beside)) if with_work > 1 else 1
+
+
+def most_clusters(context: Verification) -> int:
+    """Returns how many the user has asked for, or else fit into the machine's memory, disk and limits."""
+    options, cluster = context.options, context.once(deployed).cluster
+    if not isinstance(cluster, OwnCluster) or options.reuse:
         return 1
-    beside = context.state.clusters_beside
     if options.jobs or options.complete:
-        return max(1, min((options.jobs or 1) - beside, turns))
+        return options.jobs or 1
     try:
-        footprint = platform.cluster.footprint()
+        return copies_that_fit(cluster.footprint())
     except RigError:  # what cannot be measured may fill the machine
         return 1
-    lost_share = platform.meter.since(platform.recorder.origin_s).mean().lost_share
-    return copies_for(footprint, drills_s=drills_s, lost_share=lost_share, beside=beside)
+
+
+def _copies_with_work(platform: Deployed, turns: Iterable[Turn]) -> int:
+    return copies_with_work(longest_group_s(turns), start_s=platform.started_s - platform.recorder.origin_s)
 
 
 @contextmanager
-def further_copies(context: Verification, count: int, progress: LaneProgress) -> Iterator[Copies]:
-    """Starts all but the first of ``count`` copies in the background. None is left after the block."""
-    copies = Copies(progress.schedule)
+def further_copies(context: Verification, most: int, progress: LaneProgress) -> Iterator[Copies]:
+    """With ``--jobs`` all but the first start at once, in the background. None is left after the block."""
+    copies = Copies(context, progress, most)
+    progress.schedule.has_copies = most > 1
+    progress.schedule.may_get_copies = most > 1 and not context.options.jobs
     try:
-        for number in range(FIRST_COPY + 1, count + 1):
-            copies.start(_Copy(context, _state_of_copy(context.state, number), progress, copies.first_site))
+        copies.start(most - 1 if context.options.jobs else 0)
         yield copies
     finally:
         copies.cancel_all()
@@ -75,19 +82,42 @@ def further_copies(context: Verification, count: int, progress: LaneProgress) ->
 class Copies:
     """They begin to drill once ``first_site`` is set, and only if they can do all that it can."""
 
-    schedule: Schedule
+    context: Verification
+    progress: LaneProgress
+    most: int
     first_site: Future[DrillSite] = field(default_factory=Future)
     _copies: list[_Copy] = field(default_factory=list)
     _threads: list[threading.Thread] = field(default_factory=list)
+    _cores: CoreWatch = field(default_factory=CoreWatch)
 
-    def start(self, copy: _Copy) -> None:
-        self._copies.append(copy)
-        self.schedule.has_copies = True
-        self.schedule.further_copies.add(copy.state.copy)
-        # After a second Ctrl-C sim does not wait for it, and the cluster's watchdog removes what is left.
-        thread = threading.Thread(target=copy.live, name=f"copy {copy.state.copy}", daemon=True)
-        thread.start()
-        self._threads.append(thread)
+    @property
+    def schedule(self) -> Schedule:
+        return self.progress.schedule
+
+    def start(self, count: int) -> None:
+        for _ in range(count):
+            state = _state_of_copy(self.context.state, FIRST_COPY + len(self._copies) + 1)
+            copy = _Copy(self.context, state, self.progress, self.first_site)
+            self._copies.append(copy)
+            self.schedule.further_copies.add(state.copy)
+            # After a second Ctrl-C sim does not wait for it, and the cluster's watchdog removes what is left.
+            thread = threading.Thread(target=copy.live, name=f"copy {state.copy}", daemon=True)
+            thread.start()
+            self._threads.append(thread)
+
+    def add_where_there_is_room(self) -> None:
+        """Is called again and again while the drills run. A copy that was given up is not replaced."""
+        schedule, platform = self.schedule, self.context.once(deployed)
+        if not schedule.may_get_copies:
+            return
+        wanted = min(self.most, _copies_with_work(platform, schedule.waiting())) - len(self._copies) - 1
+        living = [copy for copy in self._copies if copy.state.copy in schedule.further_copies]
+        if wanted <= 0 or (load := platform.cluster.host()) is None:
+            schedule.may_get_copies = False
+        elif all(copy.has_begun_drills for copy in living):
+            self.start(min(wanted, self._cores.room(load, platform.recorder.clock.now_s(), len(living) + 1)))
+        else:
+            self._cores.begin_anew()
 
     def await_removal(self) -> None:
         for thread in self._threads:
@@ -101,6 +131,7 @@ class Copies:
                     copy.cancel()
 
     def cancel_all(self) -> None:
+        self.schedule.may_get_copies = False
         for copy in self._copies:
             copy.cancel()
 

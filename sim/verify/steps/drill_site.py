@@ -19,6 +19,7 @@ from sim.verify.drills.groups import Members, group_name
 from sim.verify.drills.lane import Lane, Trust
 from sim.verify.drills.ledgers import Ledgers
 from sim.verify.drills.restart_limit import RestartLimit
+from sim.verify.drills.restoration import Restoration
 from sim.verify.drills.runner import DrillRunner, take_survey
 from sim.verify.drills.schedule import Schedule
 from sim.verify.drills.side_by_side import LaneProgress
@@ -40,14 +41,16 @@ def still_running(platform: Deployed) -> list[Workload]:
 
     One that has started is waited for: a probe that timed out a moment ago must not cost it all its drills.
     """
-    starts = only(platform.recorder.observations(ops.STARTS), ops.START)
-    ready = {start.target for start in starts if start.outcome is Outcome.OK}
-    started = [
-        workload for workload in platform.workloads if str(workload.id) in ready and not workload.runs_to_completion
-    ]
+    started = [workload for workload in _started(platform) if not workload.runs_to_completion]
     lost = platform.wait_for(started, platform.view.is_complete, "before the drills", goal="to be ready again")
     running = {workload.id for workload in (*started, *platform.running())} - lost.keys()
     return [workload for workload in platform.workloads if workload.id in running]
+
+
+def _started(platform: Deployed) -> list[Workload]:
+    starts = only(platform.recorder.observations(ops.STARTS), ops.START)
+    ready = {start.target for start in starts if start.outcome is Outcome.OK}
+    return [workload for workload in platform.workloads if str(workload.id) in ready]
 
 
 def survey_for_drills(
@@ -114,13 +117,15 @@ class DrillSite:
         routes = self.routes.leading_to(group.workloads)
         with observing(group, self.survey.needs, routes, self.journeys.hand_over_to(group)) as clients:
             clients.reconnecting.stuck = self.schedule.do_not_reconnect
+            running = [workload for workload in self.running if workload.id in group.provided]
             runner = DrillRunner(
                 platform=group,
                 survey=self.survey,
                 ledgers=self.ledgers,
                 clients=clients,
                 restarts=self.restarts,
-                running=[workload for workload in self.running if workload.id in group.provided],
+                running=running,
+                restoration=self._restoration_of(group, running),
                 options=self.context.options,
             )
             own_lanes = dict.fromkeys((LaneId(FIRST_COPY, 0), lane), math.inf)
@@ -130,8 +135,15 @@ class DrillSite:
                 attempts=DrillAttempts(group, partial(judged_so_far, Step.SURVIVES, self.context, own_lanes)),
                 unconfirmed=partial(self._unconfirmed, lane.drill_group),
                 after_turn=after_turn,
+                is_needed_afterwards=Step.FAST in self.context.steps,
                 trust=self.trust,
             ).work()
+
+    def _restoration_of(self, group: Deployed, running: Sequence[Workload]) -> Restoration | None:
+        completed = (job for job in _started(group) if job.runs_to_completion)
+        started = {workload.id: group.provided[workload.id] for workload in (*running, *completed)}
+        restoration = Restoration(self.context, replace(group, provided=started))
+        return restoration if restoration.is_possible else None
 
     def _unconfirmed(self, drill_group: int) -> Iterable[Unconfirmed]:
         evidence = self.context.state.evidence

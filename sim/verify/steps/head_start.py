@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import threading
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
@@ -14,7 +13,7 @@ from sim.errors import SimError
 from sim.result import Result, Step
 from sim.verify.context import Hooks, Verification
 from sim.verify.deployment.deploy import deployed
-from sim.verify.steps.copies import count_copies
+from sim.verify.steps.copies import most_clusters
 
 
 @contextmanager
@@ -40,7 +39,7 @@ def with_head_start(earlier: Verification, later: Verification) -> Iterator[Veri
 
     def on_results(step: Step, _results: Iterable[Result]) -> None:
         is_due = step in last_before_drills and earlier.state.is_deployed and not thread.ident
-        if is_due and Step.FAST not in earlier.steps and count_copies(earlier, turns=2, drills_s=math.inf) > 1:
+        if is_due and Step.FAST not in earlier.steps and most_clusters(earlier) > 1:
             earlier.state.clusters_beside = 1
             later.state.yields_cpu = True
             thread.start()

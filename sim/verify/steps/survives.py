@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
@@ -52,7 +51,7 @@ from sim.verify.report.time_spent import Phase
 from sim.verify.steps.account import working_journeys, working_routes
 from sim.verify.steps.copies import Copies, count_copies, further_copies
 from sim.verify.steps.drill_site import DrillSite, still_running, survey_for_drills, with_connections
-from sim.verify.steps.results import tell_so_far
+from sim.verify.steps.results import tell_between_drills, tell_so_far
 
 Representatives = Mapping[ObjectId, ObjectId]
 """A workload → the one of the same shape that is drilled in its place."""
@@ -73,7 +72,7 @@ def survives(context: Verification) -> None:
         context.once(working_journeys)
         return
     grouping = Grouping.as_one(platform) if options.complete else Grouping.predict(platform)
-    progress = LaneProgress(Schedule(), context.say, partial(tell_so_far, Step.SURVIVES, context))
+    progress = LaneProgress(Schedule(), context.say, partial(tell_between_drills, context))
     with further_copies(context, _copies_wanted(context, running, grouping), progress) as copies:
         journeys = context.once(working_journeys)
         if options.journeys:
@@ -95,11 +94,7 @@ def _copies_wanted(context: Verification, running: Sequence[Workload], grouping:
         return 1
     survey = survey_for_drills(platform, None, (), list(paths_of(context.options.journeys, platform.inventory)))
     planned, _ = _plan(context, platform, survey, _allowed_drills(context.options), running)
-    turns = _turns(platform, _of_this_shard(context, planned), _numbered(grouping.predicted))
-    durations_s: Counter[int] = Counter()
-    for turn in turns:
-        durations_s[turn.drill_group] += turn.drill.usual_turn_s
-    return count_copies(context, turns=len(turns), drills_s=max(durations_s.values(), default=0))
+    return count_copies(context, _turns(platform, _of_this_shard(context, planned), _numbered(grouping.predicted)))
 
 
 @contextmanager
@@ -156,10 +151,11 @@ def _is_first_shard(options: LiveOptions) -> bool:
 def _run_lanes(site: DrillSite, copies: Copies, progress: LaneProgress) -> None:
     """A single lane has the main thread, where Ctrl-C reaches it at once."""
     if len(site.groups) == 1 and not site.schedule.has_copies:
-        site.run_lane(site.platform, partial(tell_so_far, Step.SURVIVES, site.context))
+        site.run_lane(site.platform, partial(tell_between_drills, site.context))
         return
 
     def meanwhile() -> None:
+        copies.add_where_there_is_room()
         copies.cancel_latecomers()
         progress.show()
 

@@ -173,6 +173,8 @@ INSERT INTO audit_log VALUES ('{_id(1)}');
 CREATE TABLE jobs (payload text, state varchar(20));
 INSERT INTO jobs VALUES ('{_id(4)}', 'new'), ('{_id(5)}', 'running'), ('{_id(6)}', 'completed');
 CREATE TABLE counters (id int);
+CREATE TABLE leases (order_id int, since timestamp);
+INSERT INTO leases VALUES (2, '2001-01-01 01:01:01');
 """  # noqa: S608 - constants
 
 
@@ -187,7 +189,10 @@ def _assert_tables_are_searched(software, server, login):
     only = [Location("table", name, Role.STORED) for name in ("other.jobs", "other.gone", "gone.orders")]
     assert list(_found(software, login, only=only).values()) == [[4, 5, 6], [], []]
     assert not _usage(software).search(login, replace(_SEARCH, max_bytes=100)).is_complete
-    assert _usage(software).contents(_pod(server, login)).counts == {"table": 4, "row": 6}
+    assert _usage(software).contents(_pod(server, login)).counts == {"table": 5, "row": 7}
+    assert _usage(software).search(login, _SEARCH).keys[_id(3)] == {"2"}
+    by_keys = _usage(software).search(login, replace(_SEARCH, counts_other_jobs=True, keys={"2": [_id(3)]}))
+    assert by_keys.counts[Location("table", "other.leases", Role.STORED)] == {_id(3): 1}
 
 
 @pytest.mark.parametrize(("software", "reference"), [("mysql", "mysql:8.0"), ("mariadb", "mariadb:11.4")])

@@ -25,9 +25,9 @@ def shop_with_worker(namespace: str, defect: str) -> list[Object]:
     return _in_namespace(namespace, [*redis(), *_program("web", defect, uses), *_program("worker", defect, uses)])
 
 
-def shop_with_sqlite(namespace: str, volume: Object) -> list[Object]:
+def shop_with_sqlite(namespace: str, volume: Object, replicas: int = 1) -> list[Object]:
     deployment, service = _program("web", "", {})
-    deployment["spec"]["strategy"] = {"type": "Recreate"}
+    deployment["spec"] |= {"strategy": {"type": "Recreate"}, "replicas": replicas}
     pod = deployment["spec"]["template"]["spec"]
     pod["securityContext"] = {"fsGroup": 65534}
     pod["volumes"].append({"name": "data", **volume})

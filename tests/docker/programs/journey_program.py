@@ -18,6 +18,13 @@ DEFECT = os.environ["DEFECT"]
 QUEUE = os.environ.get("REDIS_HOST")
 JOB_S = 0.15
 _HAS_FAILED = threading.Event()
+_ENQUEUE_KEY = """local key = redis.call('INCR', 'last')
+redis.call('HSET', 'notes', key, ARGV[1]) redis.call('SADD', 'all', key) return redis.call('RPUSH', 'jobs', key)"""
+_TAKE_KEY = """local key = redis.call('LPOP', 'jobs')
+if key and ARGV[1] == 'by-key-with-leases' then redis.call('ZADD', 'leases', 0, key) end return key"""
+_FINISH_KEY = (
+    "redis.call('RPUSH', 'orders', redis.call('HGET', 'notes', ARGV[1])) redis.call('ZREM', 'leases', ARGV[1])"
+)
 
 
 def _redis() -> redis.Redis:
@@ -28,6 +35,8 @@ def _enqueue(note: str) -> int:
     try:
         if DEFECT == "gives-up" and _HAS_FAILED.is_set():
             raise redis.ConnectionError  # as a client that stays closed does
+        if DEFECT.startswith("by-key"):
+            return _redis().eval(_ENQUEUE_KEY, 0, note)
         return _redis().rpush("jobs", note)
     except redis.RedisError:
         _HAS_FAILED.set()
@@ -78,7 +87,12 @@ def _do_a_job(queue: redis.Redis) -> None:
         if job := queue.blpop(["jobs"], 1):
             time.sleep(JOB_S)
             queue.rpush("orders", job[1])
-    elif not (note := queue.lindex("jobs", 0)):
+    elif DEFECT.startswith("by-key"):
+        key = queue.eval(_TAKE_KEY, 0, DEFECT)
+        time.sleep(2 * JOB_S)
+        if key:
+            queue.eval(_FINISH_KEY, 0, key)
+    elif not (note := queue.lindex("jobs", 0)) or queue.exists("paused"):
         time.sleep(0.05)
     elif DEFECT == "is-not-idempotent":
         queue.rpush("orders", note)
@@ -96,8 +110,12 @@ def worker() -> None:
     queue = _redis()
     while True:
         try:
+            if DEFECT == "pauses-for-good" and _HAS_FAILED.is_set():
+                queue.set("paused", 1)  # so no restart helps
             _do_a_job(queue)
-        except redis.RedisError:
+        except redis.RedisError as error:
+            if isinstance(error, redis.ConnectionError):
+                _HAS_FAILED.set()
             time.sleep(0.5)
 
 

@@ -6,8 +6,9 @@ import json
 import os
 import signal
 import subprocess
+import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
@@ -17,6 +18,7 @@ from sim.backends.containers.engine import connect
 from sim.backends.containers.sweeping import stacks_present
 from sim.clock import SystemClock
 from sim.support.waiting import poll
+from tests.docker.example_shop import ERRORS, SHOP, errors_in
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
 from tests.docker.programs.client_manifests import LIVE, PAUSE, READY, REDIS, redis, web, write_manifests
@@ -100,6 +102,20 @@ def test_no_copy_is_left_behind(tmp_path: Path, ending: int, until: str, exit_co
         run.communicate(timeout=180)
 
     assert run.returncode == exit_code
+
+
+@pytest.mark.alone
+@pytest.mark.parametrize(("jobs", "busy_loops"), [("3", 0), ("", 1)], ids=["three copies", "beside a busy loop"])
+def test_the_faulty_shop_has_its_five_causes(tmp_path: Path, jobs: str, busy_loops: int) -> None:
+    command = [*SIM, "verify", "--build", "overlays/faulty", "--skip", "6", "--json", "--report", str(tmp_path)]
+    with ExitStack() as loops:
+        for _ in range(busy_loops):
+            loops.callback(loops.enter_context(subprocess.Popen([sys.executable, "-c", "while True: pass"])).kill)
+        done = subprocess.run(
+            [*command, *(("--jobs", jobs) if jobs else ())], cwd=SHOP, capture_output=True, check=False
+        )
+
+    assert errors_in(json.loads(done.stdout)) == ERRORS["faulty"]
 
 
 def test_two_shards_merge_into_one_verdict(tmp_path: Path) -> None:

@@ -81,6 +81,44 @@ def test_a_web_server_that_answers_gets_but_takes_no_more_orders(tmp_path: Path)
     )
 
 
+def test_a_job_with_only_a_key_is_lost_unless_something_has_that_key(tmp_path: Path) -> None:
+    objects = [*shop_with_worker("leasing", "by-key-with-leases"), *shop_with_worker("losing", "by-key")]
+    journeys = [journey_in(name, reads=False) for name in ("leasing", "losing")]
+
+    results = _verify(tmp_path, objects, journeys, "--drills", "kill")
+
+    assert {(each["rule"], each["subject"], each["severity"]) for each in results if each["status"] != "PASS"} == {
+        ("journey-writes-stuck", "Deployment leasing/worker", "warning"),
+        ("journey-loses-writes", "Deployment losing/worker", "critical"),
+    }
+
+
+def test_pods_that_do_not_share_their_files(tmp_path: Path) -> None:
+    pvc = {"persistentVolumeClaim": {"claimName": "data"}}
+    objects = [*shop_with_sqlite("divided", {"emptyDir": {}}, replicas=2), *shop_with_sqlite("shared", pvc, replicas=2)]
+    journeys = [journey_in(name, reads=False) for name in ("divided", "shared")]
+
+    results = _verify(tmp_path, objects, journeys, "--drills", "none")
+
+    assert _not_passed(results) == {("journey-fails", "Deployment divided/web")}
+
+
+@pytest.mark.gate
+def test_the_next_drill_gets_workloads_that_work(tmp_path: Path) -> None:
+    objects = [*shop_with_worker("paused", "pauses-for-good"), *shop_with_worker("healthy", "")]
+    journeys = [journey_in(name, reads=False) for name in ("paused", "healthy")]
+
+    results = _verify(tmp_path, objects, journeys, "--drills", "outage,hang", "--jobs", "1")
+
+    (stuck,) = (result for result in results if result["status"] != "PASS")
+    assert (stuck["rule"], stuck["subject"]) == ("journey-writes-stuck", "Deployment paused/worker")
+    assert stuck["facts"]["drills"] == ["outage"]
+    notes = json.loads((tmp_path / "reports/verify/latest/verify.json").read_text())["notes"]
+    assert [note for note in notes if "anew" in note] == [
+        "the workloads were installed anew, since journey paused had stopped"
+    ]
+
+
 def test_orders_across_an_upgrade(tmp_path: Path) -> None:
     pvc = {"persistentVolumeClaim": {"claimName": "data"}}
     old = [*shop_with_sqlite("forgetful", pvc), *shop_with_sqlite("lasting", pvc)]

@@ -45,3 +45,15 @@ def test_a_row(row, role):
 )
 def test_a_key(key, key_type, role):
     assert role_of(key, key_type, expires=False) is role
+
+
+@pytest.mark.parametrize(
+    ("text", "is_meant"),
+    [
+        *((text, True) for text in ("17", "order:17", '{"order": 17}', "(4,17,ready)", "ship-17")),
+        *((text, False) for text in ("170", "a17", "2027-01-17", "12:17:05", "17.5", "10.0.17.2", "sim00002 17")),
+    ],
+)
+def test_a_key_counts_as_a_word_of_its_own(text, is_meant):
+    search = IdSearch(prefix="sim", keys={"17": {"sim00001"}})
+    assert ("sim00001" in search.ids_meant_by(text.encode())) == is_meant

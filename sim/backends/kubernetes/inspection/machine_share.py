@@ -31,15 +31,10 @@ _YIELDING_CPU_SHARES = 256
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Footprint:
-    """What a cluster uses of the machine, and what is left.
+    """What a cluster uses of the machine, and what is left. A limit is None where it cannot be read."""
 
-    ``cpu_s`` has been used since the cluster started. A limit is None where it cannot be read.
-    """
-
-    cpu_s: float
     memory_bytes: int
     image_bytes: int
-    cores: int
     free_memory_bytes: int
     free_disk_bytes: int | None
     max_clusters: int | None
@@ -52,15 +47,13 @@ def measure_footprint(client: docker.DockerClient, running: RunningCluster) -> F
     containers = [container["Id"] for container in _containers(client, cluster_id)]
     with ThreadPoolExecutor(len(containers) or 1) as pool:  # the engine takes up to a second for each
         usages = list(pool.map(lambda container: container_limits.usage(client, container, cluster_id), containers))
-    free_memory_bytes, cores = host.available_memory_bytes(client)
+    free_memory_bytes, _ = host.available_memory_bytes(client)
     image_sizes: set[int] = set()
     for node in running.api.items(NODES):
         image_sizes.update(image.get("sizeBytes", 0) for image in node["status"].get("images", ()))
     return Footprint(
-        cpu_s=sum(usage.cpu_s for usage in usages),
         memory_bytes=sum(usage.memory_bytes for usage in usages),
         image_bytes=sum(image_sizes),
-        cores=cores,
         free_memory_bytes=free_memory_bytes,
         free_disk_bytes=ask_host(client, machine.free_disk_bytes),
         max_clusters=max_clusters(read_limits(client), pods=len(running.api.items(PODS))),

@@ -81,15 +81,16 @@ class _KeySearch:
         kind = "keys" if "*" in pattern else NOUNS.get(key.type, key.type)
         found = _ids_by_entry(search, key, list(_entries(database, key, value, is_one_of_many="*" in pattern)))
         if not asked or asked[0].name == pattern + suffix:
-            for role, ids in found:
+            in_name = set(key.name.split(":")) - set(pattern.split(":"))
+            for role, ids, hash_field in found:
                 location = Location(kind, pattern + suffix, role)
-                self.searching.count(location, ids)
+                self.searching.count(location, ids, in_name or hash_field)
                 # A job that has a hash of its own is also in a list.
-                if not ids and not (key.type == "hash" and "*" in pattern):
+                if not ids and (search.keys or not (key.type == "hash" and "*" in pattern)):
                     self.searching.count_other_job(location)
         elif asked[0].name.count(":") == pattern.count(":"):
             for location in asked:
-                self._maybe[location].update(*(ids for _, ids in found))
+                self._maybe[location].update(*(ids for _, ids, _ in found))
 
     def result(self) -> SearchResult:
         for location, ids in self._maybe.items():
@@ -98,11 +99,14 @@ class _KeySearch:
         return self.searching.result()
 
 
-def _ids_by_entry(search: IdSearch, key: Key, entries: Sequence[_Entry]) -> list[tuple[Role, set[str]]]:
-    """An id that only the key's name has counts once."""
-    found = [(role, search.ids_in(b" ".join(map(_unpacked, values)))) for role, values in entries]
-    only_in_name = search.ids_in(key.raw).difference(*(ids for _, ids in found))
-    return [*found, (entries[0][0], only_in_name)] if entries and only_in_name else found
+def _ids_by_entry(search: IdSearch, key: Key, entries: Sequence[_Entry]) -> list[tuple[Role, set[str], list[str]]]:
+    """With the name of each entry that is a hash's field. An id that only the key's name has counts once."""
+    found = []
+    for role, values in entries:
+        hash_field = [values[0].decode(errors="replace")] if key.type == "hash" and len(values) == 2 else []
+        found.append((role, search.ids_meant_by(b" ".join(map(_unpacked, values))), hash_field))
+    only_in_name = search.ids_meant_by(key.raw).difference(*(ids for _, ids, _ in found))
+    return [*found, (entries[0][0], only_in_name, [])] if entries and only_in_name else found
 
 
 def _unpacked(value: bytes) -> bytes:

@@ -44,6 +44,11 @@ def last_attempts(observations: Sequence[Observation]) -> list[Observation]:
     return _keep_attempts(observations, last_finished(observations).values())
 
 
+def finished_attempts(observations: Sequence[Observation]) -> list[Observation]:
+    """The history without the attempts that were broken off."""
+    return without_attempts(observations, [attempt for attempt in AttemptEnd.all_in(observations) if not attempt.is_ok])
+
+
 def judge_all_attempts(
     judge: Callable[[Sequence[Observation]], Iterable[Result]], observations: Sequence[Observation]
 ) -> list[Result]:

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
-from sim.facts import Facts
+from sim.facts import Facts, Problem
 from sim.history import Observation
 from sim.manifests.audit.scaling_advice import RECREATE, is_updated_by_surge, rolling_update_fix, single_writer_fix
+from sim.manifests.discover.connections.dependencies import likely_dependencies
 from sim.manifests.discover.scaling import placement_obstacle, volume_obstacle
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.verify.checks.contention import doubt_of, shortage_behind
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, not_ready_evidence, not_ready_facts
 from sim.verify.checks.survives.drain import eviction_refused
 from sim.verify.checks.survives.drill_runs import DrillRun
+from sim.verify.checks.telling_lines import misses_data
 from sim.verify.events import operations as ops
 from sim.verify.events.common import NotReady
 from sim.verify.events.drills import DrillSubject, DroppedOut, Healing
@@ -94,10 +97,21 @@ def judge_not_recovered(
     message = f"{what}: {cause.reason}."
     evidence = not_ready_evidence(cause)
     drills = () if event.part == ops.SURVIVES else (event.part,)
-    details = details | {"facts": not_ready_facts(cause, *drills)}
+    facts = not_ready_facts(cause, *drills)
+    if misses_data(cause.log) and (emptied := _needed_servers_without_pvc(subject, subjects)):
+        facts = replace(facts, problem=Problem.STORED_DATA_LOST, faulted=emptied)
+    details = details | {"facts": facts}
     if doubt := doubt_of(cause):
         return NO_RETURN.unknown(subject, message, *evidence, doubt, **details | {"shortage": shortage_behind(cause)})
     return NO_RETURN.failed(subject, message, *evidence, **details | _advice(subject, cause, subjects))
+
+
+def _needed_servers_without_pvc(subject: str, subjects: Subjects) -> tuple[str, ...]:
+    needed = set(map(str, likely_dependencies(subjects.inventory).get(subjects.ids[subject], ())))
+    servers = {name: subjects.servers[name] for name in sorted(needed & subjects.servers.keys())}
+    return tuple(
+        name for name, each in servers.items() if each.has_no_persistent_volume and not each.store.often_a_cache
+    )
 
 
 def _advice(subject: str, cause: NotReady, subjects: Subjects) -> Details:

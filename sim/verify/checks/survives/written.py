@@ -38,7 +38,7 @@ def _added_up(
     looked_for: set[str] = set()
     missing: set[str] = set()
     undecided: set[str] = set()
-    for balance in balances_of(sent, JourneyCounted.all_in(history), tried_s=journey.t_s):
+    for balance in balances_of(journey, sent, JourneyCounted.all_in(history)):
         if balance.vanished and balance.count.part in drills_with_jobs:  # a Job that sim ran may have removed them
             undecided.update(balance.lost)
         missing.update(balance.lost, balance.stuck, balance.delayed)

@@ -2,31 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from http import HTTPStatus
 
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.connections.ingress_routes import ingress_routes
-from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.support.settings.journeys import Request
 from sim.support.waiting import poll
 from sim.verify.checks.symptoms.rules import PODS_DIFFER
 from sim.verify.checks.telling_lines import error_lines
 from sim.verify.cluster.view import Backend
-from sim.verify.events.journeys import JourneyTried
+from sim.verify.events.journeys import DataPlace, JourneyTried
 from sim.verify.observers.journeys.answers import Answer
 from sim.verify.observers.journeys.counters import ReadCounter
+from sim.verify.observers.journeys.divided_files import balanced_owner, is_balanced, is_divided, writes_by_pod
 from sim.verify.observers.journeys.entrances import Approach
 from sim.verify.observers.journeys.failing_workers import FailingWorker, WorkerSearch
 from sim.verify.observers.journeys.path import destination_of
 from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.journeys.site import ClusterSite
 from sim.verify.observers.journeys.trial import Baseline, NotAcknowledgedError, NotArrivedError
-from sim.verify.observers.journeys.writer import new_prefix
+from sim.verify.observers.journeys.writer import Writer, new_prefix
 
 _MAX_PODS = 5
 _WRITES_PER_POD = 3
@@ -35,6 +36,7 @@ _LAG_TIMEOUT_S = 30.0
 _STALLING_FACTOR = 2.0
 _NOT_SERVED = frozenset({HTTPStatus.NOT_FOUND, HTTPStatus.METHOD_NOT_ALLOWED})
 _SHARE_STATE = "Each pod keeps sessions or data to itself. Keep them in a server, or run one replica."
+_READ_IF_SHARDED = "If they ask each other for it, give the journey a read."
 _CHECK_WORKER = "Check that the worker runs, and uses the same queue and database as the application."
 
 
@@ -125,6 +127,24 @@ class Diagnosis:
             return None
         return self._of_some_pods(replace(tried, message="some of its pods fail every write"))
 
+    def of_divided_files(self, tried: JourneyTried, writer: Writer, stores: Sequence[DataPlace]) -> JourneyTried | None:
+        """Returns a failure if nothing but files has the writes, and some pods of their Service lack them."""
+        if self.session.browser.journey.read or not (program := balanced_owner(self.site.platform, stores, tried)):
+            return None
+        by_pod = poll(
+            partial(writes_by_pod, self.site.platform, program, writer, stores),
+            self.site.clock,
+            deadline_s=_LAG_TIMEOUT_S,
+            satisfied=lambda found: not is_divided(found, writer),
+            poll_s=2.0,
+        )
+        if not is_divided(by_pod, writer):
+            return None
+        lines = [f"{pod} has {len(ids)} of the first {len(writer.acknowledged)}" for pod, ids in by_pod.items()]
+        message = f"its pods do not share their data ({stores[-1].location})"
+        divided = self._of_own_state(replace(tried, message=message, evidence="\n".join(lines)), (str(program.id),))
+        return replace(divided, log="", fix=f"{divided.fix} {_READ_IF_SHARDED}")
+
     def _of_some_pods(self, tried: JourneyTried) -> JourneyTried | None:
         """Returns a failure if some pods take a write and others never do."""
         by_pod = self._on_each_pod(reads=False)
@@ -154,10 +174,12 @@ class Diagnosis:
         """Lists the pods to try alone: none unless the request's Service may send one client to several."""
         platform = self.site.platform
         destination = destination_of(request, platform.inventory)
-        service = destination.service
-        backends = platform.view.backends(service, destination.port)[:_MAX_PODS]
-        is_sticky = at(platform.inventory.objects.get(service.id, {}), "spec", "sessionAffinity") == "ClientIP"
-        return backends if len(backends) > 1 and self._may_experiment and not (is_sticky or service.headless) else []
+        backends = platform.view.backends(destination.service, destination.port)[:_MAX_PODS]
+        return (
+            backends
+            if len(backends) > 1 and self._may_experiment and is_balanced(platform, destination.service)
+            else []
+        )
 
     @contextmanager
     def _only_on(self, backend: Backend) -> Iterator[None]:
@@ -204,11 +226,11 @@ class Diagnosis:
             return replace(tried, fix="It works by now. Have its pods be Ready only once they can take a write.")
         return self._of_own_state(tried)
 
-    def _of_own_state(self, tried: JourneyTried) -> JourneyTried:
+    def _of_own_state(self, tried: JourneyTried, owners: tuple[str, ...] = ()) -> JourneyTried:
         routes = ingress_routes(self.site.platform.inventory)
         if any(route.is_sticky and route.service.id in self.site.path.services for route in routes):
             return replace(tried, fix="Its Ingress keeps a visitor with one pod, and sim does not: try one replica.")
-        return self._blame(tried, tried.entries, _SHARE_STATE)
+        return self._blame(tried, owners or tried.entries, _SHARE_STATE)
 
     def _pod_names(self, workload: Workload) -> set[str]:
         return {pod["metadata"]["name"] for pod in self.site.platform.view.pods(workload)}
@@ -222,12 +244,17 @@ class Diagnosis:
         return replace(tried, culprit=culprit, log=logs.get(culprit, ""), fix=fix)
 
     def _on_each_pod(self, *, reads: bool = True) -> dict[str, str]:
-        """Returns how the journey fails on each pod alone, if there are several; empty for one on which it works."""
+        """Returns how the journey fails on each pod alone, if there are several; empty for one on which it works.
+
+        A pod that limits sim's rate shows nothing, and leaves nothing to compare.
+        """
         failures = {}
         for backend in self._backends(self.session.browser.journey.write):
             with self._only_on(backend):
                 self.session.set_up()
                 failures[backend.pod] = self._try_repeatedly(reads=reads)
+            if failures[backend.pod] and self.session.is_rate_limited:
+                return {}
         return failures
 
     def _try_repeatedly(self, *, reads: bool) -> str:

@@ -35,7 +35,7 @@ from sim.verify.observers.journeys.session import Session
 from sim.verify.observers.journeys.settling import Settler
 from sim.verify.observers.journeys.site import ClusterSite
 from sim.verify.observers.journeys.surroundings import read_surroundings
-from sim.verify.observers.journeys.trial import Baseline, NotAcknowledgedError, try_journey
+from sim.verify.observers.journeys.trial import Baseline, NotAcknowledgedError, NotArrivedError, try_journey
 from sim.verify.observers.journeys.writer import Writer
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
 
@@ -58,6 +58,8 @@ class WorkingJourney:
     acknowledged_before: int = 0
     idleness: Idleness | None = None
     backlog_count_failure: str = ""
+    has_stopped: bool = False
+    """Its latest writes were not acknowledged, or did not arrive."""
 
     @property
     def path(self) -> JourneyPath:
@@ -168,10 +170,17 @@ class Journeys(TurnObserver):
                 message = f"{error.what}, and a stand-in runs for {stand_ins}"
                 recorder.record(replace(undecided, message=message, evidence=error.evidence, fix=_FOR_A_STAND_IN))
             else:
-                recorder.record(diagnosis.of_failure(failed, error))
+                places = error.places if isinstance(error, NotArrivedError) else ()
+                recorder.record(
+                    diagnosis.of_divided_files(failed, writer, places) or diagnosis.of_failure(failed, error)
+                )
             return None
         failed = replace(failed, transcript=writer.session.transcript())
-        if partly := diagnosis.of_a_broken_pod(failed) or diagnosis.of_unfinished_jobs(failed, baseline):
+        if partly := (
+            diagnosis.of_a_broken_pod(failed)
+            or diagnosis.of_unfinished_jobs(failed, baseline)
+            or diagnosis.of_divided_files(failed, writer, baseline.stores)
+        ):
             recorder.record(partly)
             return None
         recorder.record(
@@ -245,6 +254,8 @@ class Journeys(TurnObserver):
         for running in reached:
             running.writer.renew_full_rate()
         poll(have_written, clock, deadline_s=_BASELINE_TIMEOUT_S)
+        for running in reached:
+            running.has_stopped = len(running.writer.acknowledged) == running.acknowledged_before
         self._in_parallel(partial(self._keep_workers_busy, turn), reached)
 
     def _keep_workers_busy(self, turn: Disturbance, running: WorkingJourney) -> None:
@@ -270,6 +281,17 @@ class Journeys(TurnObserver):
             self.platform.say(f"{turn.recorder.part}: counting the journeys' writes")
             self._in_parallel(partial(self._count, turn, down), reached)
 
+    def why_unsteady(self) -> str:
+        for running in self._running:
+            if running.has_stopped and not running.writer.session.is_rate_limited:
+                return f"journey {running.path.journey.name} had stopped"
+        return ""
+
+    def after_restoration(self, recorder: Recorder) -> None:
+        for running in self._running:
+            running.has_stopped = False
+            running.settler.begin_anew(recorder)
+
     def move_to(self, new_version: Deployed) -> None:
         """After an upgrade, the journeys use the new version's Services, and follow the data that it has moved."""
         self.platform = new_version
@@ -291,7 +313,9 @@ class Journeys(TurnObserver):
             return
         try:
             count = replace(count, refusal=running.resumption.why_refused(turn))
+            running.has_stopped = bool(count.refusal)
             settled = settler.count(turn.recorder, partial(self._say_remaining, turn, running))
+            running.has_stopped = not settled.is_flowing or bool(count.refusal)
         except SimError as error:
             self.platform.cluster.raise_if_stopped()
             settler.forget()

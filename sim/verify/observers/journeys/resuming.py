@@ -42,6 +42,8 @@ class Resumption:
         self._timeout_s = _KNOWN_TIMEOUT_S
         after_s = recorder.clock.now_s() - began_s
         refusal = RefusedWrite(description=session.last_failure, status=session.last_failure_status)
+        if session.is_rate_limited:  # a restart would help too, by resetting the limit
+            return refusal.description
         for program in self._suspects(turn)[:_MAX_RESTARTED_PROGRAMS]:
             if self._is_healed_by_restart(program, recorder, refusal, after_s):
                 return ""

@@ -93,6 +93,12 @@ class Session:
         """0 if there was no answer."""
         return self.last_failure_answer.response.status if self.last_failure_answer else 0
 
+    @property
+    def is_rate_limited(self) -> bool:
+        """Whether the latest failure, or the latest read, only says that sim asks too often."""
+        read_status = self.last_read.response.status if self.last_read else 0
+        return HTTPStatus.TOO_MANY_REQUESTS in {self.last_failure_status, read_status}
+
     def set_up(self) -> list[str]:
         """Sends the ``setup`` requests, and describes those that failed. Raises SimError when sim's own means fail.
 

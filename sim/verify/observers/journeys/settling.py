@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import math
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from sim.errors import RigError, SimError
-from sim.servers.discovered.usage import Location, Role
+from sim.servers.discovered.usage import Backlog, Location, Role
+from sim.support.wording import counted, listed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import DataPlace, Tally, Unfinished
 from sim.verify.observers.journeys.counters import Source
@@ -17,6 +19,7 @@ from sim.verify.observers.journeys.writer import Writer
 
 _POLL_S = 0.3
 _QUEUE_POLL_S = 2.0
+_POLLS_PER_SEARCH = 4
 _PROGRESS_INTERVAL_S = 3.0
 _UNREADABLE_TIMEOUT_S = 30.0
 _QUIET_S = 3.0
@@ -35,6 +38,7 @@ _POLLED_READS = 40
 _SAMPLED_READS = 20
 _MAX_READS = 500
 _ONLY_A_PART = "sim would count what a list leaves out as lost; use {id} or a field of the write's answer in read"
+_NO_BACKLOG = Backlog("", waiting=0, in_flight=0, consumers=0, position=0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +56,8 @@ class Settler:
     """Counts one journey's writes after each turn.
 
     ``arrived`` were there at their last count, and ``given_up`` were not. ``limited``: the sources that turned out to
-    keep only the latest writes. ``in_vain``: the time-outs that have expired before.
+    keep only the latest writes. ``in_vain``: the time-outs that have expired before. ``waiting_places``: where jobs
+    were found that no queue had.
     """
 
     writer: Writer
@@ -61,6 +66,7 @@ class Settler:
     given_up: list[str] = field(default_factory=list)
     limited: set[Source] = field(default_factory=set)
     in_vain: set[float] = field(default_factory=set)
+    waiting_places: set[DataPlace] = field(default_factory=set)
     _counted: int = 0
 
     def accept_first_writes(self) -> None:
@@ -70,6 +76,18 @@ class Settler:
         """Drops all writes so far: after a turn without a count, a loss would be blamed on the wrong drill."""
         self._take_new_ids()
         self.arrived, self.given_up = [], []
+
+    def begin_anew(self, recorder: Recorder) -> None:
+        """Takes a new baseline, after all data has been removed. Raises SimError unless its writes arrive."""
+        self.forget()
+        self.writer.session.log_in_again()
+        count = _Count(self.writer, self.baseline, self.limited, lambda _remaining: None)
+        is_acknowledged = all(self.writer.write_until_acknowledged(recorder, _STUCK_TIMEOUT_S) for _ in range(_PROBES))
+        count.read(first_ids := self._take_new_ids())
+        count.wait(_STUCK_TIMEOUT_S + self.baseline.latency_s)
+        if count.missing() or not is_acknowledged:
+            raise RigError(f"Journey {self.writer.session.browser.journey.name} did not work again.")
+        self.arrived = first_ids
 
     def count(self, recorder: Recorder, on_wait: Callable[[int], None] = lambda _remaining: None) -> Settled:
         """Raises SimError if the writes cannot be counted. ``on_wait`` is told now and then how many are missing."""
@@ -85,8 +103,9 @@ class Settler:
         is_flowing = self._decide_on_missing(count, recorder) if count.missing() else True
         if has_waited:  # a redelivery may have repeated one that had already been read
             count.read(list(dict.fromkeys([*new_ids, *count.missing()])))
-        missing = count.missing()
-        unfinished = count.unfinished() if missing else []
+        unfinished = self._unfinished(count) if count.missing() else []
+        if is_flowing:
+            self._require_evidence_of_loss(count, unfinished)
         count.read(self._at_most(_POLLED_READS, self.given_up))
         self._remember(count)
         return Settled(count.tallies(), unfinished, is_flowing, round(clock.now_s() - began_s, 1))
@@ -108,19 +127,42 @@ class Settler:
         count.read(count.ids())
         # No fault has come between the two counts, so what has gone was pushed out by the new writes.
         self.limited |= {source for source, ids in count.whole_by_source().items() if whole_before[source] - ids}
-        roles = {unfinished.queue.location.role for unfinished in count.unfinished()}
+        roles = {unfinished.queue.location.role for unfinished in self._unfinished(count)}
         is_queued = bool(roles)
         may_be_cut_off = self.baseline.counter.may_show_a_part and probes and not is_flowing and not is_queued
         if may_be_cut_off or self.limited.issuperset(self.baseline.usual):
             raise RigError("only a part of them can be seen", next_step=_ONLY_A_PART)
         timeout_s = _STUCK_TIMEOUT_S if is_queued or not is_flowing else _LOSS_TIMEOUT_S
-        if is_flowing and roles & {Role.IN_FLIGHT, Role.DELAYED}:
+        if is_flowing and roles - {Role.QUEUED}:
             timeout_s = _REDELIVERY_TIMEOUT_S
-        if is_flowing and not set(count.missing()) & set(self.arrived):  # what was there once is not on its way
+        if is_flowing and not self._has_vanished(count):
             count.wait(self._timeout_s(timeout_s))
         if count.missing():
             self.in_vain.add(timeout_s)
         return is_flowing
+
+    def _has_vanished(self, count: _Count) -> bool:
+        """What was there once is not on its way, and then the others have most likely gone with it."""
+        return bool(count.missing(self.arrived))
+
+    def _unfinished(self, count: _Count) -> list[Unfinished]:
+        unfinished = count.unfinished()
+        if self._has_vanished(count):
+            return unfinished
+        queues = {found.queue for found in unfinished}
+        elsewhere = [found for found in count.set_aside(self.waiting_places) if found.queue not in queues]
+        self.waiting_places.update(found.queue for found in elsewhere)
+        return [*unfinished, *elsewhere]
+
+    def _require_evidence_of_loss(self, count: _Count, unfinished: Sequence[Unfinished]) -> None:
+        """Raises RigError if the missing writes may be waiting in a server that sim could not search."""
+        baseline, unsearched = self.baseline, set(self.writer.session.browser.site.unsearched)
+        unexplained = len(count.missing()) - _total(unfinished)
+        if baseline.queues:
+            unsearched &= {queue.workload for queue in baseline.queues}
+        if unexplained > 0 and unsearched and baseline.has_queue and not self._has_vanished(count):
+            what = f"{counted(unexplained, 'write')} did not arrive, and may be waiting in {listed(sorted(unsearched))}"
+            raise RigError(what, next_step="sim could not search that")
 
     def _timeout_s(self, first_time_s: float) -> float:
         return (_KNOWN_TIMEOUT_S if first_time_s in self.in_vain else first_time_s) + self.baseline.latency_s
@@ -204,7 +246,8 @@ class _Count:
         began_s = moved_s = asked_queues_s = clock.now_s()
         unfinished: Sequence[Unfinished] | None = None
         while self.missing(only) and clock.now_s() - began_s < _MAX_WAIT_S:
-            if clock.now_s() - moved_s > quiet_s * self._site.pause(_POLL_S):
+            poll_s = max(_POLL_S, search_interval_s(clock.now_s() - moved_s) / _POLLS_PER_SEARCH)
+            if clock.now_s() - moved_s > quiet_s * self._site.pause(poll_s):
                 return
             missing = self.missing()
             if clock.now_s() - self._told_s > _PROGRESS_INTERVAL_S:
@@ -234,17 +277,37 @@ class _Count:
                 unfinished.append(Unfinished(queue=queue, count=int(growth)))
         return [*unfinished, *self._grown_backlogs()]
 
+    def set_aside(self, known: Collection[DataPlace]) -> Iterator[Unfinished]:
+        """The places of any kind that have little else than missing writes, or the keys under which they are stored.
+
+        An index or a cache also has the latest writes that have arrived.
+        """
+        missing = set(self.missing())
+        controls = sorted(set(self.ids()) - missing)[-_PROBES:]
+        keys = {key: {entry_id} for entry_id in controls for key in self._site.keys.get(entry_id, ())}
+        keys_of_missing = defaultdict(set)
+        for entry_id in missing - set(self.writer.acknowledged[-1:]):  # a counter would have the latest key
+            for key in self._site.keys.get(entry_id, ()):
+                keys_of_missing[key].add(entry_id)
+        for place, counts in sorted(self._site.search_everywhere(self.writer.prefix, keys | keys_of_missing).items()):
+            has_every_write = place in self.baseline.stores or (controls and all(map(counts.get, controls)))
+            ids = sorted(missing.intersection(+counts))
+            if ids and not has_every_write and place.location.role is not Role.TRANSIENT:
+                others = counts.total() - sum(counts[entry_id] for entry_id in ids)
+                if others <= len(ids) or place in known:
+                    yield Unfinished(queue=place, count=len(ids), ids=tuple(ids))
+
     def _grown_backlogs(self) -> Iterator[Unfinished]:
         """Leaves out a queue that nobody consumed from the start: it grows whether or not writes arrive."""
         for (broker, name), backlog in sorted(self._site.backlogs().items()):
-            if before := self.baseline.idle.get((broker, name)):
-                growth = {
-                    Role.QUEUED: backlog.waiting - before.waiting,
-                    Role.IN_FLIGHT: backlog.in_flight - before.in_flight,
-                }
-                for role, count in growth.items():
-                    if count > 0:
-                        yield Unfinished(queue=DataPlace(broker, Location("queue", name, role)), count=count)
+            before = self.baseline.backlogs.get((broker, name), _NO_BACKLOG)
+            growth = {
+                Role.QUEUED: backlog.waiting - before.waiting,
+                Role.IN_FLIGHT: backlog.in_flight - before.in_flight,
+            }
+            for role, count in growth.items():
+                if count > 0 and (before.consumers or not before.waiting):
+                    yield Unfinished(queue=DataPlace(broker, Location("queue", name, role)), count=count)
 
 
 def _total(unfinished: Sequence[Unfinished]) -> int:

@@ -16,7 +16,7 @@ from sim.backends.kubernetes.probing.http_pool import HttpPool
 from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse, HttpSender
 from sim.clock import Clock
 from sim.errors import BadInput, RigError, SimError
-from sim.manifests.discover.connections.dependencies import main_container
+from sim.manifests.discover.connections.dependencies import is_program, main_container
 from sim.manifests.discover.model import Server, Service, ServicePort, Workload
 from sim.servers.discovered.usage import Backlog, IdSearch, Location, SearchResult
 from sim.support.settings.journeys import Command, Request
@@ -49,6 +49,16 @@ class Site(Protocol):
         """By a workload's name, why the latest search everywhere has left all or some of it out."""
         ...
 
+    @property
+    def unsearched(self) -> Collection[str]:
+        """The servers on the path of which that search, or the question for backlogs after it, has not seen all."""
+        ...
+
+    @property
+    def keys(self) -> Mapping[str, Collection[str]]:
+        """By id, the keys under which a search everywhere has seen it stored."""
+        ...
+
     def send(self, request: Request, encoded: Encoded, timeout_s: float) -> HttpResponse:
         """Sends it once, to the Service that ``request`` leads to."""
         ...
@@ -65,8 +75,8 @@ class Site(Protocol):
         """Raises SimError, too, unless all these places were searched to their end."""
         ...
 
-    def search_everywhere(self, prefix: str) -> Counts:
-        """Leaves out what cannot be searched. It also counts the ``OTHER_JOBS`` of each queue."""
+    def search_everywhere(self, prefix: str, keys: Mapping[str, Collection[str]] | None = None) -> Counts:
+        """Leaves out what cannot be searched. It counts ``OTHER_JOBS`` too. ``keys``: as in ``IdSearch``."""
         ...
 
     def backlogs(self) -> Backlogs:
@@ -91,6 +101,8 @@ class ClusterSite:
     sender: HttpSender | HttpPool
     interrupted: threading.Event
     search_failures: dict[str, str] = field(default_factory=dict)
+    unsearched: set[str] = field(default_factory=set)
+    keys: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
     only_pod: Backend | None = None
     """The pod that gets all requests to its Service."""
     choose_pod: Callable[[Service, ServicePort], Backend | None] | None = None
@@ -174,18 +186,24 @@ class ClusterSite:
                     counts |= _by_place(workload, result)
         return counts
 
-    def search_everywhere(self, prefix: str) -> Counts:
+    def search_everywhere(self, prefix: str, keys: Mapping[str, Collection[str]] | None = None) -> Counts:
         counts: dict[DataPlace, Counter[str]] = {}
-        self.search_failures = {}
+        search = IdSearch(prefix=prefix, counts_other_jobs=True, keys=keys or {})
+        self.search_failures, self.unsearched = {}, set()
         for workload in self._workloads():
             self._raise_if_stopped()
             try:
-                for result in self._search_in(workload, IdSearch(prefix=prefix, counts_other_jobs=True)):
+                for result in self._search_in(workload, search):
                     counts |= _by_place(workload, result)
+                    for entry_id, own_keys in () if keys else result.keys.items():
+                        self.keys[entry_id].update(own_keys)
                     if not result.is_complete:
                         self.search_failures[workload.name] = "the search did not get to the end"
             except SimError as error:
                 self.search_failures[workload.name] = f"{error.what} {error.evidence}".strip()
+            is_searched = self._servers_in(workload) and workload.name not in self.search_failures
+            if not is_searched and not is_program(workload, self.platform.inventory):
+                self.unsearched.add(str(workload.id))
         return counts
 
     def _search_in(self, workload: Workload, search: IdSearch) -> Iterator[SearchResult]:
@@ -198,9 +216,11 @@ class ClusterSite:
         backlogs = {}
         for workload in self._workloads():
             for server in self._servers_in(workload):
-                with suppress(SimError):
+                try:
                     for backlog in backlogs_of(self.platform, server):
                         backlogs[str(workload.id), backlog.queue] = backlog
+                except SimError:
+                    self.unsearched.add(str(workload.id))
         return backlogs
 
     @contextmanager

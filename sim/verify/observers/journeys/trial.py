@@ -47,27 +47,34 @@ class NotArrivedError(RigError):
     are_delayed = False
     are_stored = False
     """A search finds them, although the journey's read does not."""
+    places: Sequence[DataPlace] = ()
+    """Those in which some of them are stored."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Baseline:
     """What a journey's writes do when all is well.
 
-    ``usual``: how often each source has one. ``queues``: the places that they passed. ``idle``: the brokers' queues
-    that had consumers or no messages. ``latency_s``: the longest time that one took to arrive.
+    ``usual``: how often each source has one. ``queues``: the places that they passed. ``backlogs``: the brokers'
+    queues after them. ``latency_s``: the longest time that one took to arrive.
     """
 
     counter: WriteCounter
     usual: Mapping[Source, int]
     stores: Sequence[DataPlace]
     queues: Sequence[DataPlace]
-    idle: Backlogs
+    backlogs: Backlogs
+    has_workers: bool
     latency_s: float
     rate_per_s: float
     are_unfinished: bool = False
     """The first writes are stored, but their jobs are still in a queue."""
     other_jobs: Mapping[DataPlace, float] = field(default_factory=dict)
     """How many jobs without an id each queue usually has. Infinite for one that keeps a job for every write."""
+
+    @property
+    def has_queue(self) -> bool:
+        return self.has_workers or bool(self.queues)
 
     @property
     def jobs_per_s(self) -> float:
@@ -111,6 +118,7 @@ def try_journey(
         error.are_queued = arrivals.are_queued(backlogs_before)
         error.are_unfinished = arrivals.are_unfinished(backlogs_before)
         error.are_stored = bool(stores)
+        error.places = _without_caches(arrivals.stored_in(), caches)
         error.are_delayed = arrivals.are_delayed()
         raise error
     if reader:
@@ -122,7 +130,8 @@ def try_journey(
         queues=expected.queues
         if expected
         else sorted([*arrivals.queues(pushed_to), *arrivals.queues_of_brokers(backlogs_before)]),
-        idle={key: backlog for key, backlog in arrivals.backlogs.items() if backlog.consumers or not backlog.waiting},
+        backlogs=arrivals.backlogs,
+        has_workers=has_workers,
         latency_s=max(arrivals.changed_s.values()) - arrivals.began_s,
         rate_per_s=expected.rate_per_s if expected else arrivals.rate_per_s(),
         are_unfinished=arrivals.are_unfinished(backlogs_before),
@@ -262,8 +271,11 @@ class _Arrivals:
         counts = set(self.counts.get(source, ()))
         return counts.pop() if len(counts) == 1 else 0
 
+    def stored_in(self) -> list[DataPlace]:
+        return sorted(place for place in self._places() if place.location.role is Role.STORED)
+
     def resting_places(self) -> list[DataPlace]:
-        return sorted(place for place in self._places() if place.location.role is Role.STORED and self.usual(place))
+        return list(filter(self.usual, self.stored_in()))
 
     def have_arrived(self) -> bool:
         return bool(self.usual(None) if self.reader else self.resting_places())

@@ -113,7 +113,9 @@ class Arrivals:
             unfinished=tuple(settled.unfinished),
             is_flowing=settled.is_flowing,
         )
-        return balance_of_one_count(count, [*self._first_ids, *self._working.writer.acknowledged], self._first_ids)
+        acknowledged = [*self._first_ids, *self._working.writer.acknowledged]
+        has_queue = self._working.settler.baseline.has_queue
+        return balance_of_one_count(count, acknowledged, self._first_ids, has_queue=has_queue)
 
     def _sample(self, ids: Sequence[str], limit: int) -> list[str]:
         """Where each id costs a request, it takes the last and some evenly before that."""

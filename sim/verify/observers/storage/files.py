@@ -24,7 +24,7 @@ TABLE = "table"
 _COMPRESSED_PART = re.compile(r"\.(?:ldb|sst|zap|cfs|fdt)$")
 
 
-def search_files(platform: Deployed, workload: Workload, search: IdSearch) -> SearchResult:
+def search_files(platform: Deployed, workload: Workload, search: IdSearch, only_pod: str = "") -> SearchResult:
     """Looks into its containers' writable layers and volumes, on sim's own nodes. Raises SimError."""
     if not platform.cluster.capabilities.controls_nodes:
         return SearchResult()
@@ -32,11 +32,10 @@ def search_files(platform: Deployed, workload: Workload, search: IdSearch) -> Se
     ends_s = clock.now_s() + search.timeout_s
     containers = app_containers(platform, workload)
     under = sorted({_fixed_part(location.name) for location in search.only}) or [LAYER]
-    listings = reader.list_files([container.on_node for container in containers.running], under, search.timeout_s)
+    searched = [container for container in containers.running if only_pod in {"", container.pod}]
+    listings = reader.list_files([container.on_node for container in searched], under, search.timeout_s)
     counter = IdCounter(search, is_late=lambda: clock.now_s() > ends_s)
-    files = counter.chosen(
-        file for container in containers.running for file in app_files(container, listings[container.on_node])
-    )
+    files = counter.chosen(file for container in searched for file in app_files(container, listings[container.on_node]))
     contents = reader.read_files(_paths_to_read(files, search.max_bytes), search.max_bytes, ends_s - clock.now_s())
     for file in files:
         counter.add(file, contents.get(file.container.on_node, {}))

@@ -7,9 +7,10 @@ from dataclasses import replace
 
 import pytest
 
+from sim.backends.control import HostLoad
 from sim.backends.kubernetes.inspection.machine_share import Footprint
 from sim.support.shard_choice import ShardChoice
-from sim.verify.drills.copy_count import copies_for
+from sim.verify.drills.copy_count import CoreWatch, copies_that_fit, copies_with_work
 from sim.verify.drills.drill import Target
 from sim.verify.drills.faults import delete, drain
 from sim.verify.drills.plan import Planned
@@ -19,33 +20,48 @@ from tests.unit.samples.verifications.verify_live_sample import deployment, inve
 
 _GIB = 2**30
 _SHOP = Footprint(
-    cpu_s=38,
-    memory_bytes=2 * _GIB,
-    image_bytes=_GIB,
-    cores=2,
-    free_memory_bytes=20 * _GIB,
-    free_disk_bytes=60 * _GIB,
-    max_clusters=None,
+    memory_bytes=2 * _GIB, image_bytes=_GIB, free_memory_bytes=20 * _GIB, free_disk_bytes=60 * _GIB, max_clusters=None
 )
 (_WEB,) = inventory_of(deployment("web")).workloads
 
 
 @pytest.mark.parametrize(
-    ("footprint", "run", "count"),
+    ("footprint", "count"),
     [
-        pytest.param({}, {}, 3, id="a small shop on two cores"),
-        pytest.param({"cpu_s": 70}, {}, 2, id="the same shop after a reboot, with nothing in the page cache"),
-        pytest.param({"cores": 16, "free_memory_bytes": 60 * _GIB}, {}, 6, id="on a large machine"),
-        pytest.param({"cpu_s": 200}, {}, 1, id="a platform that fills the machine"),
-        pytest.param({"free_memory_bytes": 9 * _GIB}, {}, 1, id="little memory"),
-        pytest.param({"free_disk_bytes": 5 * _GIB}, {}, 1, id="little disk"),
-        pytest.param({"max_clusters": 0}, {}, 1, id="few inotify instances"),
-        pytest.param({}, {"lost_share": 0.6}, 1, id="a busy machine"),
-        pytest.param({}, {"drills_s": 60}, 1, id="few drills"),
+        pytest.param({}, 3, id="a small shop"),
+        pytest.param({"free_memory_bytes": 9 * _GIB}, 1, id="little memory"),
+        pytest.param({"free_disk_bytes": 5 * _GIB}, 1, id="little disk"),
+        pytest.param({"max_clusters": 0}, 1, id="few inotify instances"),
     ],
 )
-def test_the_number_of_copies(footprint, run, count):
-    assert copies_for(replace(_SHOP, **footprint), **{"drills_s": 400, "lost_share": 0.0} | run) == count
+def test_the_copies_that_fit(footprint, count):
+    assert copies_that_fit(replace(_SHOP, **footprint)) == count
+
+
+@pytest.mark.parametrize(("drills_s", "start_s", "count"), [(60, 20, 1), (200, 20, 4), (200, 150, 1), (4000, 20, 6)])
+def test_a_copy_needs_more_work_than_its_start_takes(drills_s, start_s, count):
+    assert copies_with_work(drills_s, start_s) == count
+
+
+@pytest.mark.parametrize(
+    ("cores", "busy_cores", "copies", "watched_s", "room"),
+    [
+        pytest.param(2, 0.6, 1, 5, 1, id="drills that mostly wait"),
+        pytest.param(2, 0.1, 1, 5, 1, id="one start at a time on two cores"),
+        pytest.param(2, 0.6, 1, 4, 0, id="too early to tell"),
+        pytest.param(2, 0.9, 2, 10, 1, id="two copies that mostly wait"),
+        pytest.param(2, 1.3, 2, 10, 0, id="two that use the cores"),
+        pytest.param(2, 1.5, 1, 5, 0, id="beside a busy loop"),
+        pytest.param(16, 15.8, 1, 60, 0, id="a large machine that is saturated"),
+        pytest.param(16, 2.0, 1, 5, 5, id="a large machine that is idle"),
+    ],
+)
+def test_copies_are_added_by_what_the_cores_have_done_during_the_drills(cores, busy_cores, copies, watched_s, room):
+    watch = CoreWatch()
+    assert watch.room(HostLoad(cores, 0.0, 0.0, 1), 0.0, copies) == 0
+    watch.begin_anew()  # a copy was starting
+    assert watch.room(HostLoad(cores, 500.0, 0.0, 1), 100.0, copies) == 0
+    assert watch.room(HostLoad(cores, 500 + busy_cores * watched_s, 0.0, 1), 100.0 + watched_s, copies) == room
 
 
 def _split(turns, count):

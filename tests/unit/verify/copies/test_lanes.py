@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from contextlib import nullcontext
 from dataclasses import replace
 from unittest.mock import MagicMock, Mock
 
@@ -16,7 +17,7 @@ from sim.verify.checks.unconfirmed import unconfirmed_turns
 from sim.verify.drills.drill import Target
 from sim.verify.drills.faults import drain, hang, rollout
 from sim.verify.drills.lane import Lane
-from sim.verify.drills.runner import DrillRunner
+from sim.verify.drills.runner import DrillRunner, UnsteadyError
 from sim.verify.drills.schedule import Schedule, Turn
 from sim.verify.drills.survey import Survey
 from sim.verify.events import operations as ops
@@ -38,6 +39,7 @@ class _Runner(DrillRunner):
 
     script = ()
     then = None
+    unsteady = ()
 
     def drill(self, _drill, _targets, part):
         requests, lost_share = self.script.pop(0)
@@ -49,6 +51,8 @@ class _Runner(DrillRunner):
             detail = {**line.detail, "copy": recorder.copy}
             recorder.history.append(replace(line, scenario=part, t_s=line.t_s + began_s, detail=detail))
         recorder.clock.sleep_s(31)
+        if self.unsteady:
+            raise UnsteadyError(self.unsteady.pop())
         if self.then:
             self.then()
 
@@ -71,7 +75,7 @@ class _TwoCopies:
             platform=platform,
             survey=Survey(platform.view, platform.inventory, (), (), None),
             ledgers=Mock(),
-            clients=MagicMock(),
+            clients=MagicMock(why_unsteady=Mock(return_value="")),
             running=platform.workloads,
             restarts=Mock(),
             options=LiveOptions(),
@@ -192,3 +196,72 @@ def test_a_workload_that_has_stayed_down_keeps_the_turns_that_are_planned_before
     copies.first.work()
 
     assert [turn.number for turn in copies.schedule.done] == [2, 1]
+
+
+def _restorable(copies, lane, copy, failure=None):
+    """Returns the restoration, which brings the pod back and mends what the observers have seen."""
+
+    def reinstall():
+        if failure:
+            raise failure
+        copies.clusters[copy].put(PODS, pod_of(WEB, 0))
+        lane.runner.clients.why_unsteady.return_value = ""
+
+    lane.runner.ledgers = MagicMock()
+    lane.runner.clients.restoring = nullcontext
+    lane.runner.restoration = Mock(platform=lane.runner.platform, reinstall=Mock(side_effect=reinstall))
+    return lane.runner.restoration
+
+
+@pytest.mark.parametrize("has_copies", [True, False])
+@pytest.mark.parametrize(("damage", "restorations"), [("journey order had stopped", 2), ("", 0)])
+def test_a_damaged_copy_is_restored_before_its_next_drill_and_not_after_its_last(has_copies, damage, restorations):
+    script = [(WELL, QUIET)] * 3
+    copies = _TwoCopies(second=script, first=script, turns=3)
+    copies.schedule.has_copies = has_copies
+    lane, copy = (copies.second, 2) if has_copies else (copies.first, 1)
+    restoration = _restorable(copies, lane, copy)
+    lane.runner.then = lambda: setattr(lane.runner.clients.why_unsteady, "return_value", damage)
+
+    lane.work()
+
+    assert (restoration.reinstall.call_count, len(copies.schedule.done)) == (restorations, 3)
+
+
+def test_the_load_gets_a_whole_copy():
+    copies = _TwoCopies(second=[], first=[(WELL, QUIET)])
+    copies.first.is_needed_afterwards = True
+    restoration = _restorable(copies, copies.first, 1)
+    copies.first.runner.then = lambda: copies.clusters[1].put(PODS, pod_of(WEB, 0, conditions=[]))
+
+    copies.first.work()
+
+    restoration.reinstall.assert_called_once()
+    assert copies.statuses("does-not-recover").count("FAIL") == 1
+
+
+@pytest.mark.parametrize("copy", [1, 2])
+def test_an_attempt_without_a_steady_state_counts_for_nothing_and_is_repeated(copy):
+    script = [(IS_CUT, QUIET), (WELL, QUIET)]
+    copies = _TwoCopies(second=script, first=script)
+    lane = copies.first if copy == 1 else copies.second
+    restoration = _restorable(copies, lane, copy)
+    restoration.reinstall.side_effect = lambda: lane.runner.platform.recorder.clock.sleep_s(20)
+    lane.runner.unsteady = ["web did not answer steadily before the fault"]
+
+    lane.work()
+
+    restoration.reinstall.assert_called_once()
+    assert copies.statuses() == ["PASS"]
+
+
+def test_a_further_copy_that_cannot_be_restored_leaves_its_turns_to_the_first():
+    copies = _TwoCopies(second=[(WELL, QUIET)], first=[(WELL, QUIET)], turns=2)
+    _restorable(copies, copies.second, 2, failure=RigError("web did not start again."))
+    copies.second.runner.then = lambda: setattr(copies.second.runner.clients.why_unsteady, "return_value", "it stopped")
+
+    with pytest.raises(RigError):
+        copies.second.work()
+    copies.first.work()
+
+    assert len(copies.schedule.done) == 2

@@ -28,13 +28,14 @@ from sim.verify.observers.journeys.trial import try_journey
 from sim.verify.observers.journeys.writer import Writer
 from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of, service
 
-WEB, WORKER, STORE = (f"Deployment shop/{name}" for name in ("web", "worker", "store"))
+WEB, WORKER, STORE, CACHE = (f"Deployment shop/{name}" for name in ("web", "worker", "store", "cache"))
 INVENTORY = inventory_of(
     deployment("web", env=env(REDIS_HOST="store")),
     service("web", 80),
     deployment("worker", env=env(REDIS_HOST="store")),
     deployment("store", "redis:7"),
     service("store", 6379),
+    deployment("cache", "redis:7"),
 )
 WRITE = {"url": "http://web.shop/orders", "json": {"note": "{id}"}}
 READ = {"url": "http://web.shop/orders?note={id}"}
@@ -42,6 +43,9 @@ JOBS = DataPlace(STORE, Location("list", "jobs", Role.QUEUED))
 TAKEN = DataPlace(STORE, Location("hash", "unacked", Role.IN_FLIGHT))
 REMINDERS = DataPlace(STORE, Location("sorted set", "schedule", Role.DELAYED))
 ORDERS = DataPlace(STORE, Location("list", "orders", Role.STORED))
+LEASES = DataPlace(STORE, Location("sorted set", "leases", Role.STORED))
+BY_DATE = DataPlace(STORE, Location("sorted set", "by-date", Role.STORED))
+LATEST = DataPlace(STORE, Location("string", "last", Role.STORED))
 LOG = DataPlace(WEB, Location("file", "/var/log/web.log", Role.TRANSIENT))
 
 
@@ -57,16 +61,25 @@ class Shop:
     listed: int = 0
     echoes: bool = False
     has_worker: bool = True
+    is_stalled: bool = False
+    """Its worker does nothing until the shop is installed anew."""
     accepts_writes: bool = True
     sessions: set[str] | None = None
     """None if it has no login."""
     time_s: float = 0.0
     jobs: list[str] = field(default_factory=list)
     taken: list[str] = field(default_factory=list)
+    leased: list[str] = field(default_factory=list)
+    """Jobs in a structure whose name says nothing."""
     orders: list[str] = field(default_factory=list)
     posted: list[str] = field(default_factory=list)
     search_failures: dict[str, str] = field(default_factory=dict)
+    unsearched: set[str] = field(default_factory=set)
     _idle_s: float = 0.0
+
+    @property
+    def keys(self) -> dict[str, set[str]]:
+        return {note: {str(number)} for number, note in enumerate(self.posted, 1)}
 
     @property
     def clock(self) -> Shop:
@@ -79,7 +92,7 @@ class Shop:
         self.time_s += seconds
         if self.taken and self.time_s > self.redelivers_s:
             self.jobs.append(self.taken.pop())
-        while self.has_worker and self.jobs and self._idle_s + self.job_s <= self.time_s:
+        while self.has_worker and not self.is_stalled and self.jobs and self._idle_s + self.job_s <= self.time_s:
             self._idle_s += self.job_s
             self.orders.append(self.jobs.pop(0))
         if not (self.has_worker and self.jobs):
@@ -113,8 +126,13 @@ class Shop:
     def search(self, prefix: str, places: Any) -> Any:
         return {place: self.search_everywhere(prefix).get(place, Counter()) for place in places}
 
-    def search_everywhere(self, _prefix: str) -> Any:
+    def search_everywhere(self, _prefix: str, keys: Any = None) -> Any:
+        def by_key(notes: list[str]) -> list[str]:
+            return [min(keys.get(str(self.posted.index(note) + 1), [OTHER_JOBS])) for note in notes] if keys else []
+
         lists = {ORDERS: self.orders[-self.listed :], LOG: self.posted}
+        lists[LEASES] = self.leased if self.jobs_have_ids else by_key(self.leased)
+        lists[BY_DATE], lists[LATEST] = by_key(self.posted), by_key(self.posted[-1:])
         if not self.is_broker:
             for queue, jobs in ((JOBS, self.jobs), (TAKEN, self.taken)):
                 lists[queue] = jobs if self.jobs_have_ids else [OTHER_JOBS] * len(jobs)
@@ -133,10 +151,11 @@ class Shop:
 class Drilled:
     """A journey through the shop that has passed its trial, with the history that the observer would write."""
 
-    def __init__(self, shop: Shop, workers: tuple[str, ...] = (WORKER,), **settings: Any) -> None:
+    def __init__(self, shop: Shop, workers: tuple[str, ...] = (WORKER,), copy: int = 1, **settings: Any) -> None:
         (journey,) = parse_journeys([{"name": "order", "write": WRITE, **settings}], Path("sim.toml"))
         self.shop, self.secrets = shop, set()
-        self.recorder = Recorder(History(), shop, 0.0, self.secrets, ops.SURVIVES)
+        self.recorder = Recorder(History(), shop, 0.0, self.secrets, ops.SURVIVES, copy=copy)
+        self.has_stopped = False
         self.writer = Writer(Session(Browser(shop, journey, self.secrets)))
         self.baseline = try_journey(self.writer, self.recorder, has_workers=bool(workers), caches=())
         self.settler = Settler(self.writer, self.baseline)
@@ -148,7 +167,7 @@ class Drilled:
                 request=str(journey.write),
                 entries=(WEB,),
                 workers=workers,
-                path=(STORE, WEB, *workers),
+                path=(CACHE, STORE, WEB, *workers),
                 allows_repeats=journey.allows_repeats,
                 queues=self.baseline.queues,
                 stores=self.baseline.stores,
@@ -173,10 +192,16 @@ class Drilled:
         )
         try:
             settled = asdict(self.settler.count(recorder))
+            self.has_stopped = not settled["is_flowing"]
             recorder.record(counted(outcome=Outcome.OK, refusal=refusal, message=message, **settled))
         except SimError as error:
             self.settler.forget()
             recorder.record(counted(outcome=Outcome.FAILED, message=error.what))
+
+    def restore(self) -> None:
+        shop = self.shop
+        shop.jobs, shop.taken, shop.orders, shop.is_stalled, self.has_stopped = [], [], [], False, False
+        self.settler.begin_anew(self.recorder)
 
     def results(self) -> list[Result]:
         return list(judge_journeys(list(self.recorder.history), INVENTORY))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
@@ -20,6 +19,7 @@ from sim.verify.checks.doubts.failure import NETWORK_ERROR
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, log_lines
 from sim.verify.checks.survives.requests import failed, how_it_failed
 from sim.verify.checks.survives.turns import Turn, all_needs, turns_in
+from sim.verify.checks.telling_lines import misses_data
 from sim.verify.events.clients import Absence, Stuck, WorksAgain
 from sim.verify.events.connections import LoginRejected, Reconnected
 from sim.verify.events.drills import DroppedOut
@@ -47,12 +47,6 @@ _RESUME_WORK = (
     "After a connection error, reconnect and consume again, or exit so that the kubelet restarts the container. Give "
     "each blocking read a timeout, or it waits for ever on a dead connection."
 )
-_MISSING_DATA = re.compile(
-    r"(?:relation|table|database|schema|role|bucket)\b.* does ?n.t exist|no such table|unknown (?:database|table)"
-    r"|UndefinedTable|NoSuchBucket|NOGROUP|NOT_FOUND - no (?:queue|exchange)",
-    re.IGNORECASE,
-)
-"""How a server says that it lacks what a client has once created. To say so, it must have been reached."""
 _WORK = {Waits.JOBS: "consuming from", Waits.NOTIFICATIONS: "subscribed to", Waits.NOTHING: "polling"}
 _EFFECT_OF_A_RESTART = {
     Outcome.OK: "it worked again once sim had restarted those pods",
@@ -90,7 +84,7 @@ def _misses_data(stuck: Stuck, server: str, turn: Turn, turns: Sequence[Turn], s
     """Whether the program fails because the server has come back without its data, and not for lack of a connection."""
     if server not in subjects.servers or not subjects.servers[server].has_no_persistent_volume or is_supplied(server):
         return False
-    if _MISSING_DATA.search(stuck.log):
+    if misses_data(stuck.log):
         return True
     others = (other for other in turns if server in other.hit and stuck.target not in other.hit)
     has_reconnected = any(_has_reconnected(stuck.target, other) for other in others)

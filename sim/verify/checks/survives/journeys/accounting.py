@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from sim.checks.ledger import Ledger, balance
 from sim.history import Outcome
@@ -11,7 +11,7 @@ from sim.servers.discovered.usage import Role
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import TurnEnd
 from sim.verify.events.event import FIRST_COPY
-from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyWrite, Tally
+from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyTried, JourneyWrite, Tally
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -19,7 +19,7 @@ class TurnBalance:
     """What one count shows that no earlier one did.
 
     ``writes`` were sent in that turn. ``vanished``: those of the ``lost`` that had been seen to arrive. ``lost_from``:
-    the stores that lack them. ``delayed`` will be redelivered by their broker, and ``stuck`` will not.
+    the stores that lack them. ``delayed`` wait while later ones arrive, and ``stuck`` wait for a worker in vain.
     """
 
     count: JourneyCounted
@@ -31,37 +31,61 @@ class TurnBalance:
     repeated: tuple[str, ...] = ()
     stuck: tuple[str, ...] = ()
     delayed: tuple[str, ...] = ()
+    last_sent_s: float = 0.0
+    last_seen_s: float = 0.0
+    """Both are the latest among those that have vanished."""
+    noticed_in: str = ""
+    """The later drill whose count has first missed them."""
 
     @property
     def acknowledged(self) -> int:
         return sum(write.is_ok for write in self.writes)
 
+    def with_vanished_of(self, later: TurnBalance) -> TurnBalance:
+        return replace(
+            self,
+            examined=max(self.examined, len(self.lost) + len(later.vanished)),
+            lost=(*self.lost, *later.vanished),
+            vanished=(*self.vanished, *later.vanished),
+            lost_from=tuple(dict.fromkeys((*self.lost_from, *later.lost_from))),
+            noticed_in=later.count.part,
+        )
+
+    def without_vanished(self) -> TurnBalance:
+        return replace(self, lost=tuple(sorted(set(self.lost) - set(self.vanished))), vanished=())
+
 
 def balances_of(
-    writes: Sequence[JourneyWrite], counts: Sequence[JourneyCounted], *, tried_s: float
+    journey: JourneyTried, writes: Sequence[JourneyWrite], counts: Sequence[JourneyCounted]
 ) -> list[TurnBalance]:
-    """One for each of a journey's counts, in their order. The writes up to ``tried_s`` have arrived before any fault.
-
-    Each copy has its own data, and its own first writes.
-    """
+    """One for each of a journey's counts, in their order. Each copy has its own data, and its own first writes."""
     balances: list[TurnBalance] = []
     for copy in {count.copy for count in counts}:
         own_writes = sorted((write for write in writes if write.copy == copy), key=lambda write: write.t_s)
         own_counts = sorted((count for count in counts if count.copy == copy), key=lambda count: count.t_s)
-        first_writes_s = max((write.t_s for write in own_writes if write.part == ops.SURVIVES), default=0.0)
-        balances += _balances_on_one_copy(own_writes, own_counts, tried_s if copy == FIRST_COPY else first_writes_s)
+        tried_s = journey.t_s if copy == FIRST_COPY else 0.0
+        balances += _balances_on_one_copy(own_writes, own_counts, tried_s, has_queue=journey.has_queue)
     return sorted(balances, key=lambda balance: counts.index(balance.count))
 
 
-def balance_of_one_count(count: JourneyCounted, acknowledged: Sequence[str], arrived: Sequence[str]) -> TurnBalance:
-    return _Books(dict.fromkeys(acknowledged, Outcome.OK), set(arrived)).balance(count, writes=(), later=())
+def balance_of_one_count(
+    count: JourneyCounted, acknowledged: Sequence[str], arrived: Sequence[str], *, has_queue: bool
+) -> TurnBalance:
+    books = _Books(dict.fromkeys(acknowledged, Outcome.OK), dict.fromkeys(arrived, 0.0), has_queue)
+    return books.balance(count, writes=(), later=())
 
 
 def _balances_on_one_copy(
-    writes: Sequence[JourneyWrite], counts: Sequence[JourneyCounted], tried_s: float
+    writes: Sequence[JourneyWrite], counts: Sequence[JourneyCounted], tried_s: float, *, has_queue: bool
 ) -> Iterator[TurnBalance]:
-    outcomes = {write.id: write.outcome for write in writes}
-    books = _Books(outcomes, arrived={write.id for write in writes if write.is_ok and write.t_s <= tried_s})
+    """The writes of the trial, and those that follow a restoration, have been seen to arrive."""
+    first = (write for write in writes if write.is_ok and (write.t_s <= tried_s or write.part == ops.SURVIVES))
+    books = _Books(
+        outcomes={write.id: write.outcome for write in writes},
+        seen_s={write.id: write.t_s for write in first},
+        has_queue=has_queue,
+        sent_s={write.id: write.t_s for write in writes},
+    )
     since_s = tried_s
     for number, count in enumerate(counts):
         in_turn = [write for write in writes if since_s < write.t_s <= count.t_s and write.part != ops.SURVIVES]
@@ -77,7 +101,10 @@ class _Books:
     """The ids that earlier counts have seen to arrive, or have reported."""
 
     outcomes: Mapping[str, Outcome]
-    arrived: set[str]
+    seen_s: dict[str, float]
+    """When each of those that have arrived was last seen."""
+    has_queue: bool
+    sent_s: Mapping[str, float] = field(default_factory=dict)
     lost: set[str] = field(default_factory=set)
     repeated: set[str] = field(default_factory=set)
     held: set[str] = field(default_factory=set)
@@ -89,13 +116,16 @@ class _Books:
         examined = {entry for ledger in ledgers.values() for entry in ledger.acknowledged}
         all_missing = {entry for ledger in ledgers.values() for entry in ledger.lost}
         missing = all_missing - self.lost - self.held
-        vanished = missing & self.arrived
+        vanished = missing & self.seen_s.keys()
         stuck, delayed = _held_in_queues(count, sorted(missing - vanished), len(all_missing & self.held))
+        if self.has_queue and not count.is_flowing and not vanished:  # a worker that has stopped may still hold them
+            stuck = missing - delayed
         lost = missing - stuck - delayed
         if lost:  # one that turns up in the end was only later than sim waited
             lost -= self._whole_in(later)
         repeated = {entry for ledger in ledgers.values() for entry in ledger.duplicated} - self.repeated
-        self.arrived |= examined - all_missing
+        vanished &= lost
+        self.seen_s |= dict.fromkeys(examined - all_missing, count.t_s)
         self.lost |= lost
         self.repeated |= repeated
         self.held = (self.held | stuck | delayed | (missing - lost)) - (examined - all_missing)
@@ -104,11 +134,13 @@ class _Books:
             writes=writes,
             examined=len(examined - self.lost | lost),
             lost=tuple(sorted(lost)),
-            vanished=tuple(sorted(lost & vanished)),
+            vanished=tuple(sorted(vanished)),
             lost_from=tuple(store for store, ledger in ledgers.items() if store and lost.intersection(ledger.lost)),
             repeated=tuple(sorted(repeated)),
             stuck=tuple(sorted(stuck)),
             delayed=tuple(sorted(delayed)),
+            last_sent_s=max((self.sent_s.get(entry, 0.0) for entry in vanished), default=0.0),
+            last_seen_s=max((self.seen_s[entry] for entry in vanished), default=0.0),
         )
 
     def _ledger(self, tally: Tally) -> Ledger:
@@ -144,10 +176,8 @@ def _held_in_queues(count: JourneyCounted, missing: Sequence[str], held_before: 
             held_before = max(0, held_before - unfinished.count)
         role = unfinished.queue.location.role
         # If new jobs are postponed as well, the worker fails at each.
-        is_on_its_way = role is Role.IN_FLIGHT or (role is Role.DELAYED and count.is_flowing)
+        is_on_its_way = role is Role.IN_FLIGHT or (role is not Role.QUEUED and count.is_flowing)
         (delayed if is_on_its_way else stuck).update(held)
-    if not count.is_flowing and not count.unfinished:  # they may be in a queue that sim does not know
-        stuck.update(missing)
     return stuck, delayed
 
 

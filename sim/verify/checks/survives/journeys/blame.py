@@ -18,6 +18,11 @@ _ACKNOWLEDGE_LATE = (
     " and task_reject_on_worker_lost. AMQP: no auto_ack. Redis: LMOVE to a processing list, or a stream's XACK."
 )
 _ANSWER_LATE = "Have it answer only once the write is committed or its message is confirmed, and keep none in memory."
+_SPARE_DATA = "Check what it does to stored data when it starts or stops, such as creating its tables anew."
+_LOOK_ELSEWHERE = (
+    "Look for what deletes or expires them, and for a program that answers with success while a server that it only"
+    " consults is away."
+)
 _SURVIVE_OUTAGE = (
     "Have {clients} pass on each failure of {server}: answer with an error unless the write is committed, or confirmed"
     " as a persistent message in a durable queue, and requeue a job that has failed."
@@ -27,6 +32,7 @@ _SURVIVE_OUTAGE = (
 @dataclass(frozen=True, slots=True)
 class Blame:
     workload: str
+    """The journey itself, if no fault could have caused the loss."""
     fix: str
     problem: Problem | None = None
 
@@ -40,13 +46,23 @@ class Suspects:
     lossy: Collection[str]
     subjects: Subjects
 
+    def stores_hit(self, balance: TurnBalance) -> list[str]:
+        """Those from which the writes are missing. A read does not tell, so then it is all that may have them."""
+        stores = {store.workload for store in balance.lost_from or self.journey.stores} or self._servers()
+        return [workload for workload in self.hit if workload in stores]
+
+    def may_have_removed(self, balance: TurnBalance) -> bool:
+        """Whether the fault could make writes vanish. A read may get its answer from any workload on the path."""
+        is_on_path = not set(self.hit).isdisjoint(self.journey.path)
+        return bool(self.stores_hit(balance) or self._programs()) if balance.lost_from else is_on_path
+
     def blame_for_loss(self, balance: TurnBalance) -> Blame:
         """What had arrived can vanish only where it was stored. What had not was in a queue, or in a program."""
-        stores = [store.workload for store in balance.lost_from or self.journey.stores]
-        lossy = [server for server in self._servers() if server in self.lossy and self._may_hold_writes(server)]
+        if not (self.may_have_removed(balance) if balance.vanished else self._servers() or self._programs()):
+            return Blame(self.journey.target, _LOOK_ELSEWHERE)
+        lossy = [server for server in self._servers() if server in self.lossy]
         if balance.vanished:
-            workload = self._first_of(stores, lossy, self._servers(), self.journey.entries)
-            return Blame(workload, _WRITE_DURABLY if is_supplied(workload) else _KEEP_DATA, Problem.STORED_DATA_LOST)
+            return self._blame_for_vanishing(balance, lossy)
         if lossy:
             return Blame(lossy[0], _KEEP_DATA, Problem.STORED_DATA_LOST)
         workload = self.busiest_program()
@@ -56,6 +72,13 @@ class Suspects:
             return Blame(workload, _ANSWER_LATE)
         clients = self.subjects.names([*self.journey.entries, *self.journey.workers])
         return Blame(workload, _SURVIVE_OUTAGE.format(clients=clients, server=self.subjects.name(workload)))
+
+    def _blame_for_vanishing(self, balance: TurnBalance, lossy: Sequence[str]) -> Blame:
+        stores = self.stores_hit(balance)
+        if balance.lost_from and not stores:
+            return Blame(self._programs()[0], _SPARE_DATA)
+        workload = self._first_of(set(stores) & set(lossy), stores, lossy, self._servers(), self.journey.entries)
+        return Blame(workload, _WRITE_DURABLY if is_supplied(workload) else _KEEP_DATA, Problem.STORED_DATA_LOST)
 
     def blame_for_repeat(self) -> str:
         """A server's fault only brings a retry about. The program that does the work has to be idempotent."""
@@ -68,9 +91,9 @@ class Suspects:
 
         Also a server if it was hit with the web server and without the workers: any of its clients may be at fault.
         """
-        programs = [workload for workload in self.journey.path if workload not in self.subjects.servers]
-        servers = self._servers() if self.journey.workers else []
-        return self._first_of(self.journey.workers, servers, self.journey.entries, programs)
+        servers = self._servers()
+        beside_workers = servers if self.journey.workers else []
+        return self._first_of(self.journey.workers, beside_workers, self.journey.entries, self._programs(), servers)
 
     def _may_hold_writes(self, server: str) -> bool:
         """A cache beside the writes' way loses its keys in the same drain, and is not to blame."""
@@ -82,9 +105,13 @@ class Suspects:
         return may_be_their_queue or may_be_their_store
 
     def _servers(self) -> list[str]:
-        return [
-            workload for workload in self.hit if workload in self.journey.path and workload in self.subjects.servers
-        ]
+        """Those that were hit, and are on the writes' way."""
+        servers = self.subjects.servers.keys() & self.journey.path
+        return [workload for workload in self.hit if workload in servers and self._may_hold_writes(workload)]
+
+    def _programs(self) -> list[str]:
+        programs = self.journey.path - self.subjects.servers.keys()
+        return [workload for workload in self.hit if workload in programs]
 
     def _first_of(self, *groups: Collection[str]) -> str:
         """The first workload that was hit, from the first group that has one."""

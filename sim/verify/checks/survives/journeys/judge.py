@@ -15,13 +15,12 @@ from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, last_error_line
-from sim.verify.checks.survives.drill_runs import by_workload, drills_in
-from sim.verify.checks.survives.journeys.accounting import TurnBalance, balances_of, hit_before
-from sim.verify.checks.survives.journeys.blame import Blame, Suspects
+from sim.verify.checks.survives.journeys.blame import Blame
 from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_UPGRADE, JOURNEY_FAILS, NOT_TESTED, RuleSet
+from sim.verify.checks.survives.journeys.turns import Turn, turns_of
 from sim.verify.events import operations as ops
-from sim.verify.events.drills import DrillsPlanned, JobState, TurnEnd
-from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried, JourneyWrite, journey_name
+from sim.verify.events.drills import DrillsPlanned, JobState
+from sim.verify.events.journeys import Idleness, JourneyTried, journey_name
 
 _NAMED_IDS = 3
 _REDELIVER_SOONER = (
@@ -46,37 +45,20 @@ _KEEP_BUSY = {
 }
 
 
-@dataclass(frozen=True, slots=True)
-class _Turn:
-    """A count, with the workloads on which the fault took effect."""
-
-    balance: TurnBalance
-    suspects: Suspects
-
-    @property
-    def drill(self) -> str:
-        return self.balance.count.part
-
-    def idleness_of(self, workload: str) -> Idleness | None:
-        workers = self.suspects.journey.workers
-        if workload not in workers or workload not in self.suspects.hit:
-            return None
-        # The backlog is the journey's: a fast worker may be idle while a slow one has it.
-        return Idleness.SEVERAL_WORKERS if len(workers) > 1 else self.balance.count.idleness
-
-
-def judge_journeys(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
-    """The results of the drills' part of the history, or of the upgrade's."""
+def judge_journeys(
+    observations: Sequence[Observation], inventory: Inventory, all_attempts: Sequence[Observation] = ()
+) -> Iterator[Result]:
+    """The results of the drills' part of the history, or of the upgrade's. ``all_attempts``: if it lacks some."""
     journeys = JourneyTried.all_in(observations)
     if not journeys:
         return
-    subjects, histories = Subjects(inventory), by_workload(observations)
+    subjects = Subjects(inventory)
     for journey in journeys:
         if journey.culprit and journey.part != ops.UPGRADE:
             yield _not_working(journey, Running(observations, inventory))
             continue
         rules = IN_UPGRADE if journey.part == ops.UPGRADE else IN_DRILLS
-        turns = list(_turns_of(journey, observations, histories[journey.target], subjects)) if journey.is_ok else []
+        turns = turns_of(journey, observations, all_attempts or observations, subjects) if journey.is_ok else []
         drills_with_jobs = {job.part for job in JobState.all_in(observations)}
         yield from _Judge(journey, rules, subjects, drills_with_jobs).results(turns)
 
@@ -119,31 +101,6 @@ def _not_working(journey: JourneyTried, running: Running) -> Result:
     return JOURNEY_FAILS.failed(subject, f"{what}.", *evidence, **details | {"mend": journey.fix or JOURNEY_FAILS.mend})
 
 
-def _turns_of(
-    journey: JourneyTried, observations: Sequence[Observation], history: Sequence[Observation], subjects: Subjects
-) -> Iterator[_Turn]:
-    ends = TurnEnd.all_in(observations)
-    for balance in balances_of(JourneyWrite.all_in(history), JourneyCounted.all_in(history), tried_s=journey.t_s):
-        count = balance.count
-        hit = hit_before(count, ends)
-        lossy = _servers_that_lost_writes(hit, count.part, observations, subjects) if balance.lost else []
-        if hit:
-            yield _Turn(balance, Suspects(journey, hit, lossy, subjects))
-
-
-def _servers_that_lost_writes(
-    hit: Sequence[str], drill: str, observations: Sequence[Observation], subjects: Subjects
-) -> list[str]:
-    histories = by_workload(observations)
-    lossy = []
-    for server in subjects.servers.keys() & hit:
-        for run in drills_in(histories.get(server, ())):
-            findings = run.durability(subjects.servers[server].kind) if run.name == drill and run.was_read else None
-            if findings and findings.numbers.get("lost"):
-                lossy.append(server)
-    return lossy
-
-
 @dataclass(frozen=True, slots=True)
 class _Judge:
     """``drills_with_jobs``: those in which sim has run the Jobs again, one of which may rebuild a schema."""
@@ -157,7 +114,7 @@ class _Judge:
     def _name(self) -> str:
         return f"journey {journey_name(self.journey.target)}"
 
-    def results(self, turns: Sequence[_Turn]) -> Iterator[Result]:
+    def results(self, turns: Sequence[Turn]) -> Iterator[Result]:
         if not self.journey.is_ok:
             yield self.not_tried()
             return
@@ -172,11 +129,11 @@ class _Judge:
             yield from self._judge(self.rules.repeated, counted, self._repeat, "none is repeated")
 
     def _judge(
-        self, rule: Rule, turns: Sequence[_Turn], failure_in: Callable[[_Turn], Result | None], holds: str
+        self, rule: Rule, turns: Sequence[Turn], failure_in: Callable[[Turn], Result | None], holds: str
     ) -> Iterator[Result]:
         """The failures by workload, and a PASS for each other workload that was hit in a turn without one."""
         failures: dict[str, list[Result]] = defaultdict(list)
-        good_turns: dict[str, list[_Turn]] = defaultdict(list)
+        good_turns: dict[str, list[Turn]] = defaultdict(list)
         for turn in turns:
             if failure := failure_in(turn):
                 failures[failure.subject].append(failure)
@@ -189,14 +146,14 @@ class _Judge:
             if workload not in failures:
                 yield self._passed(rule, workload, shown_in, holds)
 
-    def _passed(self, rule: Rule, workload: str, turns: Sequence[_Turn], holds: str) -> Result:
+    def _passed(self, rule: Rule, workload: str, turns: Sequence[Turn], holds: str) -> Result:
         acknowledged = sum(turn.balance.acknowledged for turn in turns)
         drills = tuple(dict.fromkeys(turn.drill for turn in turns))
         message = f"Of {acknowledged} acknowledged writes of {self._name}, {holds} ({', '.join(drills)})."
         details = self._details(workload, drills) | {"numbers": {"acknowledged": acknowledged}}
         return rule.passed(workload, message, self._route(), **details)
 
-    def _idle_workers(self, turns: Sequence[_Turn], blamed: set[str]) -> Iterator[Result]:
+    def _idle_workers(self, turns: Sequence[Turn], blamed: set[str]) -> Iterator[Result]:
         """A drill shows nothing about a worker that may have held no job. Those ``blamed`` for a loss did hold one."""
         for worker in sorted(set(self.journey.workers) - blamed):
             by_drill = {turn.drill: idleness for turn in turns if (idleness := turn.idleness_of(worker))}
@@ -211,64 +168,71 @@ class _Judge:
                 evidence = [*(_WHY_IDLE[reason] for reason in reasons), *sorted(count_failures)]
                 yield self._unknown(what, details, *evidence, subject=worker)
 
-    def _careless_program(self, turns: Sequence[_Turn]) -> Blame | None:
-        """The first that has lost writes with its process. It is then also the one that drops them in an outage."""
-        blames = (turn.suspects.blame_for_loss(turn.balance) for turn in turns if turn.balance.lost)
-        return next((blame for blame in blames if not blame.problem and not self._is_server(blame)), None)
+    def _careless_program(self, turns: Sequence[Turn]) -> Blame | None:
+        """One that has lost writes with its process. It is then also the one that drops them in an outage."""
+        dropping = (turn for turn in turns if turn.balance.lost and not turn.balance.vanished)
+        blames = (turn.suspects.blame_for_loss(turn.balance) for turn in dropping)
+        return min(filter(self._is_a_program, blames), key=lambda blame: blame.workload, default=None)
 
-    def _is_server(self, blame: Blame) -> bool:
-        return blame.workload in self.subjects.servers
+    def _is_a_program(self, blame: Blame) -> bool:
+        return blame.workload in self.journey.path and blame.workload not in self.subjects.servers
 
-    def _loss(self, careless: Blame | None, turn: _Turn) -> Result | None:
+    def _loss(self, careless: Blame | None, turn: Turn) -> Result | None:
         balance = turn.balance
         if not balance.lost:
             return None
         blame = turn.suspects.blame_for_loss(balance)
-        if careless and not blame.problem and self._is_server(blame):
+        if careless and not blame.problem and not balance.vanished and not self._is_a_program(blame):
             blame = careless
         evidence = [f"missing from {store}" for store in balance.lost_from]
         if balance.vanished:
             evidence.append(f"{len(balance.vanished)} of them were there at an earlier count")
+        if balance.noticed_in:
+            evidence.append(f"they were first missed after a later drill ({balance.noticed_in})")
         failure = self._failed(self.rules.lost, blame.workload, turn, balance.lost, "were lost", *evidence)
         numbers = {"acknowledged": balance.examined, "lost": len(balance.lost)}
         origin = Origin.MANIFESTS if blame.problem else Origin.IMAGES
         facts = replace(failure.facts, problem=blame.problem)
         return replace(failure, mend=blame.fix, numbers=numbers, origin=origin, facts=facts)
 
-    def _repeat(self, turn: _Turn) -> Result | None:
+    def _repeat(self, turn: Turn) -> Result | None:
         repeated = turn.balance.repeated
         if not repeated:
             return None
         workload = turn.suspects.blame_for_repeat()
         return self._failed(self.rules.repeated, workload, turn, repeated, "took effect more than once")
 
-    def _stuck(self, turn: _Turn) -> Result | None:
+    def _stuck(self, turn: Turn) -> Result | None:
         balance, count = turn.balance, turn.balance.count
         if not balance.stuck and not balance.delayed:
             return None
         evidence = [f"{queue.queue} has {queue.count} after {count.waited_s:.0f} s" for queue in count.unfinished]
-        if not count.is_flowing:
+        if not count.unfinished:
+            evidence.append("sim found them in no queue")
+        if not count.is_flowing and not count.refusal:
             evidence.append("the writes that sim sent after the drill have not arrived, either")
         workers = self.journey.workers
         workload = workers[0] if len(workers) == 1 else turn.suspects.busiest_program()
         if balance.stuck:
-            return self._failed(self.rules.stuck, workload, turn, balance.stuck, "were left stuck", *evidence)
-        what = "were left waiting for the broker to redeliver them"
+            what = "were left stuck" if count.unfinished else "did not arrive"
+            return self._failed(self.rules.stuck, workload, turn, balance.stuck, what, *evidence)
+        what = f"were left waiting in {count.unfinished[0].queue}"
         failure = self._failed(self.rules.stuck, workload, turn, balance.delayed, what, *evidence)
         return replace(failure, severity=Severity.WARNING, mend=_REDELIVER_SOONER)
 
-    def _failed(
-        self, rule: Rule, workload: str, turn: _Turn, ids: tuple[str, ...], what: str, *evidence: str
-    ) -> Result:
+    def _failed(self, rule: Rule, workload: str, turn: Turn, ids: tuple[str, ...], what: str, *evidence: str) -> Result:
         hit, count = turn.suspects.hit, turn.balance.count
         on_path = [other for other in hit if other != workload and other in self.journey.path]
         when = f"when {count.when}" if workload in hit else f"by a fault of {self.subjects.names(on_path or hit)}"
+        if workload == self.journey.target:
+            what, when = f"{what},", "but no fault hit their store or a workload on their way"
+            evidence = (*evidence, f"they were first missed after a fault of {self.subjects.names(hit)}")
         message = f"{len(ids)} of {turn.balance.examined} acknowledged writes of {self._name} {what} {when}."
         lines = [f"{turn.drill}: {named(ids, _NAMED_IDS)}", *evidence, self._route()]
         if on_path and workload in hit:
             lines.append(f"at the same time as {self.subjects.names(on_path)}")
         details = self._details(workload, (turn.drill,))
-        if workload not in hit:
+        if workload not in hit and workload != self.journey.target:
             details["facts"] = replace(details["facts"], faulted=tuple(on_path or hit))
         return rule.failed(workload, message, *lines, **details | {"origin": Origin.IMAGES})
 
@@ -287,7 +251,7 @@ class _Judge:
         ]
         return " → ".join(filter(None, stages))
 
-    def _why_not_counted(self, turn: _Turn) -> tuple[str, bool] | None:
+    def _why_not_counted(self, turn: Turn) -> tuple[str, bool] | None:
         """The reason, and whether that leaves the verdict open."""
         balance, count = turn.balance, turn.balance.count
         if not count.is_ok:
@@ -299,7 +263,7 @@ class _Judge:
             return f"none was acknowledged: {failure}", True
         return None
 
-    def _not_counted(self, turns: Sequence[_Turn]) -> Iterator[Result]:
+    def _not_counted(self, turns: Sequence[Turn]) -> Iterator[Result]:
         reasons = [
             (f"was not counted ({turn.drill}): {reason[0]}", reason[1])
             for turn in turns
