@@ -45,11 +45,14 @@ class CoreWatch:
         self._began = None
 
     def room(self, load: HostLoad, now_s: float, copies: int) -> int:
-        """Returns how many more the cores would carry, if each adds as much as the average of these."""
+        """Returns how many more the cores would carry, if each adds as much as the average of these.
+
+        A start keeps a core busy, and so does a drill that restarts pods, however long the others have waited.
+        """
         began_s, before = self._began = self._began or (now_s, load)
         if now_s - began_s < _WATCHED_S * copies:
             return 0
         busy_cores = max((load.busy_s - before.busy_s) / (now_s - began_s), 0.01)
         carried = int(copies * load.cpus * _MAX_BUSY_SHARE / busy_cores)
-        startable = max(1, int(load.cpus - busy_cores))  # a start keeps a core busy
-        return max(0, min(carried - copies, startable))
+        idle_cores = round(load.cpus - busy_cores)
+        return max(0, min(carried - copies, load.cpus - copies, idle_cores))

@@ -47,10 +47,10 @@ def test_a_copy_needs_more_work_than_its_start_takes(drills_s, start_s, count):
     ("cores", "busy_cores", "copies", "watched_s", "room"),
     [
         pytest.param(2, 0.6, 1, 5, 1, id="drills that mostly wait"),
-        pytest.param(2, 0.1, 1, 5, 1, id="one start at a time on two cores"),
         pytest.param(2, 0.6, 1, 4, 0, id="too early to tell"),
-        pytest.param(2, 0.9, 2, 10, 1, id="two copies that mostly wait"),
-        pytest.param(2, 1.3, 2, 10, 0, id="two that use the cores"),
+        pytest.param(2, 0.5, 2, 10, 0, id="no more than there are cores"),
+        pytest.param(4, 1.6, 2, 10, 1, id="two copies that mostly wait"),
+        pytest.param(4, 2.6, 2, 10, 0, id="two that use the cores"),
         pytest.param(2, 1.5, 1, 5, 0, id="beside a busy loop"),
         pytest.param(16, 15.8, 1, 60, 0, id="a large machine that is saturated"),
         pytest.param(16, 2.0, 1, 5, 5, id="a large machine that is idle"),
