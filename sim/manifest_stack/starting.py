@@ -226,6 +226,8 @@ def stop_keeping_data(stack_id: str, say: Say, consent: Consent) -> None:
     with state.ownership(stack_id):
         if has_stopped(stack_id) or freshness.unreturned_data(stack_id):
             stop_cluster(client, stack_id)
+            if freshness.is_half_reset(stack_id):
+                say(f"{freshness.unreturned_data(stack_id)} What was on no volume has not been saved.")
             return
         stack = ManifestStack(stack_id, only_started=True)
         consent([f"{workload}: {why}" for workload, why in data_in_memory(stack.workloads).items()])

@@ -155,6 +155,8 @@ class Checkpoints:
         failures = self.data.record(unsaved, methodcaller("record_unsaved", is_shut_down=is_shut_down), servers)
         for name, error in failures.items():
             server = servers[name]
+            if not _in_memory(server):
+                self.notes.append(f"Of {name}, only the files are saved, and no table in memory: {error.what}")
             if not _in_memory(server) or server.durability.lost_in_crash is None:
                 continue
             if is_shut_down and isinstance(error, Unreachable) and not server.obstacle:
