@@ -98,6 +98,7 @@ class Doubts:
             "that image may be available in your cluster": shown.reason in NOT_PULLED,
             "it may fit on other nodes": shown.reason == "Unschedulable" and "not found" not in shown.message,
             "its node ran short": shown.reason == "Evicted" and "node" in shown.message,
+            "sim's own requests may have used up its rate limit": "statuscode: 429" in shown.message,
             "it was there before this run": is_pending and shown.is_old,
             "it may only need more time": is_pending and not shown.is_definite,
         }

@@ -120,6 +120,7 @@ _CASES = {
     "two failed probes": (at(replace(KILL, kind=Kind.PROBE_FAILURE), 50, 60), ""),
     "three": (at(replace(KILL, kind=Kind.PROBE_FAILURE), 50, 60, 70), "warning probe-fails"),
     "a restart for a wrong answer": ([KILL], "error probe-fails"),
+    "for a rate limit": ([replace(KILL, message="HTTP probe failed with statuscode: 429")], "UNKNOWN probe-fails"),
     "for a late one": ([replace(KILL, timeout_s=3)], "warning probe-fails"),
     "a created pod that is stuck": ([STUCK, fault(DB)], "error pod-fails"),
     "for its image": ([replace(STUCK, reason="ImagePullBackOff")], "UNKNOWN pod-fails"),
