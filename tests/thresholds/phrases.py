@@ -87,8 +87,9 @@ _JOURNEY_COUNTING = (
     f"holds about {backlog._MAX_BACKLOG_S:g} s of the workers' work",
     f"The faster writes end {writer._SURGE_DURATION_S:g} s after",
     f"acknowledged within {reconnection.RECONNECT_TIMEOUT_S:g} s",
-    f"stay missing for {settling._LOSS_TIMEOUT_S:g} s",
-    f"stuck after {settling._STUCK_TIMEOUT_S:g} s",
+    f"Lost after {settling._LOSS_TIMEOUT_S:g} s",
+    f"Set aside: a warning after {settling._REDELIVERY_TIMEOUT_S:g} s",
+    f"Stuck after {settling._STUCK_TIMEOUT_S:g} s",
 )
 _SYMPTOMS = (
     f"no answer in {route_checks._REQUEST_TIMEOUT_S:g} s",

@@ -62,7 +62,10 @@ class Lane:
             self._help()
             return
         if self.schedule.has_copies:
-            self._lead()
+            try:
+                self._lead()
+            finally:  # the other groups would wait for copies that this one's turns seem to call for
+                self.schedule.may_get_copies = False
             self.runner.running += self._late
             self._confirm()
         self._work_alone()
@@ -88,7 +91,6 @@ class Lane:
             else:
                 platform.stopwatch.begin(Phase.QUEUED, "the other copies")
                 self._recorder.clock.sleep_s(_POLL_S)
-        schedule.may_get_copies = False
 
     def _has_turns(self) -> bool:
         return any(turn.may_run_in(self._recorder.lane) for turn in self.schedule.waiting())

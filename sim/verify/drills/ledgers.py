@@ -57,7 +57,7 @@ class Ledgers:
     _failover_observers: dict[ObjectId, FailoverObserver] = field(default_factory=dict)
 
     def name(self, server: Server, drill: str) -> str:
-        stem = re.sub("[^a-z]", "", drill) + "x" * self.restorations[server.workload.id]
+        stem = re.sub("[^a-z]", "", drill) + "x" * int(self.restorations[server.workload.id])
         return stem + own_suffix(self.consent, server.workload.namespace) + self.of_this_run
 
     def try_all(self, recorder: Recorder, servers: Sequence[Server]) -> None:

@@ -105,7 +105,8 @@ class DrillRunner:
     restoration: Restoration | None = None
     """None where the workloads cannot be installed anew, or that has been in vain."""
     _has_drilled: bool = False
-    _is_just_restored: bool = False
+    _may_start_over: bool = True
+    """False from a restoration until a steady state has been seen: another would help no more."""
 
     @property
     def _needs_safeguards(self) -> bool:
@@ -131,7 +132,7 @@ class DrillRunner:
         self.running = [workload for workload in restoration.platform.workloads if not workload.runs_to_completion]
         with self.clients.restoring():
             restoration.reinstall()
-        self.restoration, self._has_drilled, self._is_just_restored = restoration, False, True
+        self.restoration, self._has_drilled, self._may_start_over = restoration, False, False
 
     def running_targets(self, targets: Sequence[Target]) -> list[Target]:
         """Returns the targets that still run, with this copy's workloads: each copy generates its own passwords."""
@@ -236,7 +237,7 @@ class DrillRunner:
                 nodes.close()  # an application that does not reconnect must not keep other groups waiting
                 attempt.begin(Phase.RECOVERY)
                 watch.await_programs(self.running, {workload.id for workload in workloads} - recovered)
-        self._has_drilled, self._is_just_restored = True, False
+        self._has_drilled = True
         if not self._needs_safeguards:
             rolled_back = attempt.undos.keys() - recovered
             self._readmit([workload for workload in workloads if workload.id in rolled_back])
@@ -301,9 +302,7 @@ class DrillRunner:
             if watch.fault_s is None:
                 self._begin_fault(drill, attempt, watch, cores)
                 attempt.check()  # a journey's backlog takes seconds to build
-            may_start_over = self.restoration and not self._is_just_restored
-            if may_start_over and (why := loads.why_unsteady() or self.clients.why_unsteady()):
-                raise UnsteadyError(why)
+            self._require_steady_state(loads.why_unsteady() or self.clients.why_unsteady())
             attempt.begin(Phase.FAULT)
             watched = replace(attempt, why_work_stopped=watch.why_work_stopped)
             recovery = Recovery(platform, drill.inject(watched), loads.by_workload)
@@ -313,6 +312,12 @@ class DrillRunner:
             platform.cluster.raise_if_stopped()
             loads.require_measurements()
         return recovery, causes
+
+    def _require_steady_state(self, why_unsteady: str) -> None:
+        if not why_unsteady:
+            self._may_start_over = True
+        elif self.restoration and self._may_start_over:
+            raise UnsteadyError(why_unsteady)
 
     def _begin_fault(self, drill: Drill, attempt: Attempt, watch: Watch, cores: ExitStack) -> None:
         """Takes the turn's share of the cores, which lasts until its recovery.

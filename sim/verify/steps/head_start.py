@@ -15,6 +15,9 @@ from sim.verify.context import Hooks, Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.steps.copies import most_clusters
 
+_MAX_START_S = 90.0
+"""A longer start would keep the cores from the drills for too long. So would one on a busy machine."""
+
 
 @contextmanager
 def with_head_start(earlier: Verification, later: Verification) -> Iterator[Verification]:
@@ -39,7 +42,7 @@ def with_head_start(earlier: Verification, later: Verification) -> Iterator[Veri
 
     def on_results(step: Step, _results: Iterable[Result]) -> None:
         is_due = step in last_before_drills and earlier.state.is_deployed and not thread.ident
-        if is_due and Step.FAST not in earlier.steps and most_clusters(earlier) > 1:
+        if is_due and Step.FAST not in earlier.steps and _has_room_beside(earlier):
             earlier.state.clusters_beside = 1
             later.state.yields_cpu = True
             thread.start()
@@ -55,3 +58,9 @@ def with_head_start(earlier: Verification, later: Verification) -> Iterator[Veri
             thread.join()
     if later.state.is_deployed:
         cast("OwnCluster", later.once(deployed).cluster).stop_yielding_cpu()
+
+
+def _has_room_beside(earlier: Verification) -> bool:
+    platform = earlier.once(deployed)
+    is_quick = platform.started_s - platform.recorder.origin_s < _MAX_START_S
+    return (is_quick or bool(earlier.options.jobs)) and most_clusters(earlier) > 1
