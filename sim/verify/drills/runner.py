@@ -113,7 +113,7 @@ class DrillRunner:
         return not self.platform.cluster.capabilities.may_change_workloads
 
     def damage(self) -> str:
-        """Says what a restoration would mend; empty if nothing is broken, or none is possible."""
+        """Says what a restoration would fix; empty if nothing is broken, or none is possible."""
         if self.restoration is None:
             return ""
         lasting = (workload for workload in self.restoration.platform.workloads if not workload.runs_to_completion)

@@ -107,7 +107,8 @@ def judge_not_recovered(
 
 
 def _needed_servers_without_pvc(subject: str, subjects: Subjects) -> tuple[str, ...]:
-    needed = set(map(str, likely_dependencies(subjects.inventory).get(subjects.ids[subject], ())))
+    needs = likely_dependencies(subjects.inventory)
+    needed = {str(server) for client in needs if str(client) == subject for server in needs[client]}
     servers = {name: subjects.servers[name] for name in sorted(needed & subjects.servers.keys())}
     return tuple(
         name for name, each in servers.items() if each.has_no_persistent_volume and not each.store.often_a_cache

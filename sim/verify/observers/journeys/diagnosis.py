@@ -131,6 +131,7 @@ class Diagnosis:
         """Returns a failure if nothing but files has the writes, and some pods of their Service lack them."""
         if self.session.browser.journey.read or not (program := balanced_owner(self.site.platform, stores, tried)):
             return None
+        self.site.platform.say(f"waiting until each pod of {program.name} has the first writes")
         by_pod = poll(
             partial(writes_by_pod, self.site.platform, program, writer, stores),
             self.site.clock,

@@ -289,6 +289,7 @@ class Journeys(TurnObserver):
 
     def after_restoration(self, recorder: Recorder) -> None:
         for running in self._running:
+            self.platform.say(f"trying journey {running.path.journey.name} again")
             running.has_stopped = False
             running.settler.begin_anew(recorder)
 

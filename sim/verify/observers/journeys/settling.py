@@ -162,7 +162,7 @@ class Settler:
             unsearched &= {queue.workload for queue in baseline.queues}
         if unexplained > 0 and unsearched and baseline.has_queue and not self._has_vanished(count):
             what = f"{counted(unexplained, 'write')} did not arrive, and may be waiting in {listed(sorted(unsearched))}"
-            raise RigError(what, next_step="sim could not search that")
+            raise RigError(f"{what}, which sim could not search", next_step="look there for their jobs, with --keep")
 
     def _timeout_s(self, first_time_s: float) -> float:
         return (_KNOWN_TIMEOUT_S if first_time_s in self.in_vain else first_time_s) + self.baseline.latency_s

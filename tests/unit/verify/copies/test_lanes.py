@@ -199,7 +199,7 @@ def test_a_workload_that_has_stayed_down_keeps_the_turns_that_are_planned_before
 
 
 def _restorable(copies, lane, copy, failure=None):
-    """Returns the restoration, which brings the pod back and mends what the observers have seen."""
+    """Returns the restoration, which brings the pod back and fixes what the observers have seen."""
 
     def reinstall():
         if failure:

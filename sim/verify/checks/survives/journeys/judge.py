@@ -13,6 +13,8 @@ from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity
+from sim.servers.discovered.usage import Role
+from sim.support.wording import listed
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, last_error_line
 from sim.verify.checks.survives.journeys.blame import Blame
@@ -216,7 +218,8 @@ class _Judge:
         if balance.stuck:
             what = "were left stuck" if count.unfinished else "did not arrive"
             return self._failed(self.rules.stuck, workload, turn, balance.stuck, what, *evidence)
-        what = f"were left waiting in {count.unfinished[0].queue}"
+        places = (found.queue for found in count.unfinished if found.queue.location.role is not Role.QUEUED)
+        what = f"were left waiting in {listed(map(str, places))}"
         failure = self._failed(self.rules.stuck, workload, turn, balance.delayed, what, *evidence)
         return replace(failure, severity=Severity.WARNING, mend=_REDELIVER_SOONER)
 
