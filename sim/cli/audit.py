@@ -20,15 +20,17 @@ from sim.manifests.audit.model import Severity
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.units.finding import Unit, find_units, has_manifests
 from sim.report.audit import WRITERS, audit_text
+from sim.support.settings.project import find_project
 from sim.topology.load import PACKAGED
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
+from sim.verify.sources import Sources
 
 _FILE = click.Path(path_type=Path, dir_okay=False)
 
 
 @click.command()
-@click.argument("paths", metavar="[PATH]...", type=click.Path(path_type=Path), nargs=-1)
+@click.argument("paths", metavar="[DEPLOYMENT | PATH...]", type=click.Path(), nargs=-1)
 @manifest_options
 @settings_option
 @options.topology_option
@@ -40,10 +42,10 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
 @click.option("--junit", type=_FILE, metavar="FILE", help="Write JUnit XML, too.")
 def audit(
     *,
-    paths: Sequence[Path],
-    values: Sequence[Path],
+    paths: Sequence[str],
+    values: tuple[Path, ...],
     release: str,
-    settings: Sequence[str],
+    settings: tuple[str, ...],
     namespace: str,
     server: bool | None,
     topology_path: Path | None,
@@ -56,19 +58,20 @@ def audit(
 ) -> int:
     """Find what would break a cluster, such as objects that the API server rejects or PDBs that block every drain.
 
-    A PATH is a kustomization, a Helm chart, a folder of manifests or a file; several are deployed together. Without
-    PATH, sim audits the current folder if it has manifests, and otherwise the documented platform.
+    Name a deployment of sim.toml, or kustomizations, Helm charts, folders and files that are deployed together; - reads
+    a pipe. The default is that of sim.toml, else the current folder if it has manifests, else the documented platform.
     Exit code 1 means that errors were found. 'sim docs RULE' explains a rule.
     """
     if paths and options.names_topology():
         raise BadInput("PATH and --topology name two platforms.", next_step="give one of them")
-    if not paths and not options.names_topology() and not environment and has_manifests(Path()):
-        paths = [Path()]
+    project = find_project()
+    if not paths and not options.names_topology() and not environment:
+        paths = list(project.deployments)[:1] or (["."] if has_manifests(Path()) else [])
     if values and not paths:
         raise BadInput("Values are given, but no Helm chart.", next_step="name the chart's folder")
     if paths:
-        charts = ChartOptions(values, release, settings=settings)
-        found = audit_with_server(find_units(paths, charts, namespace, Path.cwd()), server=server)
+        sources = Sources(values=values, release=release, namespace=namespace, settings=settings)
+        found = audit_with_server(sources.with_arguments(paths, project).all_units(), server=server)
     else:
         found = _audit_topology(topology_path, environment, server=server)
     for form, path in (("sarif", sarif), ("junit", junit)):
@@ -81,7 +84,8 @@ def audit(
     failed = found.count(Severity.ERROR) or (strict and found.count(Severity.WARNING))
     if failed:
         return EXIT_PLATFORM_FAILED
-    return EXIT_UNKNOWN if not found.objects or (strict and found.unavailable) else EXIT_PASS
+    undecided = [result for result in found.unavailable if strict or not result.beyond_fidelity]
+    return EXIT_UNKNOWN if not found.objects or undecided else EXIT_PASS
 
 
 def audit_with_server(units: Sequence[Unit], *, server: bool | None) -> Audit:

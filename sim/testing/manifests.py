@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import argparse
 import re
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 
 from sim.backends.containers.data import freshness
@@ -21,7 +23,8 @@ from sim.manifest_stack.saved import load_deployment
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.starting import started_stack
 from sim.manifest_stack.workloads import Workloads
-from sim.support.settings.project import find_project
+from sim.manifests.read.charts import DEFAULT_RELEASE
+from sim.support.settings.project import Project, find_project
 from sim.testing import NO_RESET, QUICK, RESTART
 from sim.testing.manifest_resets import Resets, require_ready, restarting
 from sim.testing.platform import Platform, Service
@@ -81,14 +84,12 @@ class ManifestPlatform(Platform):
 
 
 @contextmanager
-def started_manifests(paths: Sequence[str], images: Mapping[str, str], say: Say) -> Iterator[ManifestPlatform]:
+def started_manifests(arguments: Sequence[str], images: Mapping[str, str], say: Say) -> Iterator[ManifestPlatform]:
     """Builds the images that the current folder's project says how to build."""
-    project, first = find_project(), Path(paths[0])
-    sources = Sources(
-        tuple(map(Path, paths)), units=project.units if project.verify == (first,) else (), pull=project.pull
-    )
+    project = find_project()
+    sources = _sources_of(arguments, project)
     units = sources.read()
-    builds = paired_builds(units[0].inventory, first if first.is_dir() else first.parent, project.build)
+    builds = paired_builds(units[0].inventory, sources.folder, project.build)
     options = LiveOptions(
         stack=f"tests-{secrets.token_hex(3)}",
         images=with_repositories(units[0].inventory, images),
@@ -102,6 +103,22 @@ def started_manifests(paths: Sequence[str], images: Mapping[str, str], say: Say)
             raise RigError("The stack has no checkpoint, so no test can use it.", evidence=" ".join(started.notes[-1:]))
         Resets(open_manifests(options.stack, only_started=True)).record_rows()
         yield ManifestPlatform(options.stack)
+
+
+def _sources_of(arguments: Sequence[str], project: Project) -> Sources:
+    """Reads the arguments as ``sim up`` does. Raises BadInput."""
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False, exit_on_error=False)
+    parser.add_argument("-f", "--values", action="append", default=[], type=Path)
+    parser.add_argument("--set", action="append", default=[])
+    parser.add_argument("--release", default=DEFAULT_RELEASE)
+    parser.add_argument("-n", "--namespace", default="")
+    try:
+        given, paths = parser.parse_known_args(arguments)
+    except argparse.ArgumentError as error:
+        raise BadInput(f"sim_manifests: {error}.") from error
+    units = project.units if project.verify == tuple(map(Path, paths)) else ()
+    sources = Sources((), tuple(given.values), given.release, given.namespace, units=units, settings=tuple(given.set))
+    return replace(sources, pull=project.pull).with_arguments(paths, project)
 
 
 def not_held_of(stack_id: str) -> list[str]:

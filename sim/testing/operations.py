@@ -67,6 +67,10 @@ class Operations:
             self._platform.service(str(name))
         return self._platform.name, self._platform.servers
 
+    def default_deployment(self, folder: str) -> list[str]:
+        """Returns its name, if the project has one."""
+        return list(find_project(Path(folder)).deployments)[:1]
+
     def hint_at_manifests(self, settings: Sequence[str]) -> list[str]:
         _, root, topology, _ = settings
         if topology or not (own := other_manifests(Path(root))):

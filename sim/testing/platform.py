@@ -11,6 +11,7 @@ import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from sim.errors import BadInput
@@ -20,8 +21,6 @@ from sim.testing.faults import Faults, LinkedFaults
 from sim.testing.link import Link, outside_of_tests
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from sim.backends.containers.stack import LiveStack
     from sim.backends.preparing import Say
     from sim.topology.plan.model import Plan, ServerKind
@@ -266,7 +265,8 @@ def platform(
     their stand-ins, too. It may also name servers. Without names the whole platform is started. ``topology`` is a file
     of your own. ``broker_cluster`` starts every documented RabbitMQ node instead of one. ``say`` receives progress
     messages. ``migrate`` is called with the platform before the block, and ``reset`` restores what it leaves.
-    With ``manifests``, all of those start instead, as with ``sim up PATH``; ``images`` is then its ``--image``.
+    ``manifests`` names a deployment of ``sim.toml``, or paths. Those start instead, as with ``sim up``; ``images`` is
+    then its ``--image``. Without any argument, the project's default deployment starts, if it has one.
 
     Raises BadInput for a name that the document does not have, before anything is started.
     """
@@ -275,10 +275,13 @@ def platform(
     if migrate is not None and not callable(migrate):
         raise BadInput(f"migrate={migrate!r} is not a function.", next_step="a function that takes the platform")
     paths = [str(manifests)] if isinstance(manifests, str | os.PathLike) else list(map(str, manifests))
-    if (only or topology or services or broker_cluster) if paths else images:
-        raise BadInput("manifests and images do not go with the documented platform's arguments.")
+    is_documented = only or topology or services or broker_cluster
     link = outside_of_tests(os.environ)
     try:
+        if not (paths or is_documented):
+            paths = link.call("default_deployment", str(Path.cwd()))
+        if is_documented if paths else images:
+            raise BadInput("manifests and images do not go with the documented platform's arguments.")
         path = None if topology is None else str(topology)
         if paths:
             stack = link.call("start_manifests", paths, dict(images or {}), say=say)

@@ -40,7 +40,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.getgroup("sim").addoption(
         "--sim-stack", metavar="ID", default="", help="Use that stack of sim up PATH, and restore its data afterwards."
     )
-    parser.addini("sim_manifests", "The manifests to start instead of the documented platform.", type="args")
+    parser.addini("sim_manifests", "What to start, as for sim up. Default: the deployment of sim.toml.", type="args")
     parser.addini("sim_reset", f"The reset before each test: {', '.join(RESETS)}.", type="string", default=QUICK)
     parser.addini("sim_images", "With sim_manifests: lines of NAME=REF, as for --image.", type="linelist")
     parser.addini(

@@ -6,6 +6,7 @@ import os
 import traceback
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
+from functools import cached_property
 from typing import Any
 
 import pytest
@@ -36,8 +37,20 @@ class Turns:
         # The next run on a kept stack migrates again, because the migration may have changed.
         run_id = getattr(config, "workerinput", {}).get("testrunuid", "").encode() or os.urandom(16)
         self._baseline = run_id.hex() if config.hook.pytest_sim_migrate.get_hookimpls() else ""
-        self._manifests = _own_manifests(config, run_id.hex())
+        self._run = run_id.hex()
         self._has_warned = self._was_quick = False
+
+    @cached_property
+    def _manifests(self) -> dict[str, object] | None:
+        """The keeper's ``OwnManifests``; None for the documented platform. Raises SimError."""
+        config = self._session.config
+        paths, stack = config.getini("sim_manifests"), config.getoption("--sim-stack")
+        if not (paths or stack or config.getini("sim_topology")):
+            paths = self._link.call("default_deployment", str(config.rootpath))
+        lines = (line.partition("=") for line in config.getini("sim_images"))
+        images = {name.strip(): image.strip() for name, _, image in lines}
+        own = {"root": str(config.rootpath), "paths": paths, "images": images, "stack": stack, "run": self._run}
+        return own if paths or stack else None
 
     @contextmanager
     def turn(self, item: pytest.Item) -> Iterator[Platform]:
@@ -128,16 +141,6 @@ def beyond_checkpoints(stack_id: str) -> list[str]:
     with closing(outside_of_tests(os.environ)) as link, suppress(SimError):
         return list(link.call("beyond_checkpoints", stack_id))
     return []
-
-
-def _own_manifests(config: pytest.Config, run: str) -> dict[str, object] | None:
-    """Returns the keeper's ``OwnManifests``; None for the documented platform."""
-    paths, stack = config.getini("sim_manifests"), config.getoption("--sim-stack")
-    images = {
-        name.strip(): image.strip() for name, _, image in (line.partition("=") for line in config.getini("sim_images"))
-    }
-    own = {"root": str(config.rootpath), "paths": paths, "images": images, "stack": stack, "run": run}
-    return own if paths or stack else None
 
 
 def _users_traceback(error: BaseException) -> str:

@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from sim.errors import RigError
+from sim.manifests.units.draft import draft_of
+from sim.manifests.units.guesses import Guessed
 from sim.result import Result, Step, StepRun, has_live_step, unfinished
 from sim.verify.checks.acceptance import Acceptance, notes_on
 from sim.verify.checks.judge import LIVE_STEPS, Evidence
@@ -87,7 +89,8 @@ def verify(context: Verification, request: Request, tell: Callable[[Report], Non
 
 def _prepare(context: Verification, request: Request, tell: Callable[[Report], None]) -> _Prepared:
     """Narrows the run for ``--since``, reads the old side for ``--against``, and sets the hooks. Raises BadInput."""
-    saved = Saved(_heading(context, request), steps=(), acceptances=request.acceptances, today=_today(), old=None)
+    guessed = {unit.name: Guessed.of(unit) for unit in context.units}
+    saved = Saved(_heading(context, request), (), request.acceptances, _today(), old=None, guessed=guessed)
     if shard := context.options.shard:
         shards = describe_shard(context, shard, _redactor_of([context]).text)
         saved = replace(saved, heading=replace(saved.heading, shards=shards))
@@ -160,8 +163,10 @@ def _conclude(prepared: _Prepared, outcome: _Outcome) -> Report:
 
 def _heading(context: Verification, request: Request) -> Report:
     """What a report says before any step has run."""
+    settings = context.options.project.file
+    folder = settings.parent if settings else request.sources.base
     return Report(
-        paths=tuple(map(str, request.sources.paths)),
+        paths=request.sources.arguments,
         started_at=datetime.now(UTC).isoformat(timespec="seconds"),
         topology=context.topology.name if context.topology else "",
         environment=context.environment,
@@ -172,6 +177,7 @@ def _heading(context: Verification, request: Request) -> Report:
         units=unit_rows(context.units),
         servers=server_rows(context.inventory),
         supplied=context.supplies.rows,
+        deployments_draft=draft_of(context.units, folder) if context.units[0].is_found else "",
     )
 
 

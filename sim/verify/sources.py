@@ -1,4 +1,4 @@
-"""What is verified: the paths that the user names, or the same paths at a Git revision."""
+"""What is verified: a deployment of the project's settings, or the paths and pipes that the user names."""
 
 from __future__ import annotations
 
@@ -6,10 +6,9 @@ import os
 import re
 import shlex
 import shutil
-import subprocess
 import tempfile
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -19,17 +18,20 @@ import psutil
 from sim.errors import BadInput
 from sim.manifests.discover.embedded import names_a_secret
 from sim.manifests.discover.secrets import secrets_in_text
+from sim.manifests.read.chart_values import text_of
 from sim.manifests.read.charts import CHART_FILE, DEFAULT_RELEASE, ChartOptions
-from sim.manifests.read.manifest_set import ManifestSet
+from sim.manifests.read.manifest_set import Location, ManifestSet
 from sim.manifests.read.paths import read_paths
-from sim.manifests.read.repository import Repository
+from sim.manifests.read.streams import STANDARD_INPUT, is_pipe, read_pipe
 from sim.manifests.units.finding import Unit, chosen, find_units, has_units_named
+from sim.manifests.units.named import Named
 from sim.support.programs import program_path
+from sim.support.settings.deployments import NamedDeployment
+from sim.support.settings.project import Project, read_project
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
-from sim.topology.policy.files import ManifestErrors, read_text
+from sim.topology.validation.problems import suggest
 
-_GIT_TIMEOUT_S = 120
 _SCRATCH = "sim-verify-"
 
 
@@ -38,9 +40,10 @@ class Sources:
     """The paths of the manifests, and how they are read.
 
     Reports name files relative to ``base``. ``units``: the chosen ones. ``settings`` are those of ``--set``.
+    ``project_file`` has the deployment that is ``named``.
     """
 
-    paths: tuple[Path, ...]
+    paths: tuple[Path, ...] = ()
     values: tuple[Path, ...] = ()
     release: str = DEFAULT_RELEASE
     namespace: str = ""
@@ -48,10 +51,88 @@ class Sources:
     units: tuple[str, ...] = ()
     settings: tuple[str, ...] = field(default=(), repr=False)
     pull: bool = False
+    named: Named = field(default_factory=Named)
+    project_file: Path | None = None
+
+    @property
+    def arguments(self) -> tuple[str, ...]:
+        """What stands for them on a command line."""
+        if self.named.name:
+            return (self.named.name,)
+        return *map(str, self.paths), *("-" if name == STANDARD_INPUT else name for name in self.named.streams)
+
+    @property
+    def folder(self) -> Path:
+        """The folder in or above which the project's other files are."""
+        first = self.project_file or next(iter(self.paths), self.base)
+        return first if first.is_dir() else first.parent
+
+    @property
+    def files(self) -> tuple[Path, ...]:
+        """The paths, and the charts of the releases."""
+        return *self.paths, *(release.chart for release in self.named.releases)
+
+    def with_arguments(self, arguments: Sequence[str], project: Project) -> Sources:
+        """Returns those that the arguments name, with the same options. Reads the pipes. Raises BadInput.
+
+        An argument is the name of a deployment, a pipe or a path. Without any, the project's default is meant.
+        """
+        if not arguments and not project.deployments:
+            if not project.verify:
+                raise BadInput("Name what you deploy.", next_step="a PATH, or a deployment: sim docs deployments")
+            return replace(self, paths=project.verify, units=self.units or project.units)
+        first, *others = arguments or list(project.deployments)[:1]
+        if first in project.deployments and not others:
+            project.deployments[first].require_files()
+            if self.release != DEFAULT_RELEASE:
+                raise BadInput(f"The deployment {first} names its own releases.", next_step="omit --release")
+            return self._as(project.deployments[first], project)
+        paths = [argument for argument in arguments if not is_pipe(argument)]
+        for path in (path for path in paths if project.deployments and not os.path.lexists(path)):
+            if path in project.deployments:
+                raise BadInput(f"The deployment {path} is complete by itself.", next_step="name nothing beside it")
+            hint = suggest(path, project.deployments)
+            raise BadInput(f"{path}: no such file or folder, and no deployment of {project.file}{hint}")
+        streams = dict(map(read_pipe, dict.fromkeys(filter(is_pipe, arguments))))
+        return replace(self, paths=tuple(map(Path, paths)), named=Named(streams=streams), project_file=None)
+
+    def _as(self, deployment: NamedDeployment, project: Project) -> Sources:
+        named = Named(
+            name=deployment.name,
+            releases=deployment.releases,
+            namespace=deployment.namespace,
+            variables=deployment.variables,
+        )
+        return replace(self, paths=deployment.paths, named=named, project_file=project.file)
+
+    def named_deployments(self) -> dict[str, Sources]:
+        """Returns all deployments of the settings that name this one, with the same options. Raises BadInput."""
+        project = read_project(self.project_file) if self.project_file and self.project_file.is_file() else None
+        return {name: self._as(own, project) for name, own in project.deployments.items()} if project else {}
+
+    def moved(self, new_place: Callable[[Path], Path]) -> Sources:
+        """Returns the same sources in a copy of their files, without those that the copy lacks."""
+
+        def existing(paths: Sequence[Path]) -> tuple[Path, ...]:
+            return tuple(filter(Path.exists, map(new_place, paths)))
+
+        releases = tuple(
+            replace(release, chart=chart, values=existing(release.values))
+            for release in self.named.releases
+            for chart in existing([release.chart])
+        )
+        return replace(
+            self,
+            paths=existing(self.paths),
+            values=existing(self.values),
+            base=new_place(self.base),
+            named=replace(self.named, releases=releases),
+            project_file=self.project_file and new_place(self.project_file),
+        )
 
     def command(self) -> str:
         """The command line that verifies them."""
-        words = list(map(str, self.paths))
+        words = list(self.arguments)
         for file in self.values:
             words += ["--values", str(file)]
         if self.release != DEFAULT_RELEASE:
@@ -80,8 +161,8 @@ class Sources:
 
     def all_units(self) -> list[Unit]:
         charts = ChartOptions(self.values, self.release, lambda: program_path("helm"), self.settings, pull=self.pull)
-        units = find_units(self.paths, charts, self.namespace, self.base)
-        if has_units_named(self.units, units):
+        units = find_units(self.paths, charts, self.namespace or self.named.namespace, self.base, named=self.named)
+        if has_units_named(self.units, units) or self.named != Named():
             return units
         # The name may be that of one Application below a root.
         released = find_units(self.paths, charts, self.namespace, self.base, as_released=True)
@@ -89,15 +170,16 @@ class Sources:
 
     def secrets(self, units: Sequence[Unit]) -> set[str]:
         """The secrets that no inventory has: those of ``--set``, and those in files that could not be read."""
-        settings = (setting.partition("=") for setting in self.settings)
-        in_settings = {value for name, _, value in settings if value and names_a_secret(name)}
-        return in_settings | {secret for unit in units for secret in _unread_secrets(unit)}
+        settings = [*(setting.partition("=")[::2] for setting in self.settings), *self.named.variables.items()]
+        settings += (setting for release in self.named.releases for setting in release.settings.items())
+        in_settings = {value for name, value in settings if value and isinstance(value, str) and names_a_secret(name)}
+        return in_settings | {secret for unit in units for secret in _unread_secrets(unit, self.named.streams)}
 
 
-def _unread_secrets(unit: Unit) -> Iterator[str]:
+def _unread_secrets(unit: Unit, streams: Mapping[str, str]) -> Iterator[str]:
     """The secrets that discovery has not seen. The messages of YAML's parser, kustomize and helm may quote them."""
     failures = unit.manifests.failures
-    texts = [read_text(file, ManifestErrors(file)) or "" for file in _unread_files(unit)]
+    texts = [streams.get(Location(file).relative_to(unit.base)) or text_of(file) for file in _unread_files(unit)]
     texts += [failure.message for failure in failures if "literal sources" in failure.message]
     for text in texts:
         yield from filter(None, secrets_in_text(text))
@@ -133,68 +215,6 @@ def read_rendered(files: Mapping[str, str], overlay: str) -> ManifestSet:
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(text, encoding="utf-8")
         return read_paths([folder / overlay])
-
-
-@contextmanager
-def sources_at_revision(sources: Sources, revision: str) -> Iterator[Sources]:
-    """The same sources as they were committed. The repository's work tree and index stay untouched.
-
-    Paths that the revision lacks are left out; those outside the repository stay as they are. Raises BadInput.
-    """
-    first = sources.paths[0].resolve()
-    inside = first if first.is_dir() else first.parent
-    try:
-        root = Path(_git(inside, "rev-parse", "--show-toplevel")).resolve()
-        commit = _git(root, "rev-parse", "--verify", "--end-of-options", f"{revision}^{{commit}}")
-    except BadInput as error:
-        raise BadInput(
-            f"--against {revision}: neither a path nor a Git revision of the repository that holds {sources.paths[0]}.",
-            evidence=error.evidence,
-            next_step="--against origin/main; in a shallow clone, 'git fetch origin main' first",
-        ) from error
-    with scratch_folder() as folder:
-        tree = folder / "tree"
-        own_index = {"GIT_INDEX_FILE": str(folder / "index")}
-        _git(root, "read-tree", commit, variables=own_index)
-        _git(root, "checkout-index", "--all", f"--prefix={tree}/", variables=own_index)
-
-        def moved(path: Path) -> Path:
-            return tree / path.resolve().relative_to(root) if path.resolve().is_relative_to(root) else path
-
-        paths = tuple(filter(Path.exists, map(moved, sources.paths)))
-        values = tuple(filter(Path.exists, map(moved, sources.values)))
-        _link_git_configuration(root, tree)
-        base = moved(sources.base) if sources.base.resolve().is_relative_to(root) else tree
-        yield replace(sources, paths=paths, values=values, base=base)
-
-
-def _link_git_configuration(root: Path, tree: Path) -> None:
-    """Gives the copy the repository's remotes, by which GitOps objects name it."""
-    git_folder = Repository.around(root).git
-    if git_folder is None:
-        return
-    (tree / ".git").mkdir(parents=True, exist_ok=True)
-    for name in ("config", "HEAD"):
-        if (git_folder / name).is_file():
-            (tree / ".git" / name).symlink_to(git_folder / name)
-
-
-def _git(folder: Path, *arguments: str, variables: Mapping[str, str] | None = None) -> str:
-    try:
-        ended = subprocess.run(
-            [shutil.which("git") or "git", "-C", str(folder), *arguments],
-            capture_output=True,
-            encoding="utf-8",
-            errors="replace",
-            env={**os.environ, **(variables or {})},
-            timeout=_GIT_TIMEOUT_S,
-            check=False,
-        )
-    except (OSError, subprocess.TimeoutExpired) as error:
-        raise BadInput("git could not be run.", evidence=f"git: {error}", next_step="give --against a path") from error
-    if ended.returncode:
-        raise BadInput(f"git {arguments[0]} failed.", evidence=ended.stderr, next_step="give --against a path")
-    return ended.stdout.strip()
 
 
 @contextmanager

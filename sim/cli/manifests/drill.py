@@ -90,7 +90,7 @@ def run_drill(stack_id: str, name: str, workloads: Sequence[str], *, seed: int |
     folder = new_run_directory(reports, datetime.now(UTC))
     absolute = folder.resolve()
     with chdir(sources.base):
-        project = project_of(sources.paths[0])
+        project = project_of(sources.folder)
         options = LiveOptions(
             seed=secrets.randbelow(2**31) if seed is None else seed,
             stack=stack_id,
@@ -123,7 +123,7 @@ def _verify_live(stack: ManifestStack, sources: Sources, drill: Drill, options: 
         command=Command(sources.command()),
         strict=False,
         why_no_topology="one drill",
-        acceptances=acceptances_of(None, project_of(sources.paths[0])),
+        acceptances=acceptances_of(None, project_of(sources.folder)),
         baseline=None,
         since=None,
         tracks_inputs=False,

@@ -25,7 +25,7 @@ def load_manifests(
     """Returns the report, and the kinds of request that were planned."""
     stack = open_manifests(stack_id, only_started=True)
     sources = stack.deployment.sources
-    project = project_of(sources.base / sources.paths[0]) if sources else find_project()
+    project = project_of(sources.base / sources.folder) if sources else find_project()
     with spinner("trying the journeys and paths") as progress, flows_of(stack, project) as flows:
         if not flows:
             raise BadInput(f"Stack {stack_id} has no journey, and no path that answers.", next_step="sim docs journeys")

@@ -11,7 +11,7 @@ from sim.cli.options import Command
 
 _FILE = click.Path(path_type=Path, dir_okay=False)
 _OF_MANIFESTS = (
-    click.argument("paths", metavar="[PATH]...", nargs=-1, type=click.Path(path_type=Path)),
+    click.argument("paths", metavar="[DEPLOYMENT | PATH...]", nargs=-1, type=click.Path()),
     click.option(
         "-f", "--values", multiple=True, type=_FILE, metavar="FILE", help="Values for Helm charts; repeatable."
     ),

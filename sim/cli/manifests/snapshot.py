@@ -76,8 +76,8 @@ def _start_for(saved: SavedStack, name: str, ports: Sequence[str]) -> None:
     with tempfile.TemporaryDirectory(prefix="sim-") as folder:
         manifests = Path(folder, "snapshot.yaml")
         manifests.write_text(yaml.safe_dump_all(saved.objects), encoding="utf-8")
-        start_manifests({"paths": (manifests,), "images": replaced}, name, ports, yes=False, as_json=False)
+        start_manifests({"paths": (str(manifests),), "images": replaced}, name, ports, yes=False, as_json=False)
         sources = Sources((Path(shutil.copy(manifests, state.folder(name))),))
-    if saved.sources and all(path.exists() for path in saved.sources.paths):
+    if saved.sources and all(path.exists() for path in saved.sources.files):
         sources = replace(saved.sources, base=Path.cwd())
     save_deployment(name, replace(load_deployment(name), sources=sources, built=images))

@@ -82,9 +82,11 @@ _COMPARED_BY_PLAN = frozenset(
 @options.json_option
 @click.pass_context
 def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
-    """Start your own manifests, or without PATH the documented servers, and leave them running.
+    """Start your own manifests, or the documented servers, and leave them running.
 
-    With PATH, sim starts what step 3 of sim verify does. Run it again to apply changes. See 'sim docs develop'.
+    sim starts what step 3 of sim verify does: a deployment of sim.toml, paths, or with - a pipe. Run it again to apply
+    changes. See 'sim docs develop'. Without an argument, it starts the default deployment, or if sim.toml has none,
+    the documented servers.
 
     A stack that has stopped, after a reboot or a server's crash, is resumed with its data, ports and NetworkPolicies.
     """
@@ -94,7 +96,7 @@ def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
     name, as_json = arguments["name"], arguments["as_json"]
     options.check_stack_name(name)
     options.mind_borrowed_stacks(name, warns=False)
-    if manifests["paths"]:
+    if manifests["paths"] or _means_default_deployment(name):
         _refuse_given(_OF_DOCUMENTED, "is for the documented platform", "omit it, or omit PATH")
         from sim.cli.manifests.up import up_manifests  # noqa: PLC0415
 
@@ -112,6 +114,14 @@ def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
     if not arguments["topology_path"] and (own := other_manifests(Path())):
         say(f"This starts the documented platform. For your manifests: sim up {shlex.quote(str(own))}")
     _up_documented(context, **arguments)
+
+
+def _means_default_deployment(name: str) -> bool:
+    """``--stack`` alone resumes a stack that exists, whichever deployment it has."""
+    from sim.backends.containers.saved import cluster_state, state  # noqa: PLC0415 - slow to load
+
+    exists = name in {*state.remembered(), *cluster_state.remembered()}
+    return bool(find_project().deployments) and not (exists or _given(_OF_DOCUMENTED))
 
 
 def _stopped_with_its_data() -> str:

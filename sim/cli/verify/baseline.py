@@ -4,33 +4,36 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from pathlib import Path
 
 from sim.errors import BadInput
 from sim.report.write import find_run
+from sim.support.settings.project import find_project
 from sim.verify.report import write
 from sim.verify.report.formats.document import stored_steps
-from sim.verify.sources import Sources, sources_at_revision
+from sim.verify.sources import Sources
 from sim.verify.upgrade.baseline import Baseline
+from sim.verify.upgrade.revision import sources_at_revision
 
 
 @contextmanager
 def baseline_of(against: Sequence[str], sources: Sources, *, deploys: bool) -> Iterator[Baseline | None]:
     """Yields what ``--against`` names. A revision is checked out for the time of the block. Raises BadInput."""
     name = " ".join(against)
-    paths = tuple(map(Path, against))
+    project = find_project()
+    # A deployment is not compared with itself: then that name is a branch's.
+    is_deployment = name in project.deployments and name != sources.named.name
     if not against:
         yield None
     elif report := _named_report(against):
         yield Baseline(name, stored_runs=stored_steps(report))
     elif not deploys:
         raise BadInput("With --context, --against takes an earlier report: sim deploys nothing there.")
-    elif len(paths) == 1 and not paths[0].exists():
+    elif len(against) == 1 and not (is_deployment or name == "-" or Path(name).exists()):
         with sources_at_revision(sources, name) as old:
             yield Baseline(name, sources=old)
     else:
-        yield Baseline(name, sources=replace(sources, paths=paths))
+        yield Baseline(name, sources=sources.with_arguments(against, project))
 
 
 def earlier_report(since: Path | None, against: Sequence[str]) -> Path | None:

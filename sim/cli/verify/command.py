@@ -46,9 +46,9 @@ class _Finished:
 @click.command("verify")
 @verify_options
 def verify_manifests(**arguments: Any) -> int:
-    """Verify your own manifests: a repository, or kustomizations, Helm charts, folders and files.
+    """Verify your own manifests: a deployment of sim.toml, kustomizations, Helm charts, files, or with - a pipe.
 
-    In one folder sim finds the units, such as overlays and what Argo CD or Flux deploys. Several paths are one unit.
+    A folder is searched for units, such as overlays and charts, and sim drafts their lines for sim.toml.
 
     \b
     1 accepted    the audit's rules, and a dry run on a real API server
@@ -58,7 +58,7 @@ def verify_manifests(**arguments: Any) -> int:
     5 survives    drills: no acknowledged write is lost when pods fail
     6 fast        the servers' write rates, and an HTTP load test
 
-    Without PATH, sim verifies the paths in sim.toml.
+    Without an argument, sim verifies the default deployment: see 'sim docs deployments'.
     Steps 1 and 2 take seconds: --only 1,2. Exit code 1 means an error or a critical finding; with --against, that
     something got worse. See 'sim docs verify'; 'sim docs RULE' explains a finding.
     """  # noqa: D301 - the control character makes click keep the line breaks below it

@@ -21,7 +21,9 @@ _PRINTABLE = {"paths", "values", "release", "namespace", "units", "only", "skip"
 
 
 def next_command(sources: Sources, options: VerifyOptions) -> str:
-    """The command that repeats this verification, or words that stand for it; empty on the user's workloads."""
+    """The command that repeats this verification, or words that stand for it; empty where --fix has no use."""
+    if sources.named.streams:
+        return ""
     if any(parameter.name not in _PRINTABLE for parameter in _typed_parameters()):
         return "" if options.context_name and not options.deploy else "the same command with"
     words = [sources.command()]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 
 import click
 
@@ -22,12 +23,12 @@ _LISTED = 12
 
 
 def image_options(
-    options: VerifyOptions, inventory: Inventory, project: Project, chosen: Mapping[str, str]
+    options: VerifyOptions, folder: Path, inventory: Inventory, project: Project, chosen: Mapping[str, str]
 ) -> ImageOptions:
     """What may be pulled and what is built. Raises BadInput if ``--build`` has nothing to build."""
     if options.pull is False:
         os.environ[offline.VARIABLE] = "1"
-    buildable = _buildable(options, inventory, project)
+    buildable = _buildable(options, folder, inventory, project)
     builds = buildable if options.build else {}
     pull = options.pull
     if pull is None:
@@ -37,11 +38,10 @@ def image_options(
     return ImageOptions(pull, builds, frozenset(buildable))
 
 
-def _buildable(options: VerifyOptions, inventory: Inventory, project: Project) -> dict[str, Build]:
+def _buildable(options: VerifyOptions, folder: Path, inventory: Inventory, project: Project) -> dict[str, Build]:
     """The images that ``--build`` would build. Without that option, a broken Compose file does not matter."""
-    first = options.paths[0]
     try:
-        buildable = paired_builds(inventory, first if first.is_dir() else first.parent, project.build)
+        buildable = paired_builds(inventory, folder, project.build)
     except BadInput:
         if options.build:
             raise

@@ -20,7 +20,7 @@ class VerifyOptions:
     """One field for each of Click's parameters below, whose help says what it means."""
 
     # The manifests
-    paths: tuple[Path, ...]
+    paths: tuple[str, ...]
     values: tuple[Path, ...]
     release: str
     namespace: str
@@ -147,7 +147,8 @@ _OPTIONS = (
         "--against",
         multiple=True,
         metavar="OLD",
-        help="Report only what got worse or better than a Git revision, an earlier report or other paths (repeatable).",
+        help="Report only what got worse or better than a Git revision, an earlier report, another deployment"
+        " or other paths (repeatable).",
     ),
     click.option(
         "--since",

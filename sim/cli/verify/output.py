@@ -30,11 +30,11 @@ _WITH_PODS = frozenset({"Deployment", "StatefulSet", "DaemonSet", "Job", "Pod"})
 
 
 def say_units(units: Sequence[Unit], steps: Sequence[Step]) -> None:
-    """Lists the units, if there are several."""
-    if len(units) <= 1:
+    """Lists the units, if there are several or sim has guessed."""
+    if len(units) == 1 and not units[0].guesses:
         return
     later_steps = ", and the others on the first" if has_live_step(steps) else ""
-    say(f"{len(units)} units. Steps 1 and 2 run on each{later_steps}:")
+    say(f"{len(units)} units. Steps 1 and 2 run on each{later_steps}:" if len(units) > 1 else "1 unit:")
     rows = unit_rows(units)
     for row in rows[:_LISTED_UNITS]:
         say(wrapped(one_line(str(row))))

@@ -56,11 +56,6 @@ class Plan:
 
 def with_project_defaults(options: VerifyOptions) -> VerifyOptions:
     """The options, with what ``sim.toml`` says where the command line says nothing. Raises BadInput."""
-    if not options.paths:
-        project = find_project()
-        options = replace(options, paths=project.verify, units=options.units or project.units)
-    if not options.paths:
-        raise BadInput("Name the manifests to verify.", next_step='sim verify PATH, or verify = ["PATH"] in sim.toml')
     options = replace(options, reuse=options.reuse or bool(options.stack))
     if options.pull is None and find_project().pull:
         options = replace(options, pull=True)
@@ -71,14 +66,14 @@ def make_plan(options: VerifyOptions) -> Plan:
     """Checks the options, reads the manifests, and asks which images may be pulled. Raises BadInput."""
     steps = chosen_steps(options)
     refuse_contradictions(options, steps)
-    project = project_of(options.paths[0])
+    sources = _sources(options)
+    project = project_of(sources.folder)
     acceptances = acceptances_of(options.accepted, project)
     since = earlier_report(options.since, options.against)
     live = _live_options(options, steps, project)
     if NO_DRILLS in live.drills and not live.journeys:
         raise BadInput("--drills none tries the journeys, and sim.toml has none.", next_step="sim docs journeys")
 
-    sources = _sources(options)
     with spinner("reading the manifests"):
         units = sources.read()
         _refuse_unusable(sources, units[0], options.url)
@@ -100,7 +95,7 @@ def make_plan(options: VerifyOptions) -> Plan:
 
         kind_advice = kind_commands(command_for_another_cluster(sources))
         if not kind_advice:
-            live = replace(live, obtaining=image_options(options, inventory, project, images))
+            live = replace(live, obtaining=image_options(options, sources.folder, inventory, project, images))
     return Plan(
         sources=sources,
         units=units,
@@ -124,15 +119,17 @@ def project_of(path: Path) -> Project:
 
 
 def _sources(options: VerifyOptions) -> Sources:
-    return Sources(
-        paths=options.paths,
+    sources = Sources(
         values=options.values,
         release=options.release,
         namespace=options.namespace,
         units=options.units,
         settings=options.settings,
         pull=bool(options.pull),
-    )
+    ).with_arguments(options.paths, find_project())
+    if options.fix and sources.named.streams:
+        raise BadInput("--fix edits files, and a pipe has none.", next_step="name the files: sim docs deployments")
+    return sources
 
 
 def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Project) -> LiveOptions:
@@ -173,7 +170,7 @@ def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:
     manifests = unit.manifests
     if not manifests.objects and not manifests.unread:
         raise BadInput(
-            f"{', '.join(map(str, sources.paths))}: no Kubernetes objects.",
+            f"{', '.join(sources.arguments)}: no Kubernetes objects.",
             evidence="; ".join(manifests.notes),
             next_step="name a kustomization, a Helm chart, a folder of manifests or a file",
         )

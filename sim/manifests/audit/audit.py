@@ -20,6 +20,7 @@ from sim.manifests.audit.rules.table import RULES
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.read.manifest_set import Cause, ManifestSet, Unread
 from sim.manifests.units.finding import Unit, find_units
+from sim.manifests.units.guesses import Guessed, survey_of, without_guessed_errors
 from sim.manifests.units.results import across
 from sim.result import Origin, Place, Result
 from sim.verdict import Status
@@ -51,11 +52,14 @@ def audit_units(
         audit_set(manifests, base, ask(manifests) if ask and manifests.read else None, why_not) for manifests in sets
     ]
     results = across([(unit, (*audit.findings, *audit.unavailable)) for unit, audit in zip(units, audits, strict=True)])
+    results = without_guessed_errors(results, {unit.name: Guessed.of(unit) for unit in units})
     findings = _in_order(result for result in results if result.status is Status.FAIL)
     failed = {finding.rule for finding in findings}
     read = [audit for audit in audits if audit.objects] or audits
     not_checked = {rule: why for audit in read for rule, why in audit.not_checked.items() if rule not in failed}
-    notes = [f"audited one by one: {', '.join(unit.name for unit in units)}"] if len(units) > 1 else []
+    undecided = (result.rule for result in results if result.status is Status.UNKNOWN and result.rule.can_fail)
+    not_checked |= {rule: "its errors rest on a guess" for rule in undecided if rule not in failed}
+    notes = [survey_of([unit.name for unit in units], results)] if units[0].is_found else []
     object_ids = {object_id for manifests in sets for object_id in manifests.objects}
     return replace(
         audits[0],
@@ -134,6 +138,8 @@ def _unread(unread: Unread, base: Path) -> Result:
         return rule.unknown(
             "", message, place=place, mend=unread.next_step, origin=Origin.SIM, beyond_fidelity=True, facts=facts
         )
+    if unread.cause is Cause.GUESSED:
+        return rule.unknown("", message, place=place, mend=rule.mend, origin=Origin.SIM_SETTING, facts=facts)
     severity = Severity.WARNING if unread.doubtful else rule.severity
     return rule.failed("", message, place=place, mend=unread.next_step or rule.mend, severity=severity, facts=facts)
 

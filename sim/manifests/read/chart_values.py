@@ -42,7 +42,8 @@ def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
             for key, value in mapping(document.data).items() if whole else ():
                 if key not in used and (file != own or mapping(value).get("enabled") is True):
                     line = document.position((key,)).key.line
-                    yield Unread(Cause.IGNORED, Location(file, line), f"no template of chart {folder.name} reads {key}")
+                    message = f"no template of chart {folder.name} reads {key}"
+                    yield Unread(Cause.IGNORED, Location(file, line), message, ignored_by=folder)
 
 
 def _keys_of_dependencies(folder: Path) -> Iterator[str]:

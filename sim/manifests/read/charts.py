@@ -1,4 +1,4 @@
-"""Renders a Helm chart with ``helm template``, and traces each field of the output back to its template."""
+"""Renders a Helm chart with ``helm template``."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import os
 import re
 import subprocess
 import tempfile
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
@@ -16,29 +16,19 @@ from pathlib import Path
 from sim.errors import BadInput
 from sim.manifests.read.chart_dependencies import Chart, with_dependencies
 from sim.manifests.read.chart_values import document_of, ignored_values, text_of
-from sim.manifests.read.documents import Parsed, parse_objects
-from sim.manifests.read.installers import installations_of
-from sim.manifests.read.manifest_set import Beyond, Cause, FieldPath, Location, Manifest, ManifestSet, Release, Unread
-from sim.manifests.read.pipelines import (
-    given_by_pipeline,
-    helmfile_of,
-    is_installed_with_values,
-    is_misspelt_value,
-    is_set_in_another_file,
-    left_empty,
-    line_at,
-)
+from sim.manifests.read.documents import parse_objects
+from sim.manifests.read.manifest_set import Beyond, Cause, Location, Manifest, ManifestSet, Release, Unread
+from sim.manifests.read.pipelines import given_by_pipeline, is_misspelt_value, left_empty, line_at
 from sim.manifests.read.placeholders import made_up
 from sim.manifests.read.preconditions import BUILT_IN_KINDS, apis_asked_for, has_remote_schema, value_asked_for
 from sim.manifests.read.renderings import Renderings
 from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
-from sim.manifests.read.repository import Repository
+from sim.manifests.read.templates import Templates
 from sim.manifests.read.values import mapping
 from sim.support.programs import program_path
 
 TIMEOUT_S = 120
 _SHOWN_ERROR = 700
-_SOURCE = re.compile(r"^# Source: [^/\n]+/(.+?)\r?$", re.MULTILINE)
 _LIBRARY = re.compile(r"^type:\s*[\"']?library", re.MULTILINE)
 _TEMPLATE_PLACE = re.compile(r"[\w.-]+/((?:charts|templates)/[^\s:\"')]+)(?::(\d+))?")
 _YAML_LINE = re.compile(r"\bline (\d+)")
@@ -54,7 +44,7 @@ _REQUIRED_VALUE = re.compile(r"\brequired\b.*?\.Values\.([\w.]+)|\.Values\.([\w.
 _SCAFFOLD = re.compile(r"^(?:name|version): *(?:%%\w+%%|\{\{|<\w+>|\$\{)", re.MULTILINE)
 _VERSION_TO_COME = re.compile(r"""^version: *(?:''|""|["']?[A-Z_$@]+["']?)?[ \r]*$""", re.MULTILINE)
 """A pipeline fills it in when it packs the chart."""
-_RENDER_HELMFILE = "helmfile template > rendered.yaml, and verify that; or give the values with --values"
+_SYNTAX_ERROR = re.compile(r"parse error at|cannot load|validation: chart|failed to parse")
 _MOST_MADE_UP = 20
 DEFAULT_RELEASE = "release-name"
 _ADVICE = re.compile(r"\s*Use --debug flag.*")
@@ -94,7 +84,6 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         if sign.search(text_of(own.file)):
             note = f"skipped, because it is {what}: {folder.name}"
             return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
-    helmfile = None if options.values or options.has_settings else helmfile_of(folder)
     try:
         with _complete_chart(folder, options) as chart:
             rendered, demanded = _render_chart(folder, chart.folder, options, namespace)
@@ -105,13 +94,11 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     entries = frozenset(path / CHART_FILE for path in (folder, *chart.local.values()))
     if rendered.returncode:
         failure = _failure(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
-        failure = _explain_failure(failure, folder, chart, options, is_in_helmfile=helmfile is not None)
-        if failure.cause is Cause.NOT_BUILT and _may_lack_values(failure, folder, options, has_guessed=bool(demanded)):
-            failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="give its values with --set or --values")
+        failure = _explain_failure(failure, chart, options, has_made_up=bool(demanded))
         return ManifestSet([folder], (), [failure], entries=entries)
-    release = Release(tuple(file.resolve() for file in options.values), options.has_settings, helmfile is not None)
+    release = Release(options.release, tuple(file.resolve() for file in options.values), options.has_settings)
     parsed = parse_objects(rendered.stdout)
-    templates = _Templates(folder, rendered.stdout, chart.local)
+    templates = Templates(folder, rendered.stdout, chart.local)
     renderings = _renderings(folder, options, namespace, rendered.stdout)
     manifests = [
         Manifest(
@@ -142,9 +129,6 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         *ignored_values(folder, options.values),
         *demanded,
     ]
-    if helmfile:
-        message = f"Helmfile is not run, so the chart {folder.name} was rendered without its release's values"
-        ignored.append(Unread(Cause.UNAVAILABLE, helmfile.location, message, _RENDER_HELMFILE))
     if has_remote_schema(folder):
         message = f"the values of the chart {folder.name} were not validated: helm would download parts of their schema"
         ignored.append(Unread(Cause.UNAVAILABLE, own, message, "helm lint"))
@@ -156,29 +140,14 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     return ManifestSet([folder], manifests, failures, [note], ignored=ignored, entries=entries, around=around)
 
 
-def _explain_failure(
-    failure: Unread, folder: Path, chart: Chart, options: ChartOptions, *, is_in_helmfile: bool
-) -> Unread:
+def _explain_failure(failure: Unread, chart: Chart, options: ChartOptions, *, has_made_up: bool) -> Unread:
     """The failure as "not checked", if the chart only lacks something that it has when it is deployed."""
     if chart.absent and _OF_A_DEPENDENCY.search(failure.message):
         return replace(chart.absent[0], message=f"{chart.absent[0].message}, and the chart needs it", names=None)
-    if is_in_helmfile and "parse error at" not in failure.message:
-        return replace(failure, cause=Cause.UNAVAILABLE, next_step=_RENDER_HELMFILE)
-    if options.is_complete:
-        return failure
-    if _DEMANDED.search(failure.message) or (not options.values and is_installed_with_values(folder, failure.message)):
+    lacks_a_value = _DEMANDED.search(failure.message) or (has_made_up and _ABOUT_A_VALUE.search(failure.message))
+    if lacks_a_value and not options.is_complete:
         return replace(failure, cause=Cause.UNAVAILABLE, next_step="give the value with --set or --values")
     return failure
-
-
-def _may_lack_values(failure: Unread, folder: Path, options: ChartOptions, *, has_guessed: bool) -> bool:
-    """Whether sim knows that its values are not those of the installation, and the error is about a value."""
-    if options.is_complete or not _ABOUT_A_VALUE.search(failure.message) or is_misspelt_value(folder, failure.message):
-        return False
-    installations = installations_of(folder, Repository.around(folder))
-    if has_guessed or any(installation.has_unknown_values for installation in installations):
-        return True
-    return not options.values and is_set_in_another_file(folder, failure.message)
 
 
 @contextmanager
@@ -240,7 +209,7 @@ def _render_chart(
             return refusal or rendered, [] if rendered.stderr == first_error else list(demanded.values())
         for name in names:
             message = f"the value {name} is given when the chart is installed; what depends on it is not checked"
-            demanded[name] = Unread(Cause.UNAVAILABLE, place, message, f"--set {name}=VALUE")
+            demanded[name] = Unread(Cause.UNAVAILABLE, place, message, f"--set {name}=VALUE", lacking_value=name)
 
 
 def _missing_values(folder: Path, options: ChartOptions, stderr: str) -> tuple[list[str], Location]:
@@ -330,53 +299,5 @@ def _failure(folder: Path, options: ChartOptions, stderr: str) -> Unread:
         files = (*(value.resolve() for value in options.values), folder / "values.yaml", folder / CHART_FILE)
         named = next((file for file in files if file.name in reason and file.is_file()), location.file)
         location = Location(named, int(line[1]) if line else 1)
-    return Unread(Cause.NOT_BUILT, location, f"helm: {reason[:_SHOWN_ERROR] or 'no reason given'}", next_step)
-
-
-class _Templates:
-    """Helm names the template of each document. The line is found by looking for the field's parents in turn."""
-
-    def __init__(self, folder: Path, rendered: str, local: Mapping[str, Path]) -> None:
-        self._folder, self._local = folder, local
-        self._lines: dict[Path, list[str]] = {}
-        self._sources: list[str] = []  # for each line of the output
-        source = CHART_FILE
-        for line in rendered.split("\n"):
-            found = _SOURCE.match(line)
-            if found:
-                source = found[1]
-                if self._sources:
-                    self._sources[-1] = source  # the separator before it
-            self._sources.append(source)
-
-    def file(self, offset: int) -> Path:
-        """The chart's own file for a template of a packed subchart."""
-        source = Path(self._sources[min(offset, len(self._sources) - 1)])
-        inner = self._local.get(source.parts[1]) if source.parts[0] == "charts" and len(source.parts) > 1 else None
-        file = inner.joinpath(*source.parts[2:]) if inner else self._folder / source
-        return file if file.is_file() else self._folder / CHART_FILE
-
-    def locate(self, rendered: Parsed, path: FieldPath) -> Location:
-        file = self.file(rendered.offset)
-        if file not in self._lines:
-            self._lines[file] = [line.strip() for line in text_of(file).split("\n")]
-        template = self._lines[file]
-        output = rendered.text.split("\n")
-
-        def written(field: FieldPath) -> str:
-            return output[rendered.line(field) - rendered.offset - 1].strip()
-
-        kinds = [at for at, line in enumerate(template) if _renders(line, written(()))] or [0]
-        name = written(("metadata", "name"))
-        at = next((at for at in kinds if name in template[at : at + 6]), kinds[0])
-        end = next((end for end in range(at + 1, len(template)) if template[end].startswith("---")), len(template))
-        for length in range(1, len(path) + 1):
-            wanted = written(path[:length])
-            following = [number for number in range(at, end) if _renders(template[number], wanted)]
-            at = next((number for number in following if template[number] == wanted), following[0] if following else at)
-        return Location(file, at + 1)
-
-
-def _renders(template: str, output: str) -> bool:
-    start, action, _ = template.partition("{{")
-    return bool(start.strip("- ")) and output.startswith(start.rstrip("\"' ")) if action else template == output
+    message = f"helm: {reason[:_SHOWN_ERROR] or 'no reason given'}"
+    return Unread(Cause.NOT_BUILT, location, message, next_step, is_syntax_error=bool(_SYNTAX_ERROR.match(reason)))

@@ -43,6 +43,8 @@ class Cause(StrEnum):
     """A value or a key that has no effect on what helm renders."""
     UNAVAILABLE = "unavailable"
     """An input is not in the repository, or only known when it is deployed. That is no fault of the manifests."""
+    GUESSED = "guessed"
+    """A search has rendered a chart without the values that it is known to get."""
     OVERLAP = "overlap"
     """Two GitOps objects deploy one object."""
     CONTRADICTION = "contradiction"
@@ -55,6 +57,8 @@ class Unread:
 
     ``names``: the words of which the names and labels of its objects consist; None if they can be any.
     ``path``: the wrong field of a plain file's document. ``is_template``: that file has to be rendered first.
+    ``is_syntax_error``: Helm fails with any values. ``lacking_value``: the one that sim has made up.
+    ``ignored_by``: the chart that does not read a key of a values file.
     """
 
     cause: Cause
@@ -65,6 +69,9 @@ class Unread:
     names: frozenset[str] | None = field(default=None, compare=False)
     path: FieldPath = field(default=(), compare=False)
     is_template: bool = False
+    is_syntax_error: bool = False
+    lacking_value: str = ""
+    ignored_by: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,12 +105,12 @@ class Beyond:
 class Release:
     """What a chart was rendered with, besides its defaults. Each of the files ``values`` overrides those before it.
 
-    ``has_settings``: ``--set`` or a GitOps object gives more. ``lacks_values``: Helmfile does, and sim has not.
+    ``has_settings``: ``--set`` or a GitOps object gives more.
     """
 
+    name: str
     values: tuple[Path, ...] = ()
     has_settings: bool = False
-    lacks_values: bool = False
 
 
 @dataclass(frozen=True, slots=True, eq=False)

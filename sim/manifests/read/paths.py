@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -58,27 +58,29 @@ def existing(paths: Sequence[Path], charts: ChartOptions) -> list[Path]:
     return list(dict.fromkeys(path.resolve() for path in paths))
 
 
-def _is_a_chart(part: ManifestSet) -> bool:
-    return any(entry.name == CHART_FILE for entry in part.entries)
-
-
 def deployed_together(roots: Sequence[Path], parts: Sequence[ManifestSet], charts: ChartOptions) -> ManifestSet:
     """Joins the parts into one deployment. Raises BadInput if there are values but no chart."""
-    rendered = list(filter(_is_a_chart, parts))
-    if charts.values and not rendered:
+    whole = join_sets(roots, parts)
+    if charts.values and not any(entry.name == CHART_FILE for entry in whole.entries):
         raise BadInput("Values are given, but no Helm chart.", next_step=f"name the folder that has {CHART_FILE}")
-    others = (ignored for part in parts if not _is_a_chart(part) for ignored in part.ignored)
-    return replace(join_sets(roots, parts), ignored=[*_ignored_values(rendered, charts), *others])
+    return replace(whole, ignored=list(_without_shared_values(whole)))
 
 
-def _ignored_values(charts: Sequence[ManifestSet], options: ChartOptions) -> list[Unread]:
-    """A given value goes to every chart, and one that reads it is enough."""
-    given = {value.resolve() for value in options.values}
-    ignoring = Counter(ignored.location for chart in charts for ignored in set(chart.ignored))
-    found = (ignored for chart in charts for ignored in chart.ignored)
-    return [
-        ignored for ignored in found if ignored.location.file not in given or ignoring[ignored.location] >= len(charts)
-    ]
+def _without_shared_values(found: ManifestSet) -> Iterator[Unread]:
+    """Of the charts that get a values file, one that reads a key is enough. A key that none reads is there once."""
+    getting: dict[Path, set[Path]] = defaultdict(set)
+    for manifest in found.read:
+        for file in manifest.release.values if manifest.release else ():
+            getting[file].add(manifest.part)
+    ignoring: dict[Location, list[Unread]] = defaultdict(list)
+    for remark in found.ignored:
+        if remark.ignored_by:
+            ignoring[remark.location].append(remark)
+        else:
+            yield remark
+    for location, remarks in ignoring.items():
+        if getting[location.file] <= {remark.ignored_by for remark in remarks}:
+            yield remarks[0]
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,7 +175,7 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
         )
         for document in parsed.objects
     ]
-    failures = [_failure(file, error, is_named=named in {file, file.parent}) for error in parsed.errors]
+    failures = [failure_of(file, error, is_named=named in {file, file.parent}) for error in parsed.errors]
     if template := next((failure for failure in failures if failure.is_template), None):
         failures = [template]  # its other errors only follow from that
     return ManifestSet([file], manifests, failures, [_OTHER_DOCUMENTS] if parsed.others else [], entries=entries)
@@ -200,7 +202,7 @@ def _locate(file: Path, written: Parsed, path: FieldPath) -> Location:
     return Location(file, written.line(path))
 
 
-def _failure(file: Path, error: ParseError, *, is_named: bool) -> Unread:
+def failure_of(file: Path, error: ParseError, *, is_named: bool) -> Unread:
     place = Location(file, error.line)
     names = frozenset(_WORD.findall(error.text))
     invalid = Unread(Cause.INVALID, place, error.message, names=names, path=error.path)

@@ -7,12 +7,11 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import chain
 from pathlib import Path
 
 from sim.manifests.read.chart_values import document_of, text_of
 from sim.manifests.read.manifest_set import Location
-from sim.manifests.read.repository import CHART_FILE, Repository
+from sim.manifests.read.repository import Repository
 from sim.servers.discovered.container import parse_image
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at, mapping
@@ -21,8 +20,6 @@ _MISSING_PARENT = re.compile(r"at <\$?\.Values\.([\w.]+)>:\s+nil pointer evaluat
 _READ_VALUE = re.compile(r"\.Values\.([\w.]+\w)")
 _ASSIGNED = re.compile(r"(?<![\w.])([\w.]+)=")
 _OF_AN_IMAGE = frozenset({"image.repository", "image.name", "image.tag"})
-_HELMFILES = ("helmfile*", "*/helmfile*", "helmfile*/*", "releases/*")
-_INSTALLS_WITH_VALUES = re.compile(r"\bhelm\b.*\b(?:upgrade|install)\b(?:.*\\\n)*.*\s(?:-f|--values)\b|\bvalueFiles:")
 _SETS_IMAGE = re.compile(r"\bset\s+image\b(?:.*\\\n)*.*")
 _BUILT_IMAGE = re.compile(r"""(?:\bimage:|_build\w*\()\s*["']?([\w./:-]+)""")
 
@@ -58,24 +55,8 @@ def left_empty(chart: Path, values_files: Sequence[Path], failure: Location) -> 
     return sorted(empty.intersection(name for text in scripts if "--set" in text for name in _ASSIGNED.findall(text)))
 
 
-def unset_value_at(place: Location, chart: Path, values_files: Sequence[Path]) -> str:
-    """Names a value that this line of a template reads, that nothing sets, and that is no misspelling of another."""
-    values = _values_by_name(chart, values_files)
-    line = line_at(place)
-    for name in _READ_VALUE.findall(line) if "default" not in line else ():
-        is_section = any(other.startswith(f"{name}.") for other in values)
-        is_misspelt = name not in values and difflib.get_close_matches(name, values, cutoff=0.85)
-        if values.get(name) in (None, "") and not is_section and not is_misspelt:
-            return str(name)
-    return ""
-
-
 def line_at(place: Location) -> str:
     return "".join(text_of(place.file).split("\n")[place.line - 1 : place.line])
-
-
-def has_empty_values(chart: Path) -> bool:
-    return any(value in (None, "") for _, value in _leaves(document_of(chart / "values.yaml").data))
 
 
 def _values_by_name(chart: Path, values_files: Sequence[Path]) -> dict[str, Plain]:
@@ -91,52 +72,6 @@ def _leaves(values: Plain, parent: str = "") -> Iterator[tuple[str, Plain]]:
             yield from _leaves(value, f"{parent}{key}.")
         else:
             yield f"{parent}{key}", value
-
-
-@dataclass(frozen=True, slots=True)
-class HelmfileRelease:
-    """A chart's release in a Helmfile. ``name`` and ``namespace`` are empty unless they are written out."""
-
-    location: Location
-    name: str
-    namespace: str
-
-
-def helmfile_of(chart: Path) -> HelmfileRelease | None:
-    """The release of a Helmfile near the chart that installs it."""
-    root = Repository.around(chart).root
-    release = re.compile(rf"""^[ \t-]*chart:.*[/ "']{re.escape(chart.name)}/?["']?\s*$""", re.MULTILINE)
-    folders = (folder for folder in chart.parents if folder.is_relative_to(root))
-    for file in chain.from_iterable(map(_helmfiles_in, folders)):
-        text = text_of(file) if file.suffix in {".yaml", ".yml", ".gotmpl"} and file.is_file() else ""
-        if "releases:" in text and (found := release.search(text)):
-            location = Location(file, text.count("\n", 0, found.start()) + 1)
-            entry = _list_entry_around(text, found.start())
-            return HelmfileRelease(location, _plain_name(entry, "name"), _plain_name(entry, "namespace"))
-    return None
-
-
-def _list_entry_around(text: str, position: int) -> str:
-    """The lines of the entry whose key is at that line's start, without their indentation. A template is no YAML."""
-    indent = len(re.split("[^ -]", text[position:], maxsplit=1)[0])
-    starts = [entry.start() for entry in re.finditer(rf"^ {{{max(indent - 2, 0)}}}- ", text, re.MULTILINE)]
-    start = max((start for start in starts if start <= position), default=position)
-    end = min((start for start in starts if start > position), default=len(text))
-    return "\n".join(line[indent:] for line in text[start:end].splitlines())
-
-
-def _plain_name(entry: str, key: str) -> str:
-    value = re.search(rf"""^{key}: *["']?([a-z0-9][a-z0-9-]{{0,52}})["']?\s*$""", entry, re.MULTILINE)
-    return value[1] if value else ""
-
-
-def is_installed_with_values(chart: Path, helm_error: str) -> bool:
-    """Whether helm has missed a section of the values, and a script or an ApplicationSet gives the chart a file."""
-    if not _MISSING_PARENT.search(helm_error):
-        return False
-    scripts = Repository.around(chart).scripts
-    texts = (text_of(script) for script in scripts if script.suffix != ".md")
-    return any(chart.name in text and _INSTALLS_WITH_VALUES.search(text) for text in texts)
 
 
 @dataclass(frozen=True)
@@ -183,19 +118,3 @@ def is_misspelt_value(chart: Path, helm_error: str) -> bool:
             return is_shuffled or bool(difflib.get_close_matches(key.lower(), others, cutoff=0.8))
         values = at(values, key)
     return False
-
-
-def is_set_in_another_file(chart: Path, helm_error: str) -> bool:
-    """Whether a YAML file of the repository has the value at which helm has failed. Something must pass that on."""
-    names = _READ_VALUE.findall(helm_error)
-    if not names:
-        return False
-    keys = names[-1].split(".")
-    files = (file for file in Repository.around(chart).scripts if file.suffix in {".yaml", ".yml"})
-    others = (file for file in files if file.name != "values.yaml" or not (file.parent / CHART_FILE).is_file())
-    return any(f"{keys[-1]}:" in text_of(file) and at(document_of(file).data, *keys) is not None for file in others)
-
-
-def _helmfiles_in(folder: Path) -> Iterator[Path]:
-    for pattern in _HELMFILES:
-        yield from sorted(folder.glob(pattern))

@@ -26,7 +26,7 @@ _SKIPPED_FOLDERS = frozenset({".git", "node_modules", "vendor", "templates", "re
 _MAX_SCRIPTS = 5_000
 _MAX_SCRIPT_BYTES = 2**18
 _DEPLOYS = re.compile(r"\b(?:kubectl|oc|helm3?|kustomize)\b.*\s(?:apply|create|upgrade|install|build)\b")
-_CHART_KEY = re.compile(r"^([ -]+)(?:chart_ref:|chartPath:|chart +=)", re.MULTILINE)
+_CHART_KEY = re.compile(r"^([ -]+)(?:chart_ref:|chartPath:|chart +=|chart:)", re.MULTILINE)
 _USUAL_BRANCHES = frozenset({"", "HEAD", "main", "master"})
 
 
@@ -90,11 +90,13 @@ class Repository:
 
     @cached_property
     def release_blocks(self) -> Sequence[tuple[Path, str]]:
-        """The entries with which Ansible, Skaffold and Terraform install a chart."""
+        """The entries with which Helmfile, Ansible, Skaffold and Terraform install a chart."""
         found = []
-        for script in (script for script in self.scripts if script.suffix in {".yaml", ".yml", ".tf"}):
+        for script in (script for script in self.scripts if script.suffix in {".yaml", ".yml", ".gotmpl", ".tf"}):
             text = text_of(script)
             keys = _CHART_KEY.finditer(text) if "chart" in text else ()
+            is_helmfile = "\nreleases:" in f"\n{text}"
+            keys = (key for key in keys if is_helmfile or not key[0].endswith("chart:"))
             found += [(script, _block_around(text, key.start(), len(key[1]))) for key in keys]
         return found
 

@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from sim.manifests.read.charts import CHART_FILE, DEFAULT_RELEASE, ChartOptions, read_chart
 from sim.manifests.read.installers import Installation, installations_of
-from sim.manifests.read.manifest_set import ManifestSet
+from sim.manifests.read.manifest_set import Cause, Location, ManifestSet, Unread
 from sim.manifests.read.paths import in_namespace
-from sim.manifests.read.pipelines import helmfile_of
 from sim.manifests.read.recognising import environment_in, environment_named
 from sim.manifests.read.repository import Repository
-from sim.manifests.units.part import VALUES_FILE, Part, variant_of
+from sim.manifests.units.part import VALUES_FILE, Guess, Part, variant_of
 from sim.manifests.units.target import Scope
+from sim.support.settings.deployments import HelmRelease
 
 _VALUES_FOLDERS = ("values", "envs", "environments")
+_LONGEST_RELEASE_NAME = 53
 
 
 def chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) -> list[Part]:
@@ -24,25 +26,9 @@ def chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) -
 
     Its default values are no variant where they only lie under those of its environments.
     """
-    charts = scope.charts
-    if charts.release == DEFAULT_RELEASE and (helmfile := helmfile_of(folder)):
-        charts = replace(charts, release=helmfile.name or charts.release)
-        namespace = namespace or helmfile.namespace
-
-    installations = [] if scope.as_released else installations_of(folder, scope.repository)
-
-    def part(values: Path | None) -> Part:
-        options = replace(charts, values=[values]) if values else charts
-        found = read_chart(folder, options, namespace)
-        own = namespace or _implied_namespace(found, installations)
-        if own != namespace:
-            found = read_chart(folder, options, own)
-        is_installed = any(
-            values in installation.values and not installation.is_example for installation in installations
-        )
-        return Part(folder, in_namespace(found, own), values, is_installed=is_installed)
-
-    default = part(None)
+    chart = _Chart(folder, scope, namespace)
+    installations = chart.installations
+    default = chart.variant(is_named=is_named)
     if is_named and (default.manifests.read or scope.charts.values):
         return [default]
     files = sorted(_values_files(folder))
@@ -51,11 +37,11 @@ def chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) -
     installed = {
         installation.values[-1]: installation for installation in meant if _needs_its_own_rendering(installation, files)
     }
-    parts = [part(file) for file in files if file not in installed]
+    parts = [chart.variant(file) for file in files if file not in installed]
     for file, installation in installed.items():
         # Journeys and accepted findings have the names that such a variant's objects have always had.
         own = replace(installation, release="", namespace=_implied_namespace(default.manifests, installations))
-        parts.append(_as_installed(folder, own if file in files else installation, charts, namespace))
+        parts.append(chart.as_installed(own if file in files else installation))
     alike = [part for part in parts if _has_same_result(part.manifests, default.manifests)]
     variants = [part for part in parts if part not in alike]
     environments = sum(bool(environment_named(variant_of(file))) for file in files)
@@ -78,15 +64,92 @@ def _needs_its_own_rendering(installation: Installation, usual_files: Sequence[P
     return len(installation.values) > 1 or any(file not in usual_files for file in installation.values)
 
 
-def _as_installed(folder: Path, installation: Installation, charts: ChartOptions, namespace: str) -> Part:
-    namespace = namespace or installation.namespace
-    release = installation.release if charts.release == DEFAULT_RELEASE else ""
-    options = replace(charts, values=installation.values, release=release or charts.release)
-    manifests = in_namespace(read_chart(folder, options, namespace), namespace)
-    last = installation.values[-1]
-    return Part(
-        folder, manifests, last, environment=environment_in(f"{last.stem} {last.parent.name}"), is_installed=True
-    )
+def release_name_for(chart: Path) -> str:
+    return re.sub(r"[^a-z0-9]+", "-", chart.name.lower())[:_LONGEST_RELEASE_NAME].strip("-") or DEFAULT_RELEASE
+
+
+def chart_as_given(folder: Path, scope: Scope, namespace: str, *, is_named: bool) -> Part:
+    """Renders it once, with the user's options alone."""
+    return _Chart(folder, scope, namespace).rendered(scope.charts, namespace, is_named=is_named)
+
+
+class _Chart:
+    """Renders the variants of one chart, and notes what is guessed for each."""
+
+    def __init__(self, folder: Path, scope: Scope, namespace: str) -> None:
+        self._folder = folder
+        self._given = scope.charts
+        self._namespace = namespace
+        known = installations_of(folder, scope.repository)
+        self._helmfile = next((installation for installation in known if installation.is_helmfile), None)
+        self.installations = [] if scope.as_released else known
+
+    def variant(self, values: Path | None = None, *, is_named: bool = False) -> Part:
+        """With one of its values files, or with the user's."""
+        options = replace(self._given, values=[values]) if values else self._given
+        namespace = self._namespace
+        if options.release == DEFAULT_RELEASE and self._helmfile:
+            options = replace(options, release=self._helmfile.release or options.release)
+            namespace = namespace or self._helmfile.namespace
+        part = self.rendered(options, namespace, is_named=is_named)
+        if not namespace and (implied := _implied_namespace(part.manifests, self.installations)):
+            part = self.rendered(options, implied, is_named=is_named)
+        is_installed = any(values in each.values and not each.is_example for each in self.installations)
+        return replace(part, values=values, is_installed=is_installed)
+
+    def as_installed(self, installation: Installation) -> Part:
+        release = installation.release if self._given.release == DEFAULT_RELEASE else ""
+        options = replace(self._given, values=installation.values, release=release or self._given.release)
+        part = self.rendered(options, self._namespace or installation.namespace)
+        last = installation.values[-1]
+        environment = environment_in(f"{last.stem} {last.parent.name}")
+        return replace(part, values=last, environment=environment, is_installed=True)
+
+    def rendered(self, options: ChartOptions, namespace: str, *, is_named: bool = False) -> Part:
+        """A chart that ``is_named`` is meant as it is, unless Helmfile, or a script, has the values that it needs."""
+        found = in_namespace(read_chart(self._folder, options, namespace), namespace)
+        guess = self._guess(found, options, namespace)
+        if guess is None or (is_named and not (guess.lacks_values and (self._helmfile or not found.read))):
+            return Part(self._folder, found)
+        if guess.lacks_values:
+            gives = f"{guess.script.name} gives it" if guess.script else "it requires"
+            message = f"the chart {self._folder.name} was rendered without the values that {gives}"
+            lacking = Unread(Cause.GUESSED, Location(self._folder / CHART_FILE), message)
+            found = replace(found, ignored=[*found.ignored, lacking])
+        return Part(self._folder, found, guesses=(guess,))
+
+    def _guess(self, found: ManifestSet, options: ChartOptions, namespace: str) -> Guess | None:
+        has_values = bool(self._given.values or self._given.settings)
+        has_release = self._given.release != DEFAULT_RELEASE
+        guessed = [
+            "" if has_values else ", ".join(file.name for file in options.values) or "its default values",
+            "" if has_release else f"release {options.release}",
+            "" if self._namespace else f"namespace {namespace or 'default'}",
+        ]
+        if not any(guessed) or not (found.read or found.failures):
+            return None
+        # The first of those that fit best; a README shows what somebody could do.
+        likely = max(
+            self.installations,
+            key=lambda each: (not each.is_example, set(each.values) == set(options.values)),
+            default=None,
+        )
+        made_up = [remark.lacking_value for remark in found.ignored if remark.lacking_value]
+        gets_more = bool(likely and likely.gives_more and not likely.is_example and not has_values)
+        release = HelmRelease(
+            chart=self._folder,
+            name=options.release if has_release else (likely and likely.release) or release_name_for(self._folder),
+            namespace=namespace or (likely.namespace if likely else ""),
+            values=tuple(options.values),
+            settings=dict.fromkeys((*made_up, *(likely.settings if likely and gets_more else ())), ""),
+        )
+        return Guess(
+            chart=self._folder,
+            rendered_with=", ".join(filter(None, guessed)),
+            release=release,
+            script=likely.script if likely else None,
+            lacks_values=gets_more or bool(made_up),
+        )
 
 
 def _implied_namespace(found: ManifestSet, installations: Sequence[Installation]) -> str:

@@ -11,7 +11,6 @@ from pathlib import Path
 from sim.manifests.discover.containers import at
 from sim.manifests.read.chart_values import text_of
 from sim.manifests.read.manifest_set import Manifest, ManifestSet, join_sets
-from sim.manifests.read.pipelines import has_empty_values
 from sim.manifests.read.recognising import OF_ENVIRONMENTS, environment_named
 from sim.manifests.units.chart_parts import chart_parts
 from sim.manifests.units.following import Branch, deployers_in, folders_named, follow
@@ -72,8 +71,7 @@ def deployed_by_chart(chart: Path, scope: Scope, namespace: str, folder: Path) -
     """
     for variant in chart_parts(chart, scope, namespace, is_named=bool(scope.charts.values)):
         parts, _ = followed_parts([variant.manifests], scope, folder)
-        if variant.values is None and has_empty_values(chart):  # it passes on what sim does not know
-            parts = [_with_doubts(part) if part.application and part.is_chart else part for part in parts]
+        parts = [_with_guesses_of(variant, part) if part.is_chart else part for part in parts]
         if any(part.application for part in parts):
             root = Root(chart, variant_of(variant.values) if variant.values else chart.name)
             deploys_itself = any(part.application and part.path == chart for part in parts)
@@ -84,9 +82,9 @@ def deployed_by_chart(chart: Path, scope: Scope, namespace: str, folder: Path) -
             yield variant
 
 
-def _with_doubts(part: Part) -> Part:
-    failures = [replace(failure, doubtful=True) for failure in part.manifests.failures]
-    return replace(part, manifests=replace(part.manifests, failures=failures))
+def _with_guesses_of(parent: Part, part: Part) -> Part:
+    """A chart of Applications passes its values on."""
+    return replace(part, guesses=tuple(replace(guess, chart=part.path) for guess in parent.guesses))
 
 
 def _root_of(by: Manifest, branches: Sequence[Branch]) -> Root:

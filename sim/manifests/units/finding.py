@@ -23,10 +23,9 @@ from sim.manifests.read.paths import (
     existing,
     find_sources,
     read_file,
-    read_found,
     template_files,
 )
-from sim.manifests.read.placeholders import substituted, with_made_up_values
+from sim.manifests.read.placeholders import with_made_up_values
 from sim.manifests.read.recognising import (
     environment_named,
     is_never_deployed,
@@ -35,17 +34,19 @@ from sim.manifests.read.recognising import (
     names_development,
 )
 from sim.manifests.read.repository import Repository
-from sim.manifests.units.following import deployers_in, follow
-from sim.manifests.units.grouping import Group, defined_words, group_of, is_workload
-from sim.manifests.units.part import Part, Root, variant_of
+from sim.manifests.units.following import deployers_in
+from sim.manifests.units.grouping import Group, defined_words, is_workload
+from sim.manifests.units.named import Named, by_cluster, read_named
+from sim.manifests.units.part import Guess, Part, Root, variant_of
 from sim.manifests.units.parts import read_parts
 from sim.manifests.units.roots import grouped_as_deployed
 from sim.manifests.units.target import Scope
 from sim.result import NOWHERE, Place
+from sim.support.wording import some
 from sim.topology.object_id import ObjectId
 from sim.topology.validation.problems import suggest
 
-_NAMED, _LISTED = 4, 20
+_LISTED = 20
 
 
 @dataclass(frozen=True)
@@ -53,7 +54,7 @@ class Unit:
     """What is deployed together. ``paths`` have its own objects; ``added`` are those that go with its alternatives too.
 
     ``others``: the parts that its name does not cover. Names and places are relative to ``base``.
-    ``is_deployed``: a GitOps object of the repository deploys it.
+    ``is_deployed``: a GitOps object of the repository deploys it. ``is_found``: a search has put it together.
     """
 
     name: str
@@ -66,6 +67,11 @@ class Unit:
     is_deployed: bool = False
     environment: str = ""
     parts: tuple[Part, ...] = ()
+    is_found: bool = False
+
+    @property
+    def guesses(self) -> list[Guess]:
+        return [guess for part in self.parts for guess in part.guesses]
 
     @cached_property
     def inventory(self) -> Inventory:
@@ -106,25 +112,23 @@ class Unit:
 
 
 def find_units(
-    paths: Sequence[Path], charts: ChartOptions, namespace: str, base: Path, *, as_released: bool = False
+    paths: Sequence[Path],
+    charts: ChartOptions,
+    namespace: str,
+    base: Path,
+    *,
+    named: Named | None = None,
+    as_released: bool = False,
 ) -> list[Unit]:
-    """At least one, which may be empty. Several paths are one. Raises BadInput as ``read_paths`` does."""
-    roots, base = existing(paths, charts), base.resolve()
-    if not roots:
+    """At least one, which may be empty. Only a single path is searched. Raises BadInput as ``read_paths`` does."""
+    roots, base, named = existing(paths, charts), base.resolve(), named or Named()
+    if not (roots or named.releases or named.streams):
         return [Unit("", ManifestSet((), ()), base)]
-    variables = dict(setting.split("=", 1) for setting in charts.settings if "=" in setting)
-    scope = Scope(Repository.around(roots[0]), charts, variables, as_released=as_released)
-    if len(roots) > 1:
-        name = " ".join(_shown(root, base) for root in roots)
-        return [
-            Unit(
-                name=name,
-                manifests=_fill_in_values(_read_roots(roots, scope, namespace)),
-                base=base,
-                paths=tuple(roots),
-                values=tuple(charts.values),
-            )
-        ]
+    variables = {**named.variables, **dict(setting.split("=", 1) for setting in charts.settings if "=" in setting)}
+    inside = next(iter((*roots, *(release.chart.resolve() for release in named.releases))), base)
+    scope = Scope(Repository.around(inside), charts, variables, as_released=as_released)
+    if len(roots) > 1 or named != Named():
+        return _named_units(roots, named, scope, namespace, base)
     groups, notes = _groups(roots[0], scope, namespace)
     parts = dict.fromkeys(part for group in groups for part in (*group.parts, *group.added))
     remarks = set(deployed_together(roots, [part.manifests for part in parts], charts).ignored)
@@ -132,24 +136,35 @@ def find_units(
         return [Unit(_shown(roots[0], base), notes, base, tuple(roots))]
     names = _names(groups, base)
     around = _around(groups)
-    units = [
-        _unit(
-            group,
-            names[group],
-            replace(notes, around=around[group], assembled=len(groups) > 1 or bool(group.root)),
-            base,
-        )
-        for group in groups
-    ]
-    kept = []
-    for unit in units:
-        remarked = [ignored for ignored in unit.manifests.ignored if ignored in remarks]
-        kept.append(replace(unit.manifests, ignored=remarked))
-    units = [
-        replace(unit, manifests=own, values=(*unit.values, *charts.values))
-        for unit, own in zip(units, kept, strict=True)
-    ]
+    is_found = len(groups) > 1 or any(
+        part.guesses or (part.path != roots[0] and not part.is_deployed) for part in parts
+    )
+    units = []
+    for group in groups:
+        common = replace(notes, around=around[group], assembled=len(groups) > 1 or bool(group.root))
+        unit = _unit(group, names[group], common, base)
+        own = replace(unit.manifests, ignored=[ignored for ignored in unit.manifests.ignored if ignored in remarks])
+        units.append(replace(unit, manifests=own, values=(*unit.values, *charts.values), is_found=is_found))
     return sorted(units, key=lambda unit: unit.name)
+
+
+def _named_units(roots: Sequence[Path], named: Named, scope: Scope, namespace: str, base: Path) -> list[Unit]:
+    """Returns one, unless its Applications deploy to several clusters."""
+    parts = read_named(roots, named, scope, namespace, base)
+    paths = parts[0].manifests.paths
+    name = named.name or " ".join(_shown(path, base) for path in paths)
+    clusters = by_cluster(parts) if named != Named() else {"": parts}
+    return [
+        Unit(
+            name=f"{name}:{_host_of(cluster)}" if len(clusters) > 1 else name,
+            manifests=_fill_in_values(deployed_together(paths, [part.manifests for part in own], scope.charts)),
+            base=base,
+            paths=tuple(paths),
+            values=(*(file for release in named.releases for file in release.values), *scope.charts.values),
+            parts=tuple(own),
+        )
+        for cluster, own in clusters.items()
+    ]
 
 
 def has_manifests(folder: Path) -> bool:
@@ -206,31 +221,6 @@ def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
     return [first, *(unit for unit in units if unit is not first)]
 
 
-def _read_roots(roots: Sequence[Path], scope: Scope, namespace: str) -> ManifestSet:
-    """Reads these paths with what their Applications deploy, unless that is an alternative to them or each other."""
-    prepare = partial(substituted, scope.variables)
-    parts = [
-        manifests
-        for root in roots
-        for manifests in read_found(find_sources(root, scope.charts), scope.charts, namespace, prepare)
-    ]
-    given = deployed_together(roots, parts, scope.charts)
-    own, *applications = follow(given, scope)
-    sets = [given if len(own.sets) == 1 else own.manifests(())]
-    left_out = []
-    groups = [group_of(Part(roots[0], sets[0]), roots[0])]
-    for branch in applications:
-        deployed = replace(branch, by=None).manifests(())
-        group = group_of(Part(branch.folder, deployed, application="followed"), roots[0])
-        if not deployed.entries.isdisjoint(given.entries) or any(map(group.excludes, groups)):
-            left_out.append(branch.by.id.name if branch.by else "")
-        else:
-            sets.append(deployed)
-            groups.append(group)
-    note = f"not followed, because these paths contain what they deploy, or an alternative to it: {_some(left_out)}"
-    return join_sets(roots, [*sets, ManifestSet((), (), notes=[note] if left_out else [])])
-
-
 def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], ManifestSet]:
     """Tests and examples are read only where nothing else has a workload."""
     unlikely = (is_seldom_deployed,) if scope.as_released else (is_seldom_deployed, is_shelved)
@@ -253,7 +243,7 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
             break
     if not skipped:
         return groups, notes
-    names = _some([_shown(folder, root) for folder in skipped])
+    names = some([_shown(folder, root) for folder in skipped], 4)
     note = f"skipped as tests, examples, archives or patches, unless you name them: {names}"
     return groups, replace(notes, notes=[*notes.notes, note])
 
@@ -272,7 +262,7 @@ def _with_templates(
     if readable:
         parts, notes = read_parts(replace(found, files=[*found.files, *readable]), scope, namespace)
     if left_out := [_shown(file, found.root) for file in templates if file not in readable]:
-        notes = replace(notes, notes=[*notes.notes, f"skipped as templates, unless you name them: {_some(left_out)}"])
+        notes = replace(notes, notes=[*notes.notes, f"skipped as templates, unless you name them: {some(left_out, 4)}"])
     return parts, notes
 
 
@@ -380,14 +370,13 @@ def _name_after_root(group: Group, root: Root, groups: Sequence[Group], base: Pa
     if any(other.environment != group.environment for other in beside):
         words.append(group.environment)
     if any(other.cluster != group.cluster and other.environment == group.environment for other in beside):
-        words.append(re.sub(r"^\w+://|[:/].*", "", group.cluster))
+        words.append(_host_of(group.cluster))
     return ":".join(filter(None, words))
+
+
+def _host_of(cluster: str) -> str:
+    return re.sub(r"^\w+://|[:/].*", "", cluster)
 
 
 def _shown(path: Path, base: Path) -> str:
     return str(path.relative_to(base) if path.is_relative_to(base) else path)
-
-
-def _some(names: Sequence[str]) -> str:
-    more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
-    return ", ".join(names[:_NAMED]) + more

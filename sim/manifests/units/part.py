@@ -8,6 +8,7 @@ from pathlib import Path
 
 from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import ManifestSet
+from sim.support.settings.deployments import HelmRelease
 
 VALUES_FILE = re.compile(r"(?:values[-_.](.+)|(.+)[-_.]values)\.ya?ml")
 
@@ -18,6 +19,20 @@ class Root:
 
     folder: Path
     name: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Guess:
+    """A ``chart`` that a search has found, and has ``rendered_with`` what nobody has named.
+
+    ``release`` is how it is most likely installed, perhaps by a ``script``. sim knows that it ``lacks_values``.
+    """
+
+    chart: Path
+    rendered_with: str
+    release: HelmRelease
+    script: Path | None
+    lacks_values: bool
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -39,6 +54,7 @@ class Part:
     """Those that get the same objects."""
     is_installed: bool = False
     """A script of the repository installs the chart with these values."""
+    guesses: tuple[Guess, ...] = ()
 
     @property
     def is_deployed(self) -> bool:

@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 import re
-from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 
 from sim.manifests.read.chart_values import text_of
-from sim.manifests.read.manifest_set import Location, Manifest
-from sim.manifests.read.ownership import chart_of, is_published, is_sample_application, why_copied
-from sim.manifests.read.pipelines import ImageTagging, helmfile_of, unset_value_at
+from sim.manifests.read.manifest_set import Manifest
+from sim.manifests.read.ownership import is_published, is_sample_application, why_copied
+from sim.manifests.read.pipelines import ImageTagging
 from sim.manifests.read.preconditions import is_api_asked_for
 from sim.manifests.read.recognising import environment_named
 from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.manifests.units.finding import Unit
-from sim.manifests.units.grouping import environment_of
-from sim.manifests.units.left_over import parts_come_across, parts_left_over
-from sim.manifests.units.part import Part, variant_of
+from sim.manifests.units.part import variant_of
 from sim.result import Result, Severity, Step
 from sim.topology.plain import at, texts
 from sim.verdict import Status
@@ -35,15 +32,13 @@ _ABOUT_DESIGN = frozenset(
 )
 """The rules about what only the authors of an add-on can decide."""
 _OF_ADD_ONS = frozenset({"CustomResourceDefinition", "IngressClass", "APIService", "CSIDriver"})
-_NOT_DEPLOYED = "no GitOps object or script of this repository deploys it"
 
 
 class Weighing:
     """Weighs the results of step 1 for these units, which are all that are verified."""
 
     def __init__(self, units: Sequence[Unit]) -> None:
-        left_over = parts_left_over(units) | parts_come_across(units)
-        self._units = {unit.name: _Surroundings(unit, units, left_over) for unit in units}
+        self._units = {unit.name: _Surroundings(unit, units) for unit in units}
 
     def weighed(self, result: Result, in_units: Sequence[tuple[Unit, Result]]) -> Result:
         """An error may become a warning, and a warning a note.
@@ -68,26 +63,12 @@ class _Surroundings:
 
     unit: Unit
     units: Sequence[Unit]
-    left_over: set[Part]
 
     def why_in_doubt(self, error: Result, /) -> str:
-        """Why the error may not be in what is deployed; empty if there is no such reason."""
-        # An environment may be deployed from another repository.
-        if (parts := self._left_over_parts(error)) and not self._environments_of(parts):
-            return _NOT_DEPLOYED
-        if error.rule.name == "build-failed" and self._is_left_out_by_helmfile(error.place.file):
-            return "Helmfile installs the charts beside it, but not this one"
-        manifest = self._manifests.get(error.subject)
-        if manifest is None or manifest.release is None:
-            return ""
-        if version := error.facts.api_version:
-            is_chosen = is_api_asked_for(manifest.part, version)
-            return f"its chart asks the cluster for {version}, which helm assumes offline" if is_chosen else ""
-        place = Location(self.unit.base / error.place.file, error.place.line)
-        is_own_template = chart_of(place.file) == manifest.part and not manifest.release.has_settings
-        if is_own_template and (name := unset_value_at(place, manifest.part, manifest.release.values)):
-            return f"rendered without a value for {name}: give it with --set"
-        return "rendered without the values that Helmfile gives it" if manifest.release.lacks_values else ""
+        """Why the error may come from rendering without a cluster; empty if there is no such reason."""
+        manifest, version = self._manifests.get(error.subject), error.facts.api_version
+        is_chosen = manifest and manifest.release and version and is_api_asked_for(manifest.part, version)
+        return f"its chart asks the cluster for {version}, which helm assumes offline" if is_chosen else ""
 
     def why_expected(self, warning: Result, /) -> str:
         """Why the warning is probably meant; empty if there is no such reason."""
@@ -97,8 +78,6 @@ class _Surroundings:
         rule = warning.rule.name
         if self._is_beside_the_real_one:
             yield "expected: the unit is not the one for production"
-        if (parts := self._left_over_parts(warning)) and "production" not in self._environments_of(parts):
-            yield f"expected: {_NOT_DEPLOYED}"
         manifest = self._manifests.get(warning.subject)
         if manifest is None:
             return
@@ -131,15 +110,6 @@ class _Surroundings:
     def _is_sample(self) -> bool:
         return is_sample_application(self._root)
 
-    def _is_left_out_by_helmfile(self, file: str) -> bool:
-        chart = chart_of(self.unit.base / file)
-        installed = (
-            manifest.part for manifest in self._all_manifests() if manifest.release and manifest.release.lacks_values
-        )
-        return (
-            chart is not None and helmfile_of(chart) is None and any(part.parent == chart.parent for part in installed)
-        )
-
     @cached_property
     def _add_ons(self) -> set[Path]:
         """The files and charts that extend the cluster, as the release bundle of an operator does."""
@@ -159,27 +129,6 @@ class _Surroundings:
             return any(other.is_production for other in others) and not unit.environment
         is_bare = not unit.values and not unit.is_deployed and all((path / CHART_FILE).is_file() for path in unit.paths)
         return is_bare and any(other.is_production and other.paths == unit.paths for other in others)
-
-    def _left_over_parts(self, result: Result) -> list[Part]:
-        """Returns the parts that the result is about, if nothing deploys any of them."""
-        parts = self._parts_by_name.get(result.subject or result.place.file, []) if self.left_over else []
-        return parts if self.left_over.issuperset(parts) else []
-
-    @cached_property
-    def _parts_by_name(self) -> Mapping[str, list[Part]]:
-        """The parts, by each of their objects, and each file that they fail at."""
-        parts = defaultdict(list)
-        for part in self.unit.parts:
-            unread = (*part.manifests.unread, *part.manifests.ignored)
-            for name in (
-                *map(str, part.manifests.objects),
-                *(problem.location.relative_to(self.unit.base) for problem in unread),
-            ):
-                parts[name].append(part)
-        return parts
-
-    def _environments_of(self, parts: Sequence[Part]) -> set[str]:
-        return {environment_of(part, self.unit.manifests.paths[0]) for part in parts} - {""}
 
     def _is_created_elsewhere(self, namespace: str) -> bool:
         return namespace.endswith("-system") or namespace in map(_namespace_created_by, self._all_manifests())
@@ -206,7 +155,7 @@ def _has_sample_values(manifest: Manifest) -> bool:
     if release is None or release.has_settings:
         return False
     are_samples = all(file.is_relative_to(chart) and not environment_named(variant_of(file)) for file in release.values)
-    return are_samples and (release.lacks_values or is_published(chart))
+    return are_samples and is_published(chart)
 
 
 def _is_fixed_by_template(warning: Result, manifest: Manifest) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sim.support.settings.accepted_keys import ENTRY_KEYS
+from sim.support.settings.deployments import DEPLOYMENT_KEYS, RELEASE_KEYS
 from sim.support.settings.image_build import BUILD_KEYS
 from sim.support.settings.journeys import COMMAND_KEYS, JOURNEY_KEYS, REQUEST_KEYS
 from sim.support.settings.keys import TEXT, Key, Schema, table_of
@@ -29,6 +30,14 @@ from the settings in or above PATH. It never takes `pull` or `trusted_provisione
 
 ## Keys
 {_table(SETTINGS)}
+
+## An entry of `deployments`
+See [Name your deployment](../guides/deployments.md).
+
+{_table(DEPLOYMENT_KEYS)}
+
+## A Helm release of a deployment
+{_table(RELEASE_KEYS)}
 
 ## An entry of `build`
 {_table(BUILD_KEYS)}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -10,6 +11,7 @@ Schema = dict[str, Any]
 
 TEXT: Schema = {"type": "string", "pattern": r"\S"}
 TEXTS: Schema = {"type": "array", "items": TEXT}
+_TYPES: Mapping[str, type] = {"string": str, "array": list, "object": dict, "boolean": bool}
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,6 +21,18 @@ class Key:
     schema: Schema
     example: str
     description: str
+
+    def admits(self, value: object) -> bool:
+        """Whether the value has the schema's type and pattern. What a table holds is for the caller to check."""
+        return _conforms(value, self.schema)
+
+
+def _conforms(value: object, schema: Schema) -> bool:
+    if not isinstance(value, _TYPES[schema["type"]]):
+        return False
+    if isinstance(value, list):
+        return all(_conforms(item, schema["items"]) for item in value)
+    return not isinstance(value, str) or ("\0" not in value and bool(re.search(schema["pattern"], value)))
 
 
 def described(schema: Schema, description: str) -> Schema:

@@ -15,6 +15,7 @@ from typing import Any
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.settings import image_build
+from sim.support.settings.deployments import DEPLOYMENT_KEYS, NamedDeployment, parse_deployments
 from sim.support.settings.image_build import BUILD_KEYS
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.support.settings.journeys import JOURNEYS_SCHEMA, Journey
@@ -30,6 +31,11 @@ FILE_VARIABLE = "SIM_PROJECT"
 """Names the settings' file; empty for no settings."""
 _MENTIONS_SIM = re.compile(r"^\s*\[\s*tool\s*\.\s*sim\b", re.MULTILINE)
 SETTINGS: Mapping[str, Key] = {
+    "deployments": Key(
+        {"type": "object", "additionalProperties": table_of(DEPLOYMENT_KEYS)},
+        '{production = {paths = ["k8s/overlays/production"]}}',
+        "What you deploy, by name. Commands and pytest take such a name in place of a PATH.",
+    ),
     "topology": Key(
         TEXT,
         '"topology.yaml"',
@@ -55,7 +61,8 @@ SETTINGS: Mapping[str, Key] = {
     "verify": Key(
         TEXTS,
         '["k8s/overlays/production"]',
-        "The manifests, kustomizations, charts or repositories that `sim verify` checks when it is given no PATH.",
+        "The manifests, kustomizations, charts or repositories that `sim verify` checks when it is given no PATH,"
+        " and there are no `deployments`.",
     ),
     "units": Key(
         TEXTS,
@@ -121,8 +128,8 @@ _CHECKS: Mapping[str, Callable[[object], bool]] = {
     "load": are_load_settings,
     "build": image_build.are_builds,
     # Their parsers say what is wrong, without quoting a password.
-    **dict.fromkeys(("journeys", "supply"), lambda _value: True),
-    **dict.fromkeys(("compare", "pull"), lambda value: isinstance(value, bool)),
+    **dict.fromkeys(("deployments", "journeys", "supply"), lambda _value: True),
+    "ports": lambda value: isinstance(value, dict) and all(type(port) is int for port in value.values()),
 }
 
 
@@ -131,6 +138,8 @@ class Project:
     """Paths are usable from the current folder. ``services`` are for ``--only``, ``ports`` for ``--port``."""
 
     file: Path | None = None
+    deployments: Mapping[str, NamedDeployment] = field(default_factory=dict)
+    """The default is first."""
     topology: Path | None = None
     stack: str = ""
     services: tuple[str, ...] = ()
@@ -151,11 +160,11 @@ class Project:
 def find_project(start: Path | None = None) -> Project:
     """Empty without settings. The search ends at the root of a Git repository. Raises BadInput for wrong settings."""
     if (named := os.environ.get(FILE_VARIABLE)) is not None:
-        return (_read_project(Path(named)) or Project(Path(named))) if named else Project()
+        return (read_project(Path(named)) or Project(Path(named))) if named else Project()
     here = (start or Path()).resolve()
     for folder in (here, *here.parents):
         for file in (folder / FILE, folder / PYPROJECT):
-            if os.path.isfile(file) and (project := _read_project(file)):  # noqa: PTH113 - never raises
+            if os.path.isfile(file) and (project := read_project(file)):  # noqa: PTH113 - never raises
                 return project
         if os.path.exists(folder / ".git"):  # noqa: PTH110 - likewise
             break
@@ -187,7 +196,7 @@ def _repair(text: str) -> str:
     return ""
 
 
-def _read_project(file: Path) -> Project | None:
+def read_project(file: Path) -> Project | None:
     """None for a ``pyproject.toml`` that has no settings."""
     text = ""
     try:
@@ -216,13 +225,12 @@ def _project(where: KeyPath, settings: Any) -> Project:
         if key not in SETTINGS:
             near = difflib.get_close_matches(key, SETTINGS, n=1) or SETTINGS
             raise BadInput(f"{where.at(key).place}: sim has no setting {key!r}.", next_step=", ".join(near))
-        if not _is_valid(key, value):
+        if not _CHECKS.get(key, SETTINGS[key].admits)(value):
             hint = {"objectives": OBJECTIVES_HINT, "load": LOAD_HINT}.get(key, "")
             example = f"{key} = {SETTINGS[key].example}{hint}"
             raise BadInput(f"{where.at(key).place}: {key} cannot be {value!r}.", next_step=example)
 
-    def beside(path: str) -> Path:
-        return Path(os.path.relpath(file.parent / path))
+    beside = where.beside
 
     def unit_beside(name: str) -> str:
         path, colon, variant = name.partition(":")
@@ -230,6 +238,7 @@ def _project(where: KeyPath, settings: Any) -> Project:
 
     return Project(
         file=file,
+        deployments=parse_deployments(settings.get("deployments", {}), where.at("deployments")),
         topology=beside(settings["topology"]) if "topology" in settings else None,
         stack=settings.get("stack", ""),
         objectives={name: Objective(**each) for name, each in settings.get("objectives", {}).items()},
@@ -246,19 +255,3 @@ def _project(where: KeyPath, settings: Any) -> Project:
         trusted_provisioners=tuple(settings.get("trusted_provisioners", ())),
         supply=parse_supply(settings.get("supply", {}), where.at("supply")),
     )
-
-
-def _is_valid(key: str, value: object) -> bool:
-    if key in _CHECKS:
-        return _CHECKS[key](value)
-    if key == "ports":
-        return isinstance(value, dict) and all(type(port) is int for port in value.values())
-    if key == "urls":
-        return isinstance(value, list) and all(_is_text(each) and each.startswith("http://") for each in value)
-    if key in {"services", "verify", "units", "trusted_provisioners"}:
-        return isinstance(value, list) and all(map(_is_text, value))
-    return _is_text(value)
-
-
-def _is_text(value: object) -> bool:
-    return isinstance(value, str) and bool(value.strip()) and "\0" not in value

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import difflib
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
 
 from sim.support.settings.keys import TEXT, Key, Schema, table_of
 from sim.support.settings.toml_lines import KeyPath
@@ -106,9 +104,9 @@ class SupplySettings:
 
 def parse_supply(given: object, where: KeyPath) -> SupplySettings:
     """Raises BadInput."""
-    table = _table(given, where, SUPPLY_KEYS)
-    values = _table(table.get("values", {}), where.at("values"))
-    servers = _table(table.get("servers", {}), where.at("servers"))
+    table = where.table(given, SUPPLY_KEYS)
+    values = where.at("values").table(table.get("values", {}))
+    servers = where.at("servers").table(table.get("servers", {}))
     return SupplySettings(
         values={name: _values(entry, where.at("values").at(name)) for name, entry in values.items()},
         env_file=_path(table["env_file"], where.at("env_file")) if "env_file" in table else None,
@@ -123,20 +121,8 @@ def _operators(given: object, where: KeyPath) -> tuple[str, ...]:
     return tuple(given)
 
 
-def _table(given: object, where: KeyPath, keys: Collection[str] = ()) -> dict[str, Any]:
-    """With ``keys``, it may have no others."""
-    if not isinstance(given, dict):
-        raise where.error("is not a table", "sim docs outside")
-    for key, value in given.items():
-        if keys and key not in keys:
-            near = ", ".join(difflib.get_close_matches(key, keys, n=1) or keys)
-            hint = "; a name with dots needs quotes" if isinstance(value, dict) else ""
-            raise where.at(key).error("is not a setting", f"{near}{hint}")
-    return given
-
-
 def _values(given: object, where: KeyPath) -> dict[str, str]:
-    values = _table(given, where)
+    values = where.table(given)
     for key, value in values.items():
         if not re.fullmatch(_OBJECT_KEY, key):
             raise where.at(key).error("is not a valid key of a Secret", "letters, digits, -, _ and . only")
@@ -146,8 +132,8 @@ def _values(given: object, where: KeyPath) -> dict[str, str]:
 
 
 def _server(given: object, where: KeyPath) -> ServerSettings:
-    table = dict(_table(given, where, SERVER_KEYS))
-    if not _SERVER_NAME.fullmatch(where.keys[-1]):
+    table = dict(where.table(given, SERVER_KEYS))
+    if not _SERVER_NAME.fullmatch(str(where.keys[-1])):
         raise where.error("is neither a host name nor a variable", '[supply.servers."db.example.com"]')
     for key, value in table.items():
         if not _is_valid(key, value):

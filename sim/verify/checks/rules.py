@@ -21,7 +21,7 @@ def rule_groups() -> Mapping[str, tuple[Rule, ...]]:
     """All rules, by heading. A rule that several steps report is listed once, with the first of them."""
     groups: dict[str, list[Rule]] = {f"Audit: {heading}": list(rules) for heading, rules in table.GROUPS.items()}
     listed_names = {rule.name for rule in table.RULES}
-    for rule in sorted((*_rules_in_package(), reading.UNAVAILABLE), key=lambda rule: rule.step.number):
+    for rule in sorted((*_rules_in_package(), reading.UNAVAILABLE, reading.GUESSED), key=lambda rule: rule.step.number):
         if rule.name not in listed_names:
             listed_names.add(rule.name)
             groups.setdefault(f"Step {rule.step.number}: {rule.step.question}", []).append(rule)

@@ -37,7 +37,7 @@ def values_files_of(manifest: Manifest) -> tuple[Path, ...]:
 
 @dataclass(frozen=True)
 class ChartPlacer:
-    """Translates edits of one rendered object. ``release`` is Helm's release name.
+    """Translates edits of one rendered object.
 
     ``spares_chart``: only the unit's own values files may change, and not the chart's defaults or templates.
     """
@@ -45,7 +45,6 @@ class ChartPlacer:
     unit: Unit
     manifest: Manifest
     read: Callable[[Path], str]
-    release: str
     spares_chart: bool = False
 
     def switch_on(self, field: str) -> SourceEdit | None:
@@ -59,7 +58,7 @@ class ChartPlacer:
         """Raises NoPatchError."""
         if not self._has_template:
             raise NoPatchError("it comes from a packaged chart")
-        if uses_own(edit) or self.release in str(edit.value):
+        if uses_own(edit) or (self.manifest.release and self.manifest.release.name in str(edit.value)):
             raise NoPatchError("its names and labels come from a template")
         location = self.manifest.locate(*edit.path)
         if path := self._value_behind(edit, location):

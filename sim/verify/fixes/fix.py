@@ -95,7 +95,7 @@ def _prove_edits(report: Report, context: Verification, sources: Sources, redact
 
 def _patch_root(sources: Sources) -> str:
     """The folder that the patch's names begin in; empty if that is the current one."""
-    root = Repository.around(sources.paths[0].resolve()).root
+    root = Repository.around(sources.folder.resolve()).root
     return "" if root == Path.cwd().resolve() else str(root)
 
 

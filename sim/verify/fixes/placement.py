@@ -59,7 +59,7 @@ def _has_own_values(change: Change, unit: Unit) -> bool:
 def _place(change: Change, unit: Unit, tree: Tree, *, locally: bool) -> Placement:
     def chart_placer(edit: Edit) -> ChartPlacer:
         manifest = unit.manifests.manifests[edit.object_id]
-        return ChartPlacer(unit, manifest, tree.read, tree.sources.release, spares_chart=locally)
+        return ChartPlacer(unit, manifest, tree.read, spares_chart=locally)
 
     first = change.edits[0]
     is_in_chart = _is_in_chart(first, unit)

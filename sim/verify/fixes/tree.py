@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,6 +13,7 @@ from sim.errors import BadInput
 from sim.manifests.read.ownership import why_vendored
 from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.manifests.units.finding import Unit
+from sim.manifests.units.named import Named
 from sim.verify.fixes.change import NoPatchError
 from sim.verify.fixes.source_edits import SourceEdit
 from sim.verify.sources import Sources
@@ -27,7 +29,7 @@ class Tree:
 
     def __init__(self, sources: Sources, units: Sequence[Unit], scratch: Path, reports: Path) -> None:
         """Copies all that the units may read, but not the folder ``reports``. Raises OSError."""
-        repository = Repository.around(sources.paths[0].resolve())
+        repository = Repository.around(sources.folder.resolve())
         self._scratch = scratch
         self._unit_names = [unit.name for unit in units]
         self._originals: dict[Path, str] = {}
@@ -38,12 +40,7 @@ class Tree:
         for file in _files_to_copy(sources, units, neighbourhood, reports):
             self._copy(file.absolute())
         self._link_git_files(repository)
-        self.sources = replace(
-            sources,
-            paths=tuple(self._scratch_path(path.resolve()) for path in sources.paths),
-            values=tuple(self._scratch_path(file.resolve()) for file in sources.values),
-            base=self._scratch_path(sources.base.resolve()),
-        )
+        self.sources = sources.moved(lambda path: self._scratch_path(path.resolve()))
 
     def _scratch_path(self, path: Path) -> Path:
         return self._scratch / path.relative_to(path.anchor)
@@ -86,10 +83,15 @@ class Tree:
 
     def neighbours(self) -> list[Unit]:
         """All units that may share a file with those that were verified, as the copy has them now."""
-        try:
-            return replace(self.sources, paths=(self._neighbourhood,), values=(), units=()).all_units()
-        except BadInput:  # such as too many files
-            return []
+        plain = replace(self.sources, values=(), units=())
+        units = []
+        for sources in (
+            *plain.named_deployments().values(),
+            replace(plain, paths=(self._neighbourhood,), named=Named()),
+        ):
+            with suppress(BadInput):  # such as too many files
+                units += sources.all_units()
+        return units
 
     def in_repository(self, file: Path) -> Path:
         """The user's file of which this is the copy."""

@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
+from sim.manifests.units.guesses import survey_of
 from sim.report.groups import short_name
 from sim.result import Replacement, Result, Severity, Step, StepRun, has_live_step
 from sim.support.wording import counted, listed
@@ -118,6 +119,15 @@ class Report:
     timeline: tuple[Span, ...] = ()
     """Empty unless a live step ran."""
     shards: Shards | None = None
+    deployments_draft: str = ""
+    """Lines for ``sim.toml``, after a search."""
+
+    @property
+    def survey(self) -> str:
+        """Says how the units of a search fared. Empty if there was none, or it has passed with nothing to choose."""
+        if not any(unit.is_found for unit in self.units) or (len(self.units) == 1 and self.status is Status.PASS):
+            return ""
+        return survey_of([unit.name for unit in self.units], self.results)
 
     @property
     def carried_note(self) -> str:

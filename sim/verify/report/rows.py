@@ -27,12 +27,17 @@ class ServerRow:
 
 @dataclass(frozen=True, slots=True)
 class UnitRow:
-    """A deployable unit. ``parts``: what else sim has put into it, beside what it is named after."""
+    """A deployable unit. ``parts``: what else sim has put into it, beside what it is named after.
+
+    ``is_found`` by a search. ``guesses``: each chart, and what sim has guessed for it.
+    """
 
     name: str
     objects: int
     workloads: int
     parts: tuple[str, ...] = ()
+    is_found: bool = False
+    guesses: tuple[str, ...] = ()
 
     def __str__(self) -> str:
         text = f"{self.name}: {counted(self.workloads, 'workload')}"
@@ -40,7 +45,7 @@ class UnitRow:
             text += f", with {', '.join(self.parts[:_MAX_NAMED_PARTS])}"
         if len(self.parts) > _MAX_NAMED_PARTS:
             text += " and more"
-        return text
+        return f"{text}. Guessed for {'; '.join(self.guesses)}" if self.guesses else text
 
 
 def unit_rows(units: Sequence[Unit]) -> tuple[UnitRow, ...]:
@@ -50,6 +55,10 @@ def unit_rows(units: Sequence[Unit]) -> tuple[UnitRow, ...]:
             objects=len(unit.inventory.objects),
             workloads=len(unit.inventory.workloads),
             parts=unit.others,
+            is_found=unit.is_found,
+            guesses=tuple(
+                dict.fromkeys(f"{guess.release.chart.name}: {guess.rendered_with}" for guess in unit.guesses)
+            ),
         )
         for unit in units
     )

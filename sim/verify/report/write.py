@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from sim.errors import RigError
+from sim.manifests.units.draft import DRAFT_FILE
 from sim.verify.report.formats.document import render_json
 from sim.verify.report.formats.junit import render_junit
 from sim.verify.report.formats.markdown import render_markdown
@@ -36,6 +37,8 @@ def write_report(report: Report, folder: Path) -> dict[str, str]:
         files[DRAFTS_FILE] = report.journey_drafts
     if report.supply_draft:
         files[SUPPLY_FILE] = report.supply_draft
+    if report.deployments_draft:
+        files[DRAFT_FILE] = report.deployments_draft
     try:
         for name, text in files.items():
             (folder / name).write_text(text, encoding="utf-8", errors="replace", newline="\n")

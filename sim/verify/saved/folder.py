@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date
 from functools import cache
 from pathlib import Path
@@ -15,9 +15,11 @@ import msgspec
 
 from sim.errors import BadInput
 from sim.history import read_history
+from sim.manifests.units.guesses import Guessed, without_guessed_errors
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.result import Result, StepRun, unfinished
 from sim.topology.load import parse_topology
+from sim.verdict import Status
 from sim.verify.checks.acceptance import Acceptance, with_acceptances
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.coverage import Covered, coverage_of, covered_in, summed
@@ -73,6 +75,8 @@ class Saved:
     inputs: Inputs | None = None
     why_no_inputs: str = ""
     carried: Carried | None = None
+    guessed: Mapping[str, Guessed | None] = field(default_factory=dict)
+    """By unit."""
 
     def joined(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Sequence[StepRun]:
         """The steps, with the results that are carried over."""
@@ -105,7 +109,9 @@ class Saved:
         )
         return replace(
             self._with_supplies(evidence),
-            steps=steps,
+            steps=tuple(
+                replace(run, results=tuple(without_guessed_errors(run.results, self.guessed))) for run in steps
+            ),
             against=self._compare_with_old(results),
             measured=measured,
             coverage=self._coverage(evidence),
@@ -132,7 +138,11 @@ class Saved:
     def _compare_with_old(self, results: Sequence[Result]) -> Against | None:
         if not self.old:
             return None
-        return Against(self.old.name, compare_results(self.old.results, results, new_is_whole=self.old.new_is_whole))
+        changes = compare_results(self.old.results, results, new_is_whole=self.old.new_is_whole)
+        judged = without_guessed_errors(changes.worse, self.guessed)
+        worse = tuple(result for result in judged if result.status is Status.FAIL)
+        undecided = (*changes.undecided, *(result for result in judged if result.status is Status.UNKNOWN))
+        return Against(self.old.name, replace(changes, worse=worse, undecided=undecided))
 
     def _coverage(self, evidence: Evidence | None) -> Coverage | None:
         if self.carried:

@@ -80,8 +80,21 @@ UNAVAILABLE = result.Rule(
     "that path.",
     can_fail=False,
 )
+GUESSED = result.Rule(
+    "values-unknown",
+    result.Step.ACCEPTED,
+    Severity.WARNING,
+    "A chart was rendered without its real values",
+    promise="Each chart was rendered with its real values",
+    finds="sim has found a chart by a search, and knows that it lacks values: Helmfile or a script gives some, or the "
+    "chart requires them. The result is UNKNOWN.",
+    reason="Other values give other manifests, so a PASS would say nothing about what is deployed.",
+    mend="Name the release in sim.toml, or pipe the rendered manifests into sim: sim docs deployments",
+    can_fail=False,
+)
 RULE_OF_CAUSE: Mapping[Cause, result.Rule] = {
     Cause.UNAVAILABLE: UNAVAILABLE,
+    Cause.GUESSED: GUESSED,
     Cause.OVERLAP: custom_resources.OVERLAP,
     Cause.CONTRADICTION: CONTRADICTION,
     Cause.IGNORED: VALUE_IGNORED,

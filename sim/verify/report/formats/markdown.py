@@ -152,10 +152,9 @@ def _steps(report: Report) -> Iterator[str]:
     rows = [(f"{line.step.number} {line.step.question}", LABELS[line.word], line.text) for line in step_lines(report)]
     yield "### Steps"
     yield _table(("Step", "Outcome", "Results"), rows)
-    if len(report.units) > 1:
+    if len(report.units) > 1 or report.deployments_draft:
         yield "\n".join(f"- {_text(str(unit))}" for unit in report.units[:_MAX_UNITS])
-    if report.units_note:
-        yield _text(report.units_note)
+    yield from map(_text, filter(None, (report.survey, report.units_note)))
     if names := single_points(report):
         yield f"Single points of failure: {_text(some(names, 12))}"
 

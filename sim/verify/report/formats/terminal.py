@@ -6,7 +6,9 @@ import shlex
 from collections.abc import Sequence
 from pathlib import Path
 
+from sim.manifests.units.draft import DRAFT_FILE
 from sim.report.groups import grouped
+from sim.result import Origin
 from sim.verdict import Status
 from sim.verify.report.causes import Cause, causes_of, expected_causes
 from sim.verify.report.fixes import PATCH_FILE
@@ -157,6 +159,8 @@ class View:
         section.verdict(report, with_scope=with_scope)
         section.outcome_of_fixes(report, causes)
         section.add_unwrapped("Report:", str(page))
+        if report.deployments_draft:
+            section.add_unwrapped("Draft: ", str(page.with_name(DRAFT_FILE)))
         for label, step in zip(("Next:", "     "), self._next_steps(report, causes, page.parent), strict=False):
             section.add_unwrapped(label, step)
         return section
@@ -175,6 +179,8 @@ class View:
         """The command that applies the patch, writes one, or prints everything; empty if none of them is of use."""
         if any(fix.is_in_patch for fix in report.fixes):
             return _git_apply(folder / PATCH_FILE, report.patch_root)
+        if report.survey and any(result.origin is Origin.SIM_SETTING for result in report.undecided):
+            return "correct that draft, and copy it into sim.toml: sim docs deployments"
         can_fix = bool(self._command) and not (report.fixes or report.against or report.shards or report.transcripts)
         if can_fix and report.status is not Status.UNKNOWN and not all(cause.is_hygiene for cause in causes):
             return f"{self._command} --fix"

@@ -157,8 +157,8 @@ class Section(CausesText):
         self.add(verdict_sentence(report), styled(report.status, report.status.lower()) + "  ")
         if with_scope:
             self.add(report.scope, indent, dim=True)
-        if report.units_note:
-            self.add(report.units_note, indent, dim=True)
+        for note in filter(None, (report.survey, report.units_note)):
+            self.add(note, indent, dim=True)
         if report.since:
             self.add(report.carried_note, indent, dim=True)
 
