@@ -12,10 +12,10 @@ from sim.backends.kubernetes.control_plane.settings import (
 from sim.backends.kubernetes.resources import DEPLOYMENTS, Object, Resource, name_of, namespace_of
 from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.manifests.read.values import amount
 from sim.scenario import ScenarioContext
 from sim.support.waiting import poll, wait_until
 from sim.topology.autoscaling.model import CPU, MEMORY
+from sim.topology.quantities import parse_quantity
 
 from .checks.autoscaler import IDLE, LOADED, NO_AUTOSCALER
 from .pods import container_of, largest_environment, ready_pods, selector_of, small, start, twin
@@ -177,6 +177,4 @@ def _sample(context: ScenarioContext, servers: Object) -> dict[str, list[int]]:
 
 def _thousandths(quantity: str) -> int:
     """Rounded up, as Kubernetes does. The metrics API gives CPU in nanocores."""
-    if quantity.endswith("n"):
-        return math.ceil(int(quantity[:-1]) / 10**6)
-    return round(1000 * (amount(quantity) or 0))
+    return math.ceil(1000 * parse_quantity(quantity))

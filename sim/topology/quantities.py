@@ -7,21 +7,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import NoReturn
+from decimal import Decimal
+from functools import cache
+from importlib.util import find_spec
+from pathlib import Path
+from runpy import run_path
+from typing import Any, NoReturn
 
 from sim.topology.validation.spellings import advice
 
-_MEMORY_UNITS = {
-    "": 1,
-    "Ki": 2**10,
-    "Mi": 2**20,
-    "Gi": 2**30,
-    "Ti": 2**40,
-    "k": 10**3,
-    "M": 10**6,
-    "G": 10**9,
-    "T": 10**12,
-}
 _DURATION_UNITS_S = {
     "y": 365 * 86400.0,
     "w": 7 * 86400.0,
@@ -55,24 +49,39 @@ _DURATION_LOOKALIKES = {
     **dict.fromkeys(("msec", "millisecond", "milliseconds"), "ms"),
 }
 # Limited in length, so that no number becomes infinite.
-_NUMBER = r"[0-9]{1,15}(?:[.][0-9]{1,15})?"
-_EXPONENT = r"[eE][-+]?[0-9]{1,2}"
+_NUMBER = r"(?:[0-9]{1,15}|[0-9]{0,15}[.][0-9]{1,15})"
 _ONE_DURATION = re.compile(rf"({_NUMBER})(ms|[smhdwy])")
-# The same notations for JSON Schema.
-MEMORY_PATTERN = f"^{_NUMBER}(?:{_EXPONENT})?(?:{'|'.join(filter(None, _MEMORY_UNITS))})?$"
+# What a topology accepts, also for JSON Schema. Kubernetes accepts more, such as the typo 2048m for memory.
+MEMORY_PATTERN = f"^{_NUMBER}(?:[eE][-+]?[0-9]{{1,2}})?(?:[KMGTP]i|[kMGTP])?$"
 CPU_PATTERN = f"^{_NUMBER}m?$"
 DURATION_PATTERN = f"^{''.join(f'(?:{_NUMBER}{unit})?' for unit in _DURATION_UNITS_S)}$"
 _MAX_MEMORY_BYTES = 2**50
 _MAX_CPU_CORES = 4096
+_MAX_QUANTITY = Decimal(2**63 - 1)  # where Kubernetes caps it
+
+
+@cache
+def _client_module() -> Mapping[str, Any]:
+    """``kubernetes.utils.quantity`` without its package, whose import would slow down every command."""
+    package = find_spec("kubernetes")
+    assert package and package.origin  # noqa: S101, PT018 - a dependency of sim
+    return run_path(str(Path(package.origin).parent / "utils" / "quantity.py"))
+
+
+def parse_quantity(value: object) -> Decimal:
+    """``.5Gi`` → 536870912, ``500u`` → 0.0005. Raises ValueError for anything else, and below zero."""
+    number: Decimal = _client_module()["parse_quantity"](_text(value))
+    if not number.is_finite() or number < 0:
+        raise ValueError(f"not a quantity: {value}")
+    return min(number, _MAX_QUANTITY)
 
 
 def parse_memory_bytes(value: object) -> int:
     """``512Mi`` → 536870912. Raises ValueError, with a suggestion for common misspellings (``512MB``, ``0,5Gi``)."""
     text = _text(value)
-    match = re.fullmatch(rf"({_NUMBER}(?:{_EXPONENT})?)([A-Za-z]*)", text)
-    if match is None or match[2] not in _MEMORY_UNITS:
+    if not re.fullmatch(MEMORY_PATTERN, text):
         _refuse("a memory quantity such as 512Mi or 2Gi", text, _MEMORY_LOOKALIKES)
-    size_bytes = float(match[1]) * _MEMORY_UNITS[match[2]]
+    size_bytes = parse_quantity(text)
     if not 1 <= size_bytes <= _MAX_MEMORY_BYTES:
         raise ValueError("expected a memory quantity between 1 byte and 1024Ti")
     return int(size_bytes)
@@ -81,21 +90,21 @@ def parse_memory_bytes(value: object) -> int:
 def parse_cpu_cores(value: object) -> float:
     """``500m`` → 0.5, ``2`` → 2.0. Raises ValueError otherwise."""
     text = _text(value)
-    match = re.fullmatch(rf"({_NUMBER})(m?)", text)
-    if match is None:
+    if not re.fullmatch(CPU_PATTERN, text):
         _refuse("a CPU quantity such as 500m or 2", text, _CPU_LOOKALIKES)
-    cores = float(match[1]) / 1000 if match[2] else float(match[1])
+    cores = float(parse_quantity(text))
     if not 0.001 <= cores <= _MAX_CPU_CORES:
         raise ValueError(f"expected a CPU quantity between 1m and {_MAX_CPU_CORES}")
     return cores
 
 
-def parse_duration_s(value: object) -> float:
-    """``30s`` → 30.0, ``1h30m`` → 5400.0. Raises ValueError for a number without a unit, which would be ambiguous."""
+def parse_duration_s(value: object, *, any_order: bool = False) -> float:
+    """``1h30m`` → 5400.0, and with ``any_order`` also Go's ``30m1h``. Raises ValueError, also without a unit."""
     text = _text(value)
     parts = _ONE_DURATION.findall(text)
     sizes_s = [_DURATION_UNITS_S[unit] for _, unit in parts]
-    if not parts or "".join(map("".join, parts)) != text or sizes_s != sorted(set(sizes_s), reverse=True):
+    is_in_order = any_order or sizes_s == sorted(set(sizes_s), reverse=True)
+    if not parts or "".join(map("".join, parts)) != text or not is_in_order:
         _refuse("a duration with its unit such as 30s, 5m or 120h", text, _DURATION_LOOKALIKES)
     return sum(float(number) * size_s for (number, _), size_s in zip(parts, sizes_s, strict=True))
 
@@ -112,9 +121,9 @@ def _text(value: object) -> str:
 
 def format_memory(size_bytes: int) -> str:
     """The shortest exact Kubernetes notation, ``536870912`` → ``512Mi``."""
-    for unit in ("Ti", "Gi", "Mi", "Ki"):
-        if size_bytes and size_bytes % _MEMORY_UNITS[unit] == 0:
-            return f"{size_bytes // _MEMORY_UNITS[unit]}{unit}"
+    for unit, unit_bytes in (("Ti", 2**40), ("Gi", 2**30), ("Mi", 2**20), ("Ki", 2**10)):
+        if size_bytes and size_bytes % unit_bytes == 0:
+            return f"{size_bytes // unit_bytes}{unit}"
     return str(size_bytes)
 
 

@@ -15,11 +15,6 @@ from sim.servers.discovered.container import Container
 from sim.topology.marked_yaml import Plain
 
 
-def quantity(value: Plain) -> float | None:
-    """Like ``amount``, which takes no zero."""
-    return 0.0 if str(value).rstrip("mkKMGTi") == "0" else amount(value)
-
-
 class LimitRanges:
     def __init__(self, audited: Audited) -> None:
         self._ranges: dict[str, list[tuple[str, Data]]] = defaultdict(list)
@@ -70,6 +65,6 @@ def _outside(
 
 
 def _above(first: Plain, second: Plain) -> bool:
-    one = quantity(first)
-    other = quantity(second)
+    one = amount(first)
+    other = amount(second)
     return one is not None and other is not None and one > other

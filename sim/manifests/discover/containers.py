@@ -19,7 +19,7 @@ _REFERENCE = re.compile(r"\$\$|\$\(([\w.-]+)\)")
 
 def requested_bytes(claim: Plain) -> int | None:
     size = amount(at(claim, "spec", "resources", "requests", "storage"))
-    return None if size is None else int(size)
+    return int(size) if size else None
 
 
 def content_of(kind: str, data: Mapping[str, Plain]) -> dict[str, str]:

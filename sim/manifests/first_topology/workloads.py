@@ -10,7 +10,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.first_topology.part import Part, Variable
-from sim.manifests.read.values import entries, mapping
+from sim.manifests.read.values import amount, entries, mapping
 from sim.servers.discovered.container import Container
 from sim.servers.discovered.login import Credentials
 from sim.servers.kinds import OPERANDS
@@ -110,5 +110,5 @@ def _readiness(container: Container) -> tuple[dict[str, str | int | list[str]], 
 def _memory_bytes(container: Container) -> int | None:
     limit = at(container.spec, "resources", "limits", "memory")
     with suppress(ValueError):
-        return parse_memory_bytes(limit) if limit else None
+        return parse_memory_bytes(amount(limit))
     return None

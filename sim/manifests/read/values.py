@@ -5,7 +5,7 @@ from __future__ import annotations
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import entries, labels, mapping, texts
 from sim.topology.policy.objects import LabelSelector, Operator, Requirement
-from sim.topology.quantities import parse_cpu_cores, parse_memory_bytes
+from sim.topology.quantities import parse_quantity
 
 __all__ = ["amount", "entries", "labels", "mapping", "selector", "texts"]
 
@@ -23,9 +23,7 @@ def selector(value: Plain) -> LabelSelector:
 
 def amount(value: Plain) -> float | None:
     """A quantity of memory in bytes, of CPU in cores, or a number; None for anything else."""
-    for parse in (parse_cpu_cores, parse_memory_bytes):
-        try:
-            return parse(value)
-        except ValueError:
-            continue
-    return None
+    try:
+        return float(parse_quantity(value))
+    except ValueError:
+        return None

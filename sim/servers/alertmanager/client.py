@@ -10,9 +10,9 @@ from typing import Any
 import yaml
 
 from sim.errors import Refused
-from sim.servers.durations import parse_duration_s
 from sim.servers.endpoint import Endpoint
 from sim.servers.web import HttpAnswer, http_get, http_request
+from sim.topology.quantities import parse_duration_s
 
 _SEVERITIES = ("critical", "warning", "info")
 _DEFAULT_RETENTION = "120h"

@@ -7,10 +7,10 @@ from typing import Any, Literal, cast
 from urllib.parse import urlsplit
 
 from sim.errors import Refused
-from sim.servers.durations import parse_duration_s
 from sim.servers.endpoint import Endpoint
 from sim.servers.protocols.monitoring_protocol import Courses, ScrapeTarget
 from sim.servers.web import http_get
+from sim.topology.quantities import parse_duration_s
 
 
 class PrometheusServer:

@@ -12,11 +12,11 @@ from hypothesis import strategies as st
 
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.alertmanager.client import receiver_of
-from sim.servers.durations import parse_duration_s
 from sim.servers.mysql.admin import LocalAdmin, quoted_identifier, quoted_text
 from sim.servers.mysql.driver import SocketAdmin
 from sim.servers.object_store.s3.s3_error import s3_error_code
 from sim.servers.rabbitmq.names import rabbit_environment, server_name
+from sim.topology.quantities import parse_duration_s
 
 
 def _mysql_admin(code: int, *outputs: str) -> LocalAdmin:
@@ -99,7 +99,7 @@ def test_durations_of_prometheus_and_go_are_converted_to_seconds(text: str, seco
 
 @pytest.mark.parametrize("text", ["", "30", "d30", "30 d", "30d or 50GiB"])
 def test_invalid_duration_is_a_value_error(text: str) -> None:
-    with pytest.raises(ValueError, match="not a duration"):
+    with pytest.raises(ValueError, match="a duration"):
         parse_duration_s(text)
 
 

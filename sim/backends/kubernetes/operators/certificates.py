@@ -14,7 +14,7 @@ from sim.backends.kubernetes.operators.objects import secret, secret_values
 from sim.backends.kubernetes.operators.reconciling import Outcome, Reconciler
 from sim.backends.kubernetes.resources import SECRETS, Object, namespace_of
 from sim.errors import BadInput
-from sim.servers.durations import parse_duration_s
+from sim.topology.quantities import parse_duration_s
 
 CERTIFICATE, KEY, AUTHORITY = "tls.crt", "tls.key", "ca.crt"
 """The keys of a certificate's Secret."""
@@ -53,7 +53,7 @@ def lifetime(spec: Object) -> tuple[timedelta, timedelta]:
     """Returns ``duration`` and ``renewBefore``. Raises BadInput for values that cert-manager's webhook rejects."""
     try:
         given = {
-            key: timedelta(seconds=parse_duration_s(str(spec[key])))
+            key: timedelta(seconds=parse_duration_s(spec[key], any_order=True))
             for key in spec.keys() & {"duration", "renewBefore"}
         }
     except (ValueError, OverflowError) as error:

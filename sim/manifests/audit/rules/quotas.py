@@ -9,12 +9,12 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, members
-from sim.manifests.audit.limit_ranges import LimitRanges, quantity
+from sim.manifests.audit.limit_ranges import LimitRanges
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.rules.availability import may_be_unavailable
 from sim.manifests.discover.containers import at, requested_bytes
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.values import mapping
+from sim.manifests.read.values import amount, mapping
 from sim.topology.object_id import ObjectId
 
 _COMPUTED = re.compile(r"(?:(requests|limits)\.)?(cpu|memory)")
@@ -35,7 +35,7 @@ def _quota(audited: Audited) -> Iterator[Remark]:
             continue
         workloads = by_namespace[known.created_in]
         for key, limit in mapping(spec.get("hard")).items():
-            most = quantity(limit)
+            most = amount(limit)
             path = ("spec", "hard", key)
             name = key.removeprefix("count/")
             if most is None:
@@ -82,9 +82,9 @@ def _unstated_resources(
 def _of_pod(workload: Workload, key: str, ranges: LimitRanges) -> float:
     """The containers that run together, or the largest init container."""
     side, _, resource = key.rpartition(".")
-    own = quantity(at(workload.spec, "resources", side or "requests", resource))
+    own = amount(at(workload.spec, "resources", side or "requests", resource))
     used = [
-        (container.init, quantity(ranges.resources(workload, container)[side or "requests"].get(resource)) or 0.0)
+        (container.init, amount(ranges.resources(workload, container)[side or "requests"].get(resource)) or 0.0)
         for container in workload.containers
     ]
     return own or max([math.fsum(size for init, size in used if not init), *(size for _, size in used)])

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from sim.facts import Facts, Problem
-from sim.manifests.audit.limit_ranges import quantity
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
+from sim.manifests.read.values import amount
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.discovered.tuning import MemoryBound
 
@@ -54,7 +54,7 @@ def _facts(server: Server, bound: MemoryBound, limit_bytes: int) -> Facts:
 
 def memory_limit_bytes(server: Server) -> int:
     """The memory limit of its container; 0 without one."""
-    return int(quantity(at(server.container.spec, *_LIMIT)) or 0)
+    return int(amount(at(server.container.spec, *_LIMIT)) or 0)
 
 
 def outgrows(bound: MemoryBound, limit_bytes: int) -> bool:

@@ -11,10 +11,9 @@ from functools import partial
 from sim.backends.containers.on_host.resources import Holdings
 from sim.backends.containers.on_host.runtimes import JAVA
 from sim.history import Outcome
-from sim.manifests.audit.limit_ranges import quantity
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.values import entries
+from sim.manifests.read.values import amount, entries
 from sim.servers.discovered.container import Mount
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.application_load import Gauge, Growth, Holding
@@ -130,4 +129,4 @@ class Gauges:
 
 def _size_bytes(workload: Workload, mount: Mount) -> int:
     volume = next((each for each in entries(workload.spec.get("volumes")) if at(each, "name") == mount.volume), None)
-    return mount.size_bytes or int(quantity(at(volume, "emptyDir", "sizeLimit")) or 0)
+    return mount.size_bytes or int(amount(at(volume, "emptyDir", "sizeLimit")) or 0)
