@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from sim.topology.marked_yaml import Plain
 
@@ -28,3 +28,10 @@ def at(value: Plain | Mapping[str, Plain], *keys: str) -> Plain:
     for key in keys:
         value = value.get(key) if isinstance(value, Mapping) else None
     return dict(value) if isinstance(value, Mapping) and not isinstance(value, dict) else value
+
+
+def walk(value: Plain, path: tuple[str | int, ...] = ()) -> Iterator[tuple[tuple[str | int, ...], Plain]]:
+    """Yields the value and everything in it, each after its path."""
+    yield path, value
+    for key, inner in (*mapping(value).items(), *enumerate(entries(value))):
+        yield from walk(inner, (*path, key))

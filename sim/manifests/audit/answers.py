@@ -10,9 +10,10 @@ from enum import StrEnum
 
 from sim.facts import Facts, Problem
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.values import entries, mapping
+from sim.manifests.read.values import mapping
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
+from sim.topology.plain import walk
 from sim.topology.validation.problems import spell_path
 
 
@@ -108,7 +109,7 @@ def causes(words: str, data: Plain) -> Iterator[tuple[str, FieldPath, Facts]]:
 def _find_refused_fields(cause: str, data: Plain) -> Iterator[tuple[str, FieldPath, tuple[str, ...]]]:
     """The decoder stops at the first value that it cannot take, and does not say which entry of a list that is."""
     wrong_type = _WRONG_TYPE.search(cause)
-    for path, value in _values(data, ()):
+    for path, value in walk(data):
         keys = [part for part in path if isinstance(part, str)]
         if wrong_type and type(value) in _JSON_TYPES.get(wrong_type[1], ()):
             named = [part for part in wrong_type[2].split(".") if not part[:1].isupper()]  # without embedded structs
@@ -125,14 +126,6 @@ def _find_refused_fields(cause: str, data: Plain) -> Iterator[tuple[str, FieldPa
                 yield f"{spell_path(path)}: '{value}' is not a quantity such as 250m, 512Mi or 2G", path, (value,)
         elif "base64" in cause and keys[0] in {"data", "binaryData"} and not _BASE64.fullmatch(value.replace("\n", "")):
             yield f"{spell_path(path)}: not base64", path, ()
-
-
-def _values(value: Plain, path: FieldPath) -> Iterator[tuple[FieldPath, Plain]]:
-    yield path, value
-    for key, inner in mapping(value).items():
-        yield from _values(inner, (*path, key))
-    for index, inner in enumerate(entries(value)):
-        yield from _values(inner, (*path, index))
 
 
 def _resolve_path(written: str, data: Plain) -> FieldPath:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import partial
 
+from sim.manifests.discover.connections.spare_ports import is_spare
 from sim.manifests.discover.model import Service, ServicePort
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
@@ -57,7 +58,10 @@ def try_services(platform: Deployed) -> None:
 
 
 def _attempts(platform: Deployed) -> list[_Attempt]:
-    """One for each TCP port of the Services that have an address and a running workload."""
+    """One for each TCP port of the Services that have an address and a running workload.
+
+    A spare port has no endpoint to connect to, and step 1 has warned of it.
+    """
     running = {workload.id for workload in platform.running()}
     attempts = []
     for service in platform.inventory.services:
@@ -65,7 +69,8 @@ def _attempts(platform: Deployed) -> list[_Attempt]:
         if service.headless or not workloads or _leave_out_if_in_mesh(platform, service):
             continue
         has_stand_in = any(map(platform.has_stand_in, workloads))
-        attempts += [_Attempt(service, port, has_stand_in) for port in service.ports if port.protocol == "TCP"]
+        ports = (port for port in service.ports if not is_spare(port, service, service.workloads, platform.inventory))
+        attempts += [_Attempt(service, port, has_stand_in) for port in ports if port.protocol == "TCP"]
     return attempts
 
 

@@ -10,9 +10,9 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.values import entries, mapping, texts
-from sim.topology.marked_yaml import Plain
+from sim.manifests.read.values import texts
 from sim.topology.object_id import ObjectId
+from sim.topology.plain import walk
 
 _BINDINGS = ("RoleBinding", "ClusterRoleBinding")
 _BUILT_IN_ROLES = frozenset({"cluster-admin", "admin", "edit", "view", "extension-apiserver-authentication-reader"})
@@ -61,9 +61,8 @@ def _account(audited: Audited) -> Iterator[Remark]:
         (workload.namespace, str(workload.spec.get("serviceAccountName") or workload.spec.get("serviceAccount")))
         for workload in audited.pods.workloads
     }
-    mentioned = {
-        text for known, data in audited.objects.items() if is_custom(known) for text in _texts(data.get("spec"))
-    }
+    custom_specs = [data.get("spec") for known, data in audited.objects.items() if is_custom(known)]
+    mentioned = {text for _, text in walk(custom_specs) if isinstance(text, str)}
     mentioned |= {
         str(at(data, "metadata", "annotations", "kubernetes.io/service-account.name"))
         for _, data in audited.of("Secret")
@@ -81,13 +80,6 @@ def _account(audited: Audited) -> Iterator[Remark]:
             where = f", but {min(found)} has" if found else ""
             facts = Facts.about(namespace, name, min(found, default=None))
             yield Remark(known, f"namespace {namespace} has no ServiceAccount {name}{where}", path, facts=facts)
-
-
-def _texts(value: Plain) -> Iterator[str]:
-    if isinstance(value, str):
-        yield value
-    for inner in (*mapping(value).values(), *entries(value)):
-        yield from _texts(inner)
 
 
 def _wide(audited: Audited) -> Iterator[Remark]:

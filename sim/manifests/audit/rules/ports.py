@@ -10,6 +10,7 @@ from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.rules.probes import PROBES
 from sim.manifests.audit.rules.services import backends, monitor_targets
+from sim.manifests.discover.connections.spare_ports import is_spare
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
@@ -73,16 +74,14 @@ def _service_port(audited: Audited) -> Iterator[Remark]:
     written = {template.id for template in audited.templates}
     for known, path, target, _ in _targets(audited):
         selected = audited.selecting[known][1]
-        named = isinstance(target, str) and not target.isdecimal()
-        if (
-            named
-            and selected
-            and all(workload.id in written and target not in _names(workload) for workload in selected)
-        ):
-            facts = Facts.about(target)
-            yield Remark(
-                known, f"targetPort {target}: no container of its pods has a port of that name", path, facts=facts
-            )
+        if not isinstance(target, str) or target.isdecimal() or not selected:
+            continue
+        if all(workload.id in written and target not in _names(workload) for workload in selected):
+            service = audited.services[known.created_in, known.name]
+            ports = (port for port in service.ports if port.target == target)
+            is_unused = all(is_spare(port, service, selected, audited.inventory) for port in ports)
+            message = f"targetPort {target}: no container of its pods has a port of that name"
+            yield Remark(known, message, path, doubtful=is_unused, facts=Facts.about(target))
 
 
 def _undeclared_ports(audited: Audited) -> Iterator[Remark]:
@@ -180,7 +179,9 @@ RULES = (
         "service-port-unknown",
         Severity.ERROR,
         "A Service targets a port that its pods do not have",
-        finds="A Service's `targetPort` is a name that no container of the selected pods gives to a port.",
+        finds="A Service's `targetPort` is a name that no container of the selected pods gives to a port. It "
+        "is a warning if another port of the Service works, and no route, monitor, webhook or address in the manifests "
+        "uses this one.",
         reason="That port of the Service has no endpoints, so connections to it are refused although the pods are "
         "Ready.",
         mend="Set targetPort to a name in the container's `ports`, or to the port number.",
