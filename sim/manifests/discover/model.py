@@ -33,6 +33,8 @@ class Traits:
     is_autoscaled: bool = False
     is_recreated: bool = False
     lacks_readiness_probe: bool = False
+    is_never_to_be_evicted: bool = False
+    """Whether a PDB forbids that on purpose."""
 
 
 @dataclass(frozen=True, slots=True)

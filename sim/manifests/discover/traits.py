@@ -3,43 +3,48 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Mapping
 
 from sim.manifests.discover.model import Traits, Workload
+from sim.manifests.read.budgets import forbids_eviction
 from sim.manifests.read.objects import Objects
-from sim.manifests.read.values import entries, selector, texts
+from sim.manifests.read.values import entries, mapping, selector, texts
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at
+from sim.topology.policy.objects import LabelSelector
 
 _SHARED_ACCESS_MODES = frozenset({"ReadWriteMany", "ReadOnlyMany"})
 _SYSTEM_PATH = re.compile(r"/(?:$|(?:dev|etc|lib|proc|run|sys|tmp|usr|var/log|var/run)(?:/|$))")
 _REQUIRED_ANTI_AFFINITY = ("affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution")
 
 
-def shared_pvcs_in(objects: Objects) -> set[tuple[str, str]]:
-    """Namespace and name of each PVC that pods on several nodes can mount."""
-    return {
-        (object_id.created_in, object_id.name)
-        for object_id, data in objects.items()
-        if object_id.kind == "PersistentVolumeClaim"
-        and not _SHARED_ACCESS_MODES.isdisjoint(texts(at(data, "spec", "accessModes")))
-    }
+class TraitReader:
+    """Indexes the objects around the workloads once, so that none has to scan them."""
 
+    def __init__(self, objects: Objects) -> None:
+        self._shared_pvcs: set[tuple[str, str]] = set()
+        self._never_evicted: dict[str, list[LabelSelector]] = defaultdict(list)
+        for object_id, data in objects.items():
+            spec, selects = mapping(data.get("spec")), at(data, "spec", "selector")
+            if object_id.kind == "PersistentVolumeClaim" and _SHARED_ACCESS_MODES & set(texts(spec.get("accessModes"))):
+                self._shared_pvcs.add((object_id.created_in, object_id.name))
+            elif object_id.kind == "PodDisruptionBudget" and forbids_eviction(spec) and selects is not None:
+                self._never_evicted[object_id.created_in].append(selector(selects))
 
-def traits_of(
-    workload: Workload, data: Mapping[str, Plain], shared_pvcs: set[tuple[str, str]], *, is_autoscaled: bool
-) -> Traits:
-    """Reads the workload's traits. ``data`` is the workload's manifest."""
-    pvcs = {mount.claim for container in workload.containers for mount in container.mounts}
-    return Traits(
-        shared_pvcs=tuple(sorted(pvc for pvc in pvcs if (workload.namespace, pvc) in shared_pvcs)),
-        host_data_volume=_host_data_volume(workload),
-        host_port=_host_port(workload),
-        repels_own_pods=_repels_own_pods(workload),
-        is_autoscaled=is_autoscaled,
-        is_recreated=at(data, "spec", "strategy", "type") == "Recreate",
-        lacks_readiness_probe=not any(container.spec.get("readinessProbe") for container in workload.containers),
-    )
+    def read(self, workload: Workload, data: Mapping[str, Plain], *, is_autoscaled: bool) -> Traits:
+        """``data`` is the workload's manifest."""
+        pvcs = {mount.claim for container in workload.containers for mount in container.mounts}
+        return Traits(
+            shared_pvcs=tuple(sorted(pvc for pvc in pvcs if (workload.namespace, pvc) in self._shared_pvcs)),
+            host_data_volume=_host_data_volume(workload),
+            host_port=_host_port(workload),
+            repels_own_pods=_repels_own_pods(workload),
+            is_autoscaled=is_autoscaled,
+            is_recreated=at(data, "spec", "strategy", "type") == "Recreate",
+            lacks_readiness_probe=not any(container.spec.get("readinessProbe") for container in workload.containers),
+            is_never_to_be_evicted=any(pdb.matches(workload.labels) for pdb in self._never_evicted[workload.namespace]),
+        )
 
 
 def _host_data_volume(workload: Workload) -> str:

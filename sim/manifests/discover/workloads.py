@@ -10,7 +10,7 @@ from dataclasses import replace
 from sim.manifests.discover.containers import Sources, at, read_containers
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.discover.supplied import OUTSIDE_NAMES
-from sim.manifests.discover.traits import shared_pvcs_in, traits_of
+from sim.manifests.discover.traits import TraitReader
 from sim.manifests.read.budgets import fewest_replicas
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries, labels, mapping
@@ -25,7 +25,7 @@ _POD_NAME, _POD_INDEX = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.i
 def read_workloads(objects: Objects) -> Iterator[Workload]:
     sources = Sources(objects)
     scaled = fewest_replicas(objects)
-    shared_pvcs = shared_pvcs_in(objects)
+    traits = TraitReader(objects)
     for known, data in objects.items():
         if operand := OPERANDS.get(known.kind):
             template, claims = operand.templates(known.name, data.get("spec"))
@@ -48,7 +48,7 @@ def read_workloads(objects: Objects) -> Iterator[Workload]:
             path=path,
         )
         is_autoscaled = (known.created_in, known.kind, known.name) in scaled
-        yield replace(workload, traits=traits_of(workload, data, shared_pvcs, is_autoscaled=is_autoscaled))
+        yield replace(workload, traits=traits.read(workload, data, is_autoscaled=is_autoscaled))
 
 
 def read_services(objects: Objects, workloads: Sequence[Workload]) -> Iterator[Service]:

@@ -43,6 +43,11 @@ def budget_over(spec: Mapping[str, Plain], pods: int) -> Budget:
     return Budget(pods, max(0, pods - max(0, needed)))
 
 
+def forbids_eviction(spec: Mapping[str, Plain]) -> bool:
+    """Whether the PDB blocks with any number of replicas, so that its author must have meant that."""
+    return str(spec.get("maxUnavailable")) in {"0", "0%"} or spec.get("minAvailable") == "100%"
+
+
 def _share(value: Plain, pods: int) -> int:
     """A number of pods, or a percentage of them, which Kubernetes rounds up."""
     text = str(value)

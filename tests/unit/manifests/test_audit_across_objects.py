@@ -170,6 +170,26 @@ def test_budget_of_a_topology_that_allows_no_eviction_is_shown_at_its_line(neede
     assert f"minAvailable: {needed}" in text.splitlines()[finding.place.line - 1]
 
 
+@pytest.mark.parametrize("beside", ["", workload("migrate", kind="Job", app="web")])
+@pytest.mark.parametrize(
+    ("rule", "replicas", "severity"),
+    [
+        ("maxUnavailable: 0", 1, "warning"),
+        ("maxUnavailable: 0%", 3, "warning"),
+        ("minAvailable: 100%", 3, "warning"),
+        ("minAvailable: 1", 1, "error"),
+        ("minAvailable: 3", 3, "error"),
+        ("minAvailable: 90%", 3, "error"),
+    ],
+)
+def test_pdb_is_an_error_only_if_it_blocks_by_accident(
+    tmp_path: Path, rule: str, replicas: int, severity: str, beside: str
+) -> None:
+    pdb = manifest("PodDisruptionBudget", "web", f"spec: {{selector: {{matchLabels: {{app: web}}}}, {rule}}}")
+    found = _audit(tmp_path, workload("web", spec=f"replicas: {replicas}") + pdb + beside)
+    assert [each.severity for each in found.findings if each.rule.name == "drain-blocked"] == [severity]
+
+
 _PING = "exec: {command: [sh, -c, 'rabbitmqctl -q ping']}"
 
 

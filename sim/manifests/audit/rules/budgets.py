@@ -10,12 +10,14 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.scaling_advice import ALLOW_ONE_EVICTION
 from sim.manifests.discover.model import Workload
 from sim.manifests.pods import names_single_pods
+from sim.manifests.read.budgets import forbids_eviction
 from sim.manifests.read.values import mapping, selector
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
 
 _SELECTOR = ("spec", "selector")
 ONE_PDB = "Let only one PodDisruptionBudget select its pods."
+ON_PURPOSE = f"If that is intended, plan how its pods are moved before each drain. If not: {ALLOW_ONE_EVICTION}"
 _WITHOUT_SCALE = frozenset({"Job", "CronJob", "DaemonSet"})
 _MAX_SHORT_TTL_S = 600
 
@@ -31,18 +33,21 @@ def _drain(audited: Audited) -> Iterator[Remark]:
         without_scale = (workload for workload in selected if workload.id.kind in _WITHOUT_SCALE)
         unscaled = min(without_scale, key=lambda workload: _is_soon_deleted(audited, workload), default=None)
         budget = budgets[known]
-        if evicted and unscaled and (key == "maxUnavailable" or isinstance(spec.get(key), str)):
+        is_meant = forbids_eviction(spec)
+        is_drained = bool(evicted) if is_meant else all(workload.id.kind != "DaemonSet" for workload in selected)
+        if evicted and unscaled and not is_meant and (key == "maxUnavailable" or isinstance(spec.get(key), str)):
             message = f"{key}: {spec[key]} cannot be computed over the pods of {unscaled.id}: while one exists, "
             facts = Facts.about(key, spec[key], unscaled.id)
             fix = _allow_eviction(selected)
             message += "no pod of the PDB may be evicted"
             is_passing = _is_soon_deleted(audited, unscaled) and bool(budget.evictable)
             yield Remark(known, message, ("spec", key), doubtful=is_passing, expected=is_passing, facts=facts, fix=fix)
-        elif budget.pods and not budget.evictable and all(workload.id.kind != "DaemonSet" for workload in selected):
+        elif budget.pods and not budget.evictable and is_drained:
             pods = f"none of its {budget.pods} pods may" if budget.pods > 1 else "its only pod may not"
             facts = Facts.about(budget.pods, replicas_of=[workload.id for workload in selected])
-            fix = _allow_eviction(selected)
-            yield Remark(known, f"{pods} be evicted: a drain never ends", ("spec", key), facts=facts, fix=fix)
+            fix = ON_PURPOSE if is_meant else _allow_eviction(selected)
+            message = f"{pods} be evicted: a drain never ends"
+            yield Remark(known, message, ("spec", key), doubtful=is_meant, facts=facts, fix=fix)
         if names_single_pods(selector(spec.get("selector"))):
             continue
         shared = [workload for workload in evicted if first.setdefault(workload.id, known) != known]
@@ -90,7 +95,8 @@ DRAIN_BLOCKED = Rule(
     "A PodDisruptionBudget blocks node drains",
     finds="A PodDisruptionBudget never allows an eviction: it requires every pod, a pod is selected by two PDBs, or "
     "`maxUnavailable` or a percentage covers pods of a Job or a DaemonSet. A Job that is deleted within ten "
-    "minutes of its success is only a note. A topology's PDB that would block is "
+    "minutes of its success is only a note. `maxUnavailable: 0` or `0%` and `minAvailable: 100%` block on purpose, "
+    "and are a warning. A topology's PDB that would block is "
     "not rendered; that is a warning if another environment has enough replicas for it."
     " Step 5 of `sim verify` reports it when a real eviction is blocked although all pods are Ready.",
     reason="`kubectl drain` retries the eviction forever, so node upgrades and scale-downs hang, or end by force.",

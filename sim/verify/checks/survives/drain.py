@@ -37,11 +37,13 @@ _MOVE_THE_DATA = "Copy its data to a new PVC that other nodes can attach, or rep
 _OF_THESE_NODES = ("anti-affinity", "Insufficient", "topology spread", "free ports")
 
 
-def eviction_refused(injection: Injection, details: Details) -> Result:
+def eviction_refused(injection: Injection, details: Details, subjects: Subjects) -> Result:
     """The finding for an eviction that a PDB has refused."""
     refusal = injection.evidence
     if "more than one" in refusal:  # the API server's words
         details = details | {"mend": budgets.ONE_PDB}
+    else:
+        details = details | _if_on_purpose(injection.target, subjects)
     message = "Its pod is never evicted, although all its pods are ready."
     return DRAIN_BLOCKED.failed(injection.target, message, refusal, **details)
 
@@ -52,14 +54,20 @@ def judge_skipped_evictions(history: Sequence[Observation], subjects: Subjects) 
     if not blocked:
         return
     subject = blocked[0].target
+    details: Details = {"aspect": DRAINED, "place": subjects.place(subject)}
     yield DRAIN_BLOCKED.failed(
         subject,
         "Its pod would never be evicted, although all its pods are ready.",
         blocked[0].reason.why,
         f"so these drills were skipped: {', '.join(spared.drill for spared in blocked)}",
-        aspect=DRAINED,
-        place=subjects.place(subject),
+        **details | _if_on_purpose(subject, subjects),
     )
+
+
+def _if_on_purpose(subject: str, subjects: Subjects) -> Details:
+    workload = subjects.workloads.get(subject)
+    is_meant = workload and workload.traits.is_never_to_be_evicted
+    return {"severity": Severity.WARNING, "mend": budgets.ON_PURPOSE} if is_meant else {}
 
 
 def judge_node_binding(

@@ -55,7 +55,7 @@ def judge_recoveries(workload: DrillSubject, drills: Sequence[DrillRun], subject
 def _judge_missing_recovery(drill: DrillRun, details: Details, subjects: Subjects) -> Result | None:
     subject, injection = drill.subject, drill.injection
     if injection.by_budget:
-        return eviction_refused(injection, details)
+        return eviction_refused(injection, details, subjects)
     if injection.left_out:
         return NO_RETURN.unknown(subject, f"Not drilled ({drill.name}): {injection.evidence}.", **details | NOT_CHECKED)
     if not drill.took_place:

@@ -9,7 +9,8 @@ from sim.facts import Problem
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.scaling import is_declared_cache, replica_obstacle, surge_obstacle
 from sim.manifests.pods import Pods
-from sim.manifests.read.values import selector
+from sim.manifests.read.budgets import forbids_eviction
+from sim.manifests.read.values import mapping, selector
 from sim.topology.object_id import ObjectId
 from sim.verify.events.drill_names import DRAINED, EVICTED
 from sim.verify.fixes.change import (
@@ -79,7 +80,8 @@ def allow_eviction(finding: Finding) -> Change:
     if len(pdbs) != 1 or finding.result.facts.problem is Problem.TWO_PDBS:
         raise NoPatchError(finding.result.mend)
     pdb, selected = pdbs[0]
-    if any(workload.runs_to_completion for workload in selected):
+    is_meant = forbids_eviction(mapping(finding.inventory.objects[pdb].get("spec")))
+    if is_meant or any(workload.runs_to_completion for workload in selected):
         raise NoPatchError(finding.result.mend)
     edits = [Edit(pdb, Verb.SET, ("spec", "maxUnavailable"), 1)]
     if value_at(finding.inventory.objects[pdb], ("spec", "minAvailable")) is not None:

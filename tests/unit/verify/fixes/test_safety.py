@@ -176,6 +176,13 @@ def test_a_pdb_that_alone_keeps_a_servers_data_stays(database, state):
     assert _fix_for(run_fix(), "drain-blocked").state == state
 
 
+@pytest.mark.parametrize(("rule", "is_patched"), [({"maxUnavailable": 0}, False), ({"minAvailable": 2}, True)])
+def test_a_pdb_that_blocks_on_purpose_stays(rule, is_patched):
+    pdb = made("policy/v1", "PodDisruptionBudget", "web", spec={"selector": {"matchLabels": {"app": "web"}}, **rule})
+    write({"k8s/web.yaml": deployment("web") + pdb})
+    assert _fix_for(run_fix(), "drain-blocked").is_in_patch is is_patched
+
+
 def test_a_label_that_may_be_set_at_run_time_stays_in_a_selector():
     primary = made("v1", "Service", "db", spec={"selector": {"app": "db", "role": "master"}, "ports": [{"port": 80}]})
     write({"k8s/db.yaml": deployment("db") + primary})

@@ -18,11 +18,13 @@ from sim.verify.events import operations as ops
 from sim.verify.events.drill_names import DRAINED
 from sim.verify.observers.http.http_load import target_of
 from sim.verify.report.causes import causes_of
+from sim.verify.saved.inventory import Places, reduced
 from tests.unit.samples.verifications.verify_live_sample import (
     NOT_READY,
     Object,
     deployment,
     inventory_of,
+    made,
     outcomes,
     seen,
     service,
@@ -158,6 +160,24 @@ def test_a_budget_that_allows_no_eviction_fails() -> None:
     *history, injected, healed = drill(WEB, gap_s=0)
     refused = seen(ledger.FAULT, WEB, ok=False, part=DRAINED, **{**injected.detail, "by_budget": True})
     assert [each.rule.name for each in judge_survives([*history, refused, healed], SHOP)] == ["drain-blocked"]
+
+
+@pytest.mark.parametrize(
+    ("rule", "app", "refusal", "severity"),
+    [
+        ({"maxUnavailable": 0}, "web", "", "warning"),
+        ({"maxUnavailable": 0}, "web", "This pod has more than one PodDisruptionBudget", "error"),
+        ({"maxUnavailable": 0}, "other", "", "error"),
+        ({"minAvailable": 2}, "web", "", "error"),
+    ],
+)
+def test_a_pdb_that_blocks_on_purpose_is_a_warning(rule: Object, app: str, refusal: str, severity: str) -> None:
+    pdb = made("PodDisruptionBudget", "it", "policy/v1", spec={"selector": {"matchLabels": {"app": app}}, **rule})
+    *history, injected, healed = drill(WEB, gap_s=0)
+    detail = {**injected.detail, "by_budget": True, "evidence": refusal}
+    refused = seen(ledger.FAULT, WEB, ok=False, part=DRAINED, **detail)
+    results = judge_survives([*history, refused, healed], reduced(inventory_of(WEB, pdb), Places()))
+    assert outcomes(results, "drain-blocked") == [(severity, "web")]
 
 
 @pytest.mark.parametrize("url", ["http://shop.invalid/", "https://web/", "web", "http://web:81/", "http://web:x/"])
