@@ -13,7 +13,17 @@ from sim.manifests.read.objects import Objects
 __all__ = ["names_a_secret", "passwords_in", "secret_values", "secrets_in_text"]
 
 _ASSIGNMENT = re.compile(r"(?<![\w.-])([\w.-]+)(?:: +|=)(\S.*)")
-_NAMES_AN_OBJECT = re.compile(r"[sS]ecretName$|^existing\w*Secret$")
+_KEY = re.compile(r"""([\s#{\[-]*)["']?(\w[\w./-]*)["']?:(?:\s|$)""")
+# The fields that only name something. Elsewhere, as in a chart's values, `key` and `secretKey` may hold a secret.
+_ONLY_NAMES = re.compile(
+    r"""(?: [a-z](?:Name|Namespace|Refs?|File|Path|Class) | :existing\w*Secret\w* | [pP]ullSecrets?
+        | \.io/[\w-]*secret | :(?:labels|matchLabels|nodeSelector|selector):[^:]+
+        | :(?:tolerations|taints|\w*[eE]xpressions|matchFields|\w+Refs?|extract|existing\w*Secret):key
+        | :(?:secret|configMap):items:key
+        | ^:spec(?!.*:values).*:(?:data:secretKey|(?:username|password|credentials|\w+Secret):key)
+    ):$""",
+    re.VERBOSE,
+)
 _LITERALS = re.compile(r"literal sources \[(.*?)\]: ")  # as kustomize lists those of a generator
 
 
@@ -44,12 +54,26 @@ def secrets_in_text(text: str) -> Iterator[str]:
     yield from passwords_in(text)
     for listed in _LITERALS.findall(text):
         yield from (word.partition("=")[2] or word for word in listed.split())
-    in_secret = False
-    for line in text.splitlines():
-        in_secret = line.startswith(("data:", "stringData:")) or (in_secret and line[:1] in " \t#")
-        for name, value in _ASSIGNMENT.findall(line):
-            if in_secret or (names_a_secret(name) and not _NAMES_AN_OBJECT.search(name)):
-                yield from (value.strip("\"'"), value.strip("\"'*!&").partition(" ")[0].removesuffix(":"))
+    for document in re.split(r"^---", text, flags=re.MULTILINE):
+        kinds = set(re.findall(r"""^kind: *["']?(\w+)""", document, re.MULTILINE))
+        for path, line in _lines_with_paths(document):
+            is_data = path.startswith((":data:", ":stringData:"))
+            if is_data and kinds == {"ConfigMap"}:
+                yield from secrets_inside(line, is_secret=False)
+                is_data = False
+            for name, value in _ASSIGNMENT.findall(line):
+                if is_data or (names_a_secret(name) and not _ONLY_NAMES.search(path)):
+                    yield from (value.strip("\"'"), value.strip("\"'*!&").partition(" ")[0].removesuffix(":"))
+
+
+def _lines_with_paths(document: str) -> Iterator[tuple[str, str]]:
+    """Each line after the keys that lead to it, such as ``:spec:tolerations:key:``. The YAML may be broken."""
+    keys: dict[int, str] = {}
+    for line in document.splitlines():
+        if key := _KEY.match(line):
+            keys = {column: name for column, name in keys.items() if column < key.end(1)} | {key.end(1): key[2]}
+        path = f":{':'.join(keys.values())}:"
+        yield (path if key else f"{path}:"), line  # a line without a key is no part of a name above it
 
 
 def _plain_values(workloads: Sequence[Workload]) -> Iterator[str]:
