@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 
 from sim.facts import Facts
 from sim.manifests.audit.isolation import Isolation
+from sim.manifests.audit.remark import Remark
 from sim.manifests.audit.syntax import Syntax, check_syntax
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import discover
@@ -20,6 +22,7 @@ from sim.manifests.read.values import entries, labels, mapping, selector
 from sim.servers.discovered.container import Container
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
+from sim.topology.policy.generators import PolicyGenerators
 from sim.topology.policy.objects import LabelSelector, Namespace
 from sim.topology.validation.problems import near
 
@@ -36,6 +39,7 @@ class Audited:
         self.found, self.objects = found, found.objects
         self.inventory = discover(self.objects)
         self.pods = Pods(self.objects, self.inventory.workloads, found.beyond)
+        self._generators = PolicyGenerators(self.objects)
         self._by_kind: dict[str, list[tuple[ObjectId, Data]]] = defaultdict(list)
         self._named: dict[tuple[str, str], dict[str, ObjectId]] = defaultdict(dict)
         for known, data in self.objects.items():
@@ -62,6 +66,15 @@ class Audited:
         """The facts that ``absence`` states."""
         other_namespaces = tuple(self.named(kind, name))
         return Facts(referenced=f"{kind} {name}", values=other_namespaces[:1])
+
+    def unless_generated(self, blocked: Remark, isolated: ObjectId) -> Remark:
+        """The remark on a blocked connection, in doubt if ``isolated`` may get policies that no manifest shows."""
+        if generator := self._generators.around(isolated):
+            fix = f"Check that the NetworkPolicies which {generator} generates allow it. If not, add a rule that does."
+            return replace(
+                blocked, message=f"{blocked.message}, unless a generated policy allows it", doubtful=True, fix=fix
+            )
+        return blocked
 
     def may_be_for_another(self, known: ObjectId, name: str) -> bool:
         """Whether an object that refers to an absent workload may be an add-on to something that is installed apart."""

@@ -23,7 +23,7 @@ _FOR_OTHER_FILES = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class Traits:
-    """What decides how a workload can be scaled and updated. Unlike its spec, they are stored with a report."""
+    """What decides how a workload can be scaled, updated and reached. Unlike its spec, a report stores them."""
 
     shared_pvcs: tuple[str, ...] = ()
     """Those of its PVCs that several nodes can mount."""
@@ -35,6 +35,8 @@ class Traits:
     lacks_readiness_probe: bool = False
     is_never_to_be_evicted: bool = False
     """Whether a PDB forbids that on purpose."""
+    policy_generator: str = ""
+    """An object from which a controller may generate NetworkPolicies for its pods."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""Reads what decides how a workload can be scaled and updated."""
+"""Reads what decides how a workload can be scaled, updated and reached."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries, mapping, selector, texts
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at
+from sim.topology.policy.generators import PolicyGenerators
 from sim.topology.policy.objects import LabelSelector
 
 _SHARED_ACCESS_MODES = frozenset({"ReadWriteMany", "ReadOnlyMany"})
@@ -23,6 +24,7 @@ class TraitReader:
     """Indexes the objects around the workloads once, so that none has to scan them."""
 
     def __init__(self, objects: Objects) -> None:
+        self._generators = PolicyGenerators(objects)
         self._shared_pvcs: set[tuple[str, str]] = set()
         self._never_evicted: dict[str, list[LabelSelector]] = defaultdict(list)
         for object_id, data in objects.items():
@@ -44,6 +46,7 @@ class TraitReader:
             is_recreated=at(data, "spec", "strategy", "type") == "Recreate",
             lacks_readiness_probe=not any(container.spec.get("readinessProbe") for container in workload.containers),
             is_never_to_be_evicted=any(pdb.matches(workload.labels) for pdb in self._never_evicted[workload.namespace]),
+            policy_generator=self._generators.around(workload.id),
         )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from itertools import groupby
 
 from sim.facts import Facts
@@ -39,14 +39,15 @@ class Subjects:
     def place(self, subject: str, *path: str | int) -> Place:
         return self.inventory.locate(self.ids[subject], *path) if subject in self.ids else NOWHERE
 
-    def foreign_policy(self, subjects: Iterable[str]) -> str:
-        """An object that may decide on these workloads' connections, and that only Cilium or its like enforces."""
+    def foreign_policy(self, subjects: Collection[str], *, or_generator: bool = True) -> str:
+        """An object that may decide on these workloads' connections, but only with Cilium, Kyverno or their like."""
         namespaces = {self.ids[subject].created_in for subject in subjects if subject in self.ids}
         for object_id in self.ids.values():
             applies = not object_id.namespace or object_id.namespace in namespaces
             if applies and decides_elsewhere(object_id.kind, object_id.group):
                 return str(object_id)
-        return ""
+        generators = (self.workloads[name].traits.policy_generator for name in subjects if name in self.workloads)
+        return max(generators, default="") if or_generator else ""
 
     def name(self, subject: str) -> str:
         return self.ids[subject].name if subject in self.ids else subject

@@ -194,7 +194,7 @@ def _blocked_connections(audited: Audited) -> Iterator[Remark]:
         if not use.in_cluster and not isolation.may_leave(client, use.port):
             message = f"{use.what} names {address}, but no egress rule lets its pods leave the cluster"
             facts = replace(use.facts, denied=(Direction.EGRESS.value,), values=(address,))
-            yield Remark(client.id, message, path, doubtful=True, facts=facts)
+            yield audited.unless_generated(Remark(client.id, message, path, doubtful=True, facts=facts), client.id)
         if use.service is None:
             continue
         ports = [port for port in use.service.ports if use.port in (None, port.number)]
@@ -222,7 +222,8 @@ def _blocked_connections(audited: Audited) -> Iterator[Remark]:
             if port_number:
                 message += f" on port {port_number}"
                 facts = replace(facts, ports=(port_number,))
-            yield Remark(client.id, message, path, doubtful=not use.own, facts=facts)
+            remark = Remark(client.id, message, path, doubtful=not use.own, facts=facts)
+            yield audited.unless_generated(remark, client.id if Direction.EGRESS in sides else target.id)
 
 
 def _dns_blocked(audited: Audited) -> Iterator[Remark]:
@@ -250,7 +251,8 @@ def _dns_blocked(audited: Audited) -> Iterator[Remark]:
             names = f"{needing[workload.id]} does" if workload.id in needing else "names do"
             message = f"policy {isolating[0].name} isolates it, and DNS is {how}: {names} not resolve"
             facts = Facts.about(isolating[0].name, protocol(isolating), needing.get(workload.id))
-            yield Remark(workload.id, message, doubtful=workload.id not in needing, facts=facts)
+            remark = Remark(workload.id, message, doubtful=workload.id not in needing, facts=facts)
+            yield audited.unless_generated(remark, workload.id)
 
 
 RULES = (
@@ -260,7 +262,7 @@ RULES = (
         "NetworkPolicies block a host that a pod is configured to use",
         finds="A pod's configuration has a host name that NetworkPolicies do not let it connect to. It is a warning "
         "if the application may not use the name: one from a whole ConfigMap (`envFrom`) or a script, or one "
-        "outside the cluster.",
+        "outside the cluster. So it is if a controller such as Kyverno or Capsule generates more NetworkPolicies.",
         reason="The packets are dropped, so the application sees connection timeouts, and no event points to the "
         "policy.",
         mend="Allow the client's egress and the server's ingress, with the container's port, not the Service's.",
@@ -271,7 +273,7 @@ RULES = (
         Severity.ERROR,
         "NetworkPolicies block DNS",
         finds="A pod is isolated for egress, and no rule allows UDP port 53 to the cluster's DNS. It is a warning "
-        "if none of the pod's variables has a host name.",
+        "if none of the pod's variables has a host name, or if a controller generates more NetworkPolicies.",
         reason="The first egress policy on a pod also blocks DNS. No name resolves, so even the allowed connections "
         "fail.",
         mend="Allow egress to kube-system on port 53, UDP and TCP.",

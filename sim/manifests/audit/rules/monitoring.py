@@ -96,7 +96,8 @@ def _blocked_scrapes(audited: Audited) -> Iterator[Remark]:
     for known, path, workload, port in _scrape_targets(audited) if isolation.policies else ():
         if not isolation.may_admit(workload, port, namespaces):
             facts = Facts.about("ingress", workload.id, port)
-            yield Remark(known, f"no policy lets Prometheus in to port {port} of {workload.id}", path, facts=facts)
+            remark = Remark(known, f"no policy lets Prometheus in to port {port} of {workload.id}", path, facts=facts)
+            yield audited.unless_generated(remark, workload.id)
         elif namespaces and not any(
             isolation.may_send(namespace, _POD_LABELS, port, workload) for namespace in namespaces
         ):

@@ -166,7 +166,8 @@ def _one_sided(audited: Audited) -> Iterator[Remark]:
                 side = f"ingress of {target.name}" if direction is Direction.EGRESS else f"egress of {source.name}"
                 message = f"allows {source.name} to reach {target.name}, but no policy allows the {side}"
                 facts = Facts.about(direction, source.name, target.name)
-                yield Remark(known, message, (*path, _PEERS[direction], index), facts=facts)
+                remark = Remark(known, message, (*path, _PEERS[direction], index), facts=facts)
+                yield audited.unless_generated(remark, target.id if direction is Direction.EGRESS else source.id)
 
 
 def _closed_ports(audited: Audited) -> Iterator[Remark]:
@@ -188,7 +189,8 @@ def _closed_ports(audited: Audited) -> Iterator[Remark]:
         ):
             message = f"accepts nobody on port {', '.join(map(str, numbers))}: policy {isolating[0].name} isolates it"
             facts = Facts(policy=isolating[0].full_name, denied=(Direction.INGRESS.value,), ports=tuple(numbers))
-            yield Remark(workload.id, f"{message}, and no rule allows that port", facts=facts)
+            remark = Remark(workload.id, f"{message}, and no rule allows that port", facts=facts)
+            yield audited.unless_generated(remark, workload.id)
 
 
 def _voided_denials(audited: Audited) -> Iterator[Remark]:

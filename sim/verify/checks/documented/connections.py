@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sim.facts import Facts
 from sim.manifests.discover.containers import at
@@ -15,6 +15,7 @@ from sim.support.wording import counted, some
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.objects import Cluster, Direction, Namespace, NetworkPolicy, Pod, PodPort, Protocol
 from sim.topology.policy.verdict import ConnectionResult, Oracle, oracle_of
+from sim.verdict import Status
 from sim.verify.checks.documented import rules
 from sim.verify.checks.documented.pairs import Pair, Part
 from sim.verify.checks.documented.rules import Sides, compared
@@ -38,12 +39,20 @@ def connection_differences(
         documented=_oracle(sides.documented, [pair.documented for pair in pairs], documented),
         found=_oracle(sides.found, [pair.found for pair in pairs], found),
     )
+    results: list[Result] = []
     for target in pairs:
         if target.documented.port is not None and target.found.port is not None:
             sources = [pair for pair in pairs if pair is not target]
-            yield from _connections_to(target, sources, oracles, sides.found)
-    yield from _default_denials(pairs, sides, oracles)
-    yield from _absent_policies(pairs, documented, found)
+            results += _connections_to(target, sources, oracles, sides.found)
+    results += (*_default_denials(pairs, sides, oracles), *_absent_policies(pairs, documented, found))
+    generator = max((pair.found.workload.traits.policy_generator for pair in pairs), default="")
+    for result in results:
+        is_admitted_in_writing = result.rule is rules.OPEN and result.facts.policy
+        if generator and result.status is Status.FAIL and not is_admitted_in_writing:
+            evidence = (*result.evidence, f"{generator} generates more NetworkPolicies, which were not compared")
+            yield replace(result, severity=Severity.WARNING, evidence=evidence)
+        else:
+            yield result
 
 
 def _connections_to(target: Pair, sources: Sequence[Pair], oracles: _Oracles, inventory: Inventory) -> Iterator[Result]:

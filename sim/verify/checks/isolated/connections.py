@@ -131,7 +131,7 @@ def _judge_against_policies(probes: Sequence[Probe], subjects: Subjects, *, shar
     if mismatches := [probe for probe in probes if not _matches_policies(probe)]:
         evidence = [_describe_probe(probe, subjects) for probe in mismatches[:5]]
         message = f"{len(mismatches)} of {len(probes)} probes did not match the NetworkPolicies."
-        if shared and (foreign := subjects.foreign_policy(_ends(mismatches))):
+        if shared and (foreign := subjects.foreign_policy(_ends(mismatches), or_generator=False)):
             message = f"{message} {foreign} also applies, and sim does not read that kind."
             return AS_WRITTEN.unknown("", message, *evidence, **NOT_CHECKED)
         return AS_WRITTEN.unknown("", message, *evidence, origin=Origin.SIM, mend="sim doctor")
@@ -183,7 +183,8 @@ class _Ban:
 
     def _breach(self, cause: str, probes: Sequence[Probe], subjects: Subjects, *, shared: bool) -> Result:
         details: Details = {"place": subjects.place(cause)}
-        if not shared and (foreign := subjects.foreign_policy(_ends(probes))):
+        # A generated NetworkPolicy may isolate an open workload, but cannot take back what another one admits.
+        if not shared and (foreign := subjects.foreign_policy(_ends(probes), or_generator=cause in subjects.workloads)):
             message = f"Its connections are open here, but {foreign} may close them, and this cluster ignores it."
             details["mend"] = "--context, on a cluster that enforces it."
             return self.rule.unknown(cause, message, **details | NOT_CHECKED)

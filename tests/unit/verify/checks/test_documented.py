@@ -154,3 +154,17 @@ def test_nothing_read_is_not_called_missing(compare: Compare) -> None:
     results = compare(dict.clear, whole=False)
     assert Status.UNKNOWN in {each.status for each in results}
     assert not [each for each in results if each.status is not Status.UNKNOWN]
+
+
+@pytest.mark.parametrize(("generated", "is_error"), [("NetworkPolicy", False), ("Secret", True)])
+def test_missing_policies_may_be_generated(compare: Compare, generated: str, *, is_error: bool) -> None:
+    def change(objects: Objects) -> None:
+        for known in [known for known in objects if known.kind == "NetworkPolicy"]:
+            del objects[known]
+        objects[ObjectId("", "ClusterPolicy", "a", "kyverno.io")] = {
+            "spec": {"rules": [{"generate": {"kind": generated}}]}
+        }
+
+    failures = [each for each in compare(change) if each.status is Status.FAIL]
+    assert failures
+    assert any(each.severity.is_error for each in failures) is is_error

@@ -27,6 +27,7 @@ from sim.verify.deployment.applying import Manifests
 from sim.verify.deployment.operators.absent import is_operators_host, made_by_operators
 from sim.verify.events import operations as ops
 from sim.verify.observers.host_names import is_udp
+from sim.verify.saved.inventory import Places, reduced
 from tests.unit.samples.verifications.verify_cluster_sample import Sample
 from tests.unit.samples.verifications.verify_live_sample import (
     Object,
@@ -45,6 +46,8 @@ from tests.unit.verify.checks.test_starts import start
 
 _PORT: Object = {"port": 80, "message": "", "stand_in": True}
 _CILIUM = made("CiliumNetworkPolicy", "db", "cilium.io/v2")
+_GENERATES = made("Policy", "a", "kyverno.io/v1", spec={"rules": [{"generate": {"kind": "NetworkPolicy"}}]})
+_VALIDATES = made("Policy", "a", "kyverno.io/v1", spec={"rules": [{"validate": {"pattern": {}}}]})
 _OPERATED = made("Cluster", "pg", "postgresql.cnpg.io/v1", spec={"instances": 2})
 
 
@@ -246,13 +249,21 @@ def test_what_an_operator_would_create_is_not_missed(prefix: str, outcome: str) 
 
 
 @pytest.mark.parametrize(
-    ("more", "shared", "is_judged"), [([], False, True), ([_CILIUM], False, False), ([_CILIUM], True, True)]
+    ("more", "shared", "is_judged"),
+    [
+        ([], False, True),
+        ([_CILIUM], False, False),
+        ([_CILIUM], True, True),
+        ([_GENERATES], False, False),
+        ([_GENERATES], True, True),
+        ([_VALIDATES], False, True),
+    ],
 )
 def test_a_policy_that_this_cluster_ignores_leaves_the_question_open(
     more: list[Object], shared: bool, is_judged: bool
 ) -> None:
     web = deployment("web", env=env(DB_HOST="db"))
-    inventory = inventory_of(web, DATABASE, service("db", 3306), *more)
+    inventory = reduced(inventory_of(web, DATABASE, service("db", 3306), *more), Places())
     blocked = host_name(web, "connected", "dropped")
     history = [cluster(shared=shared), CANARY, probe(ops.STRANGER, DATABASE, "connected"), blocked]
     found = said(judge_isolated(history, inventory, None, {}), "server-open-to-cluster")
