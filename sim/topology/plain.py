@@ -33,5 +33,5 @@ def at(value: Plain | Mapping[str, Plain], *keys: str) -> Plain:
 def walk(value: Plain, path: tuple[str | int, ...] = ()) -> Iterator[tuple[tuple[str | int, ...], Plain]]:
     """Yields the value and everything in it, each after its path."""
     yield path, value
-    for key, inner in (*mapping(value).items(), *enumerate(entries(value))):
+    for key, inner in value.items() if isinstance(value, dict) else enumerate(entries(value)):
         yield from walk(inner, (*path, key))
