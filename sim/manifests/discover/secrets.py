@@ -16,7 +16,7 @@ _ASSIGNMENT = re.compile(r"(?<![\w.-])([\w.-]+)(?:: +|=)(\S.*)")
 _KEY = re.compile(r"""([\s#{\[-]*)["']?(\w[\w./-]*)["']?:(?:\s|$)""")
 # The fields that only name something. Elsewhere, as in a chart's values, `key` and `secretKey` may hold a secret.
 _ONLY_NAMES = re.compile(
-    r"""(?: [a-z](?:Name|Namespace|Refs?|File|Path|Class) | :existing\w*Secret\w* | [pP]ullSecrets?
+    r"""(?: [a-z](?:Name|Namespace|Refs?|File|Path|Class) | :existing\w*Secret\w* | [pP]ullSecrets? | :topologyKey
         | \.io/[\w-]*secret | :(?:labels|matchLabels|nodeSelector|selector):[^:]+
         | :(?:tolerations|taints|\w*[eE]xpressions|matchFields|\w+Refs?|extract|existing\w*Secret):key
         | :(?:secret|configMap):items:key
@@ -35,7 +35,8 @@ def secret_values(objects: Objects, workloads: Sequence[Workload], servers: Sequ
             for key, text in content_of(known.kind, data).items():
                 if names_a_secret(key) or (known.kind == "Secret" and text not in shown):
                     yield from (text, text.strip())
-                yield from secrets_inside(text, is_secret=known.kind == "Secret") - shown | set(passwords_in(text))
+                searched = text if known.kind == "Secret" else _without_names(text)
+                yield from secrets_inside(searched, is_secret=known.kind == "Secret") - shown | set(passwords_in(text))
     for container in (container for workload in workloads for container in workload.containers):
         for name, value in container.variables.items():
             yield from [value.text or ""] if names_a_secret(name) else ()
@@ -56,14 +57,19 @@ def secrets_in_text(text: str) -> Iterator[str]:
         yield from (word.partition("=")[2] or word for word in listed.split())
     for document in re.split(r"^---", text, flags=re.MULTILINE):
         kinds = set(re.findall(r"""^kind: *["']?(\w+)""", document, re.MULTILINE))
+        is_config_map = kinds == {"ConfigMap"}
+        if is_config_map:
+            yield from secrets_inside(_without_names(document), is_secret=False)
         for path, line in _lines_with_paths(document):
-            is_data = path.startswith((":data:", ":stringData:"))
-            if is_data and kinds == {"ConfigMap"}:
-                yield from secrets_inside(line, is_secret=False)
-                is_data = False
+            is_data = path.startswith((":data:", ":stringData:")) and not is_config_map
             for name, value in _ASSIGNMENT.findall(line):
                 if is_data or (names_a_secret(name) and not _ONLY_NAMES.search(path)):
                     yield from (value.strip("\"'"), value.strip("\"'*!&").partition(" ")[0].removesuffix(":"))
+
+
+def _without_names(text: str) -> str:
+    lines = _lines_with_paths(text)
+    return "\n".join(re.sub(r": +\S+$", ":", line) if _ONLY_NAMES.search(path) else line for path, line in lines)
 
 
 def _lines_with_paths(document: str) -> Iterator[tuple[str, str]]:

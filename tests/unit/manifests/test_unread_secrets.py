@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from sim.manifests.discover.secrets import secrets_in_text
+from sim.manifests.discover.secrets import secret_values, secrets_in_text
+from sim.topology.object_id import ObjectId
 
 
 @pytest.mark.parametrize(
@@ -57,3 +58,9 @@ def test_a_name_is_no_secret(text: str) -> None:
 )
 def test_a_secret_is_still_found(text: str) -> None:
     assert "sesame" in set(secrets_in_text(text))
+
+
+def test_the_same_holds_for_the_values_in_a_config_map() -> None:
+    values = "tolerations:\n- key: word\naffinity:\n  topologyKey: zone\napi:\n  key: sesame\n"
+    config_map = {ObjectId("shop", "ConfigMap", "values"): {"data": {"values.yaml": values}}}
+    assert set(secret_values(config_map, [], [])) == {"sesame"}
