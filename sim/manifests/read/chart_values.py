@@ -43,7 +43,7 @@ def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
                 if key not in used and (file != own or mapping(value).get("enabled") is True):
                     line = document.position((key,)).key.line
                     message = f"no template of chart {folder.name} reads {key}"
-                    yield Unread(Cause.IGNORED, Location(file, line), message, ignored_by=folder)
+                    yield Unread(Cause.IGNORED, Location(file, line), message, path=(key,), ignored_by=folder)
 
 
 def _keys_of_dependencies(folder: Path) -> Iterator[str]:

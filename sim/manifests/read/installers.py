@@ -110,8 +110,8 @@ def _of_command(command: str) -> _Written:
 
 def _of_block(block: str) -> _Written:
     def setting(keys: str) -> str:
-        found = re.search(rf"""^[\s-]*(?:{keys}) *[:=] *["']?([^\s"']+)""", block, re.MULTILINE)
-        return found[1] if found else ""
+        found = re.findall(rf"""^([ -]*)(?:{keys}) *[:=] *["']?([^\s"']+)""", block, re.MULTILINE)
+        return str(min(found, key=lambda line: len(line[0]))[1]) if found else ""  # a deeper one is a label or a value
 
     return _Written(
         release=setting("name|release_name"),

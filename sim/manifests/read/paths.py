@@ -72,14 +72,14 @@ def _without_shared_values(found: ManifestSet) -> Iterator[Unread]:
     for manifest in found.read:
         for file in manifest.release.values if manifest.release else ():
             getting[file].add(manifest.part)
-    ignoring: dict[Location, list[Unread]] = defaultdict(list)
+    ignoring: dict[tuple[Path, FieldPath], list[Unread]] = defaultdict(list)
     for remark in found.ignored:
         if remark.ignored_by:
-            ignoring[remark.location].append(remark)
+            ignoring[remark.location.file, remark.path].append(remark)
         else:
             yield remark
-    for location, remarks in ignoring.items():
-        if getting[location.file] <= {remark.ignored_by for remark in remarks}:
+    for (file, _), remarks in ignoring.items():
+        if getting[file] <= {remark.ignored_by for remark in remarks}:
             yield remarks[0]
 
 

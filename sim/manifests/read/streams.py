@@ -33,20 +33,23 @@ def read_pipe(argument: str) -> tuple[str, str]:
             content = b"" if pipe.isatty() else pipe.read(MAX_FILE_BYTES + 1)
         if len(content) > MAX_FILE_BYTES:
             raise BadInput(f"{name}: larger than {MAX_FILE_BYTES // 2**20} MiB.", next_step="render fewer releases")
-        text = decode_text(content)
+        return name, decode_text(content)
     except OSError as error:
         raise BadInput(f"{name} cannot be read: {error.strerror}.") from error
     except UndecodableError as error:
         raise BadInput(f"{name}:{error.line}: {error.message}.", next_step="pipe YAML or JSON into sim") from error
-    if not text.strip():
-        raise BadInput(f"{name} is empty.", next_step="run the renderer alone, and read its error")
-    return name, text
 
 
 def read_stream(name: str, text: str, repository: Repository, base: Path, prepare: Prepare) -> ManifestSet:
-    """Reads its objects, without the tests that ``helm template`` prints and ``helm install`` does not create."""
+    """Reads its objects, without the tests that ``helm template`` prints and ``helm install`` does not create.
+
+    Raises BadInput if it has none.
+    """
     stream = base / name
     parsed = parse_objects(text, prepare)
+    if not parsed.objects and not parsed.errors:
+        what = "has no Kubernetes objects" if text.strip() else "is empty"
+        raise BadInput(f"{name} {what}.", next_step="run the renderer alone, and read its error")
     templates: dict[Path, Templates] = {}
 
     def locate(document: Parsed, path: FieldPath) -> Location:

@@ -140,7 +140,7 @@ class _Chart:
             chart=self._folder,
             name=options.release if has_release else (likely and likely.release) or release_name_for(self._folder),
             namespace=namespace or (likely.namespace if likely else ""),
-            values=tuple(options.values),
+            values=tuple(options.values or (likely.values if likely and not likely.is_example else ())),
             settings=dict.fromkeys((*made_up, *(likely.settings if likely and gets_more else ())), ""),
         )
         return Guess(

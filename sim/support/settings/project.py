@@ -138,8 +138,6 @@ class Project:
     """Paths are usable from the current folder. ``services`` are for ``--only``, ``ports`` for ``--port``."""
 
     file: Path | None = None
-    deployments: Mapping[str, NamedDeployment] = field(default_factory=dict)
-    """The default is first."""
     topology: Path | None = None
     stack: str = ""
     services: tuple[str, ...] = ()
@@ -155,6 +153,8 @@ class Project:
     journeys: tuple[Journey, ...] = ()
     trusted_provisioners: tuple[str, ...] = ()
     supply: SupplySettings = field(default_factory=SupplySettings)
+    deployments: Mapping[str, NamedDeployment] = field(default_factory=dict)
+    """The default is first."""
 
 
 def find_project(start: Path | None = None) -> Project:

@@ -12,6 +12,7 @@ from click.testing import CliRunner
 from sim.cli.verify.command import verify_manifests
 
 URL = "https://git.example.com/team/deploy.git"
+GUESS = "a setting that sim chose"
 IN_GIT = {".git/config": f'[remote "origin"]\n\turl = {URL}\n', ".git/HEAD": "ref: refs/heads/main\n"}
 
 
@@ -73,6 +74,13 @@ class Verified:
     @property
     def errors(self):
         return sorted((each["rule"], each["file"]) for each in self.of("FAIL", "error", "critical"))
+
+    @property
+    def undecided(self):
+        """The rules of the UNKNOWN results that count."""
+        return {
+            each["rule"] for each in self.report["results"] if each["status"] == "UNKNOWN" and each["origin"] == GUESS
+        }
 
     @property
     def warnings(self):

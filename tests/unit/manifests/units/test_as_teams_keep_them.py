@@ -68,7 +68,7 @@ def test_a_value_that_is_given_at_the_installation_is_named_and_the_rest_is_chec
     secret = made("v1", "Secret", "web", stringData={"key": "KEY"}).replace(
         "KEY", '{{ required "give it" .Values.key }}'
     )
-    found = verified(chart("web", secret + app("web", target=target)))
+    found = verified(chart("web", secret + app("web", target=target)), "web")
     assert (found.exit_code, "the value key is given" in found.not_read) == (int(target != "http"), True)
     given = verified({}, ".", "--set", "key=Zq81-not-for-reports")
     assert (given.not_read, "Zq81" in str(given.report)) == ("", False)
@@ -84,7 +84,7 @@ def test_a_value_that_a_helper_requires_is_found_by_its_message():
 def test_a_dependency_in_the_repository_is_rendered_from_a_copy(target):
     needs = [{"name": "thumbs", "version": "0.1.0", "repository": "file://../thumbs"}]
     files = chart("site", app("site"), dependencies=needs) | chart("thumbs", app("thumbs", target=target))
-    found = verified(files)
+    found = verified(files, "site")
     assert found.units == {"site": 2}
     assert found.errors == [("service-port-unknown", "thumbs/templates/all.yaml")] * (target != "http")
 
@@ -105,8 +105,8 @@ def test_a_remote_dependency_is_not_checked_until_it_is_pulled(tmp_path):
     with ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=served)) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         needs = [{"name": "cache", "version": "0.1.0", "repository": f"http://127.0.0.1:{server.server_port}"}]
-        without = verified(chart("web", app("web") + service("cache-read", app="cache"), dependencies=needs))
-        pulled = verified({}, ".", "--pull")
+        without = verified(chart("web", app("web") + service("cache-read", app="cache"), dependencies=needs), "web")
+        pulled = verified({}, "web", "--pull")
         server.shutdown()
     assert (without.exit_code, without.not_read) == (0, "the dependency cache is not downloaded")
     assert (pulled.report["workloads"], pulled.not_read, len(pulled.errors)) == (2, "", 1)

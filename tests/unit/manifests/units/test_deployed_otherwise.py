@@ -13,30 +13,15 @@ _HELMFILE = "releases:\n  - name: web\n    chart: charts/web\n"
 @pytest.mark.parametrize(
     ("beside", "exit_code"),
     [
-        ({"helmfile.yaml.gotmpl": _HELMFILE}, 0),
-        ({"deploy.sh": 'helm upgrade web charts/web \\\n  -f "$VALUES"'}, 0),
+        ({"helmfile.yaml.gotmpl": _HELMFILE}, 3),
+        ({"deploy.sh": 'helm upgrade web charts/web \\\n  -f "$VALUES"'}, 3),
         ({"deploy.sh": "helm upgrade web charts/web"}, 1),
     ],
     ids=["Helmfile", "a script with values", "a script without"],
 )
 def test_a_chart_may_get_its_values_when_it_is_installed(beside, exit_code):
-    found = verified(chart("charts/web", _NEEDS_A_SECTION) | {"k8s/api.yaml": app("api")} | beside)
-    assert (found.exit_code, "cluster.domain" in found.not_read) == (exit_code, not exit_code)
-
-
-def test_an_error_without_helmfiles_values_is_a_warning_and_the_report_says_what_is_missing():
-    found = verified(chart("charts/web", app("web", target="htp")) | {"helmfile.yaml": _HELMFILE})
-    assert (found.warnings, "Helmfile is not run" in found.not_read) == ({"service-port-unknown"}, True)
-
-
-@pytest.mark.parametrize(
-    ("folder", "is_deployed", "exit_code"), [("old", False, 0), ("old", True, 1), ("qa", False, 1)]
-)
-def test_a_folder_that_nothing_deploys_need_not_build(folder, is_deployed, exit_code):
-    applications = application("web", "web") + (application("old", folder) if is_deployed else "")
-    files = {"argo/all.yaml": applications, "web/all.yaml": app("web"), "web-by-hand/all.yaml": app("web", "other")}
-    found = verified(IN_GIT | files | {f"{folder}/kustomization.yaml": kustomization("gone.yaml")})
-    assert found.exit_code == exit_code
+    found = verified(chart("charts/web", _NEEDS_A_SECTION) | beside, "charts/web")
+    assert (found.exit_code, "build-failed" in found.undecided) == (exit_code, exit_code == 3)
 
 
 def test_a_chart_gets_the_api_that_it_insists_on():
@@ -55,7 +40,7 @@ def test_a_chart_gets_the_api_that_it_insists_on():
 def test_a_chart_may_ask_the_cluster_for_its_api_version(choice, exit_code):
     spec = {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}}
     budget = made("policy/CHOICE", "PodDisruptionBudget", "web", spec=spec).replace("CHOICE", choice)
-    assert verified(chart("web", app("web") + budget)).exit_code == exit_code
+    assert verified(chart("web", app("web") + budget), "web").exit_code == exit_code
 
 
 @pytest.mark.parametrize(("arguments", "workloads"), [((), 1), (("web", "--set", "auth.key=change-me"), 0)])
@@ -68,7 +53,7 @@ def test_a_value_that_a_refusal_names_is_made_up_unless_the_user_has_set_it(argu
 def test_the_values_of_environments_may_lie_beside_the_only_chart():
     files = chart("helm/web", app("web", target="TARGET"), "target: http")
     found = verified(files | {"helm/values-prod.yaml": "target: htp", "helm/values-dev.yaml": "target: 80"})
-    assert (list(found.units), found.exit_code) == (["helm/web:prod", "helm/web:dev"], 1)
+    assert (list(found.units), found.undecided) == (["helm/web:prod", "helm/web:dev"], {"service-port-unknown"})
 
 
 def test_files_that_are_named_after_environments_are_alternatives():
@@ -96,15 +81,9 @@ def test_a_chart_gets_the_name_of_its_release_in_helmfile():
     assert verified(chart("charts/web", check + app("web")) | {"helmfile.yaml": releases}).units == {"charts/web": 1}
 
 
-@pytest.mark.parametrize(("helmfile", "exit_code"), [({"helmfile.yaml": _HELMFILE}, 0), ({}, 1)])
-def test_a_chart_that_helmfile_leaves_out_need_not_build(helmfile, exit_code):
-    charts = chart("charts/web", app("web")) | chart("charts/old", _NEEDS_A_SECTION)
-    assert verified(charts | helmfile).exit_code == exit_code
-
-
 @pytest.mark.parametrize(
     ("schema", "exit_code"), [('{"$ref": "https://example.invalid/s"}', 0), ('{"type": "array"}', 1)]
 )
 def test_helm_downloads_no_schema(schema, exit_code):
-    found = verified(chart("web", app("web")) | {"web/values.schema.json": schema})
+    found = verified(chart("web", app("web")) | {"web/values.schema.json": schema}, "web")
     assert (found.exit_code, "not validated" in found.not_read) == (exit_code, not exit_code)

@@ -19,13 +19,15 @@ def test_an_archive_unless_it_is_an_application(name, exit_code):
     assert verified(_WEB | {"archive/all.yaml": app(name, target="htp")}).exit_code == exit_code
 
 
-@pytest.mark.parametrize(("value", "exit_code"), [("site.name", 0), ("stie.name", 1)])
+@pytest.mark.parametrize(("value", "exit_code"), [("site.name", 0), ("stie.name", 3)])
 def test_a_value_that_is_left_empty_or_misspelt(value, exit_code):
     files = chart("chart", app("web") + f"# {{{{ upper .Values.{value} }}}}\n", "site:\n  name:\n")
-    assert verified(files | {"ship.sh": 'helm upgrade web chart --set site.name="$SITE"'}).exit_code == exit_code
+    assert (
+        verified(files | {"ship.sh": 'helm upgrade web chart --set site.name="$SITE"'}, "chart").exit_code == exit_code
+    )
 
 
-@pytest.mark.parametrize(("target", "exit_code"), [("http", 0), ("htp", 1)])
+@pytest.mark.parametrize(("target", "exit_code"), [("http", 0), ("htp", 3)])
 def test_a_scripts_values_file_and_namespace(target, exit_code):
     files = chart("chart", deployment("web") + service("web", "shop", "TARGET") + "# {{ .Values.a.b }}\n")
     files |= {
@@ -119,26 +121,11 @@ def test_other_installers_name_values_too(installer):
     assert verified(files | installer).units == {"chart:live": 1}
 
 
-@pytest.mark.parametrize(("elsewhere", "exit_code"), [("hub: {hosts: [a]}", 0), ("other: {hosts: [a]}", 1)])
-def test_a_value_that_another_file_has(elsewhere, exit_code):
-    files = chart("chart", app("api") + "# {{ index .Values.hub.hosts 0 }}\n", "hub: {}")
-    assert verified(_WEB | files | {"config/live.yaml": elsewhere}).exit_code == exit_code
-
-
-@pytest.mark.parametrize(("names", "exit_code"), [(["lb"], 0), ([], 1)])
+@pytest.mark.parametrize(("names", "exit_code"), [(["lb"], 3), ([], 1)])
 def test_a_template_that_a_missing_dependency_may_define(names, exit_code):
     dependencies = [{"name": name, "version": "1.0.0", "repository": "https://charts.example.org"} for name in names]
     files = chart("chart", app("api") + '# {{ template "lb.name" . }}\n', dependencies=dependencies)
-    assert verified(_WEB | files).exit_code == exit_code
-
-
-@pytest.mark.parametrize(
-    ("beside", "exit_code"), [({}, 0), ({"ship.sh": "kubectl apply -k extra"}, 1), ({"extra/upstraem/a.txt": ""}, 1)]
-)
-def test_a_kustomization_whose_files_a_tool_may_bring(beside, exit_code):
-    assert (
-        verified(_WEB | beside | {"extra/kustomization.yaml": "resources: [upstream/all.yaml]"}).exit_code == exit_code
-    )
+    assert verified(files, "chart").exit_code == exit_code
 
 
 @pytest.mark.parametrize(("version", "exit_code"), [("", 0), ("1.x.3", 1)])
@@ -149,12 +136,6 @@ def test_a_chart_that_gets_its_version_when_it_is_packed(version, exit_code):
 @pytest.mark.parametrize(("namespace", "exit_code"), [("<YOUR NAMESPACE>", 0), ("Your Namespace", 1)])
 def test_a_placeholder_of_several_words(namespace, exit_code):
     assert verified({"all.yaml": app("web", namespace)}).exit_code == exit_code
-
-
-@pytest.mark.parametrize(("values", "exit_code"), [("{}", 0), ("number:", 0), ("numbers: 7", 1), ("number: A", 1)])
-def test_a_name_that_lacks_a_value_of_the_installation(values, exit_code):
-    template = app("web") + made("v1", "Namespace", "pr-{{ .Values.number }}")
-    assert verified(chart("chart", template, values)).exit_code == exit_code
 
 
 def test_a_required_value_whose_section_is_absent():

@@ -88,7 +88,7 @@ def test_a_chart_is_a_unit_with_each_of_its_values_files_and_apart_from_plain_ma
     files = chart("web", app("web", target="TARGET"), "target: http") | {"web/values-prod.yaml": "target: https"}
     found = verified(files | {"k8s/web.yaml": app("web")})
     assert set(found.units) == {"web", "web:prod", "k8s"}
-    assert [each["units"] for each in found.of("FAIL", "error")] == [["web:prod"]]
+    assert [each["units"] for each in found.of("UNKNOWN", "error") if each["subject"]] == [["web:prod"]]
     assert verified({}, "web").exit_code == 0, "a chart that is named has its default values"
 
 

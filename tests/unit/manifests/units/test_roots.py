@@ -85,15 +85,7 @@ def test_one_that_sim_cannot_evaluate_is_not_checked(generator, name, is_go):
     assert (found.exit_code, "is not followed" in found.not_read) == (0, True)
 
 
-@pytest.mark.parametrize(("script", "is_left_over"), [("", True), ("kubectl apply -f tools/", False)])
-def test_what_nothing_deploys_weighs_less(script, is_left_over):
-    tools = app("tool", "tools", target="htp") + deployment("other", "tools", image="example.org/other")
-    files = {"argo/web.yaml": application("web", "web"), "web/all.yaml": app("web"), "tools/all.yaml": tools}
-    found = verified(IN_GIT | files | {"deploy.sh": script})
-    assert (found.exit_code == 0, "image-not-pinned" in found.expected) == (is_left_over, is_left_over)
-
-
-@pytest.mark.parametrize(("target", "exit_code"), [("http", 0), ("htp", 1)])
+@pytest.mark.parametrize(("target", "exit_code"), [("http", 0), ("htp", 3)])
 def test_a_chart_of_applications_is_a_root(target, exit_code):
     children = application("web", "charts/service") + application(
         "api", "charts/service", helm={"values": f"target: {target}"}

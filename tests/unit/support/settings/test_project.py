@@ -100,6 +100,6 @@ def test_a_bare_up_takes_the_settings(sim: Program, text: str, said: str) -> Non
 
 
 def test_verify_takes_its_paths_from_the_project(sim: Program) -> None:
-    assert "Name the manifests" in sim("verify").stderr
+    assert "Name what you deploy" in sim("verify").stderr
     Path("sim.toml").write_text('verify = ["absent-overlay"]')
     assert "absent-overlay: no such file" in sim("verify", "--only", "1", "--no-server").stderr
