@@ -1,5 +1,5 @@
-# Copy to .github/workflows/sim.yml, name your manifests in MANIFESTS, and set the repository variable SIM_SOURCE to
-# where pip finds sim, such as git+https://git.example.com/platform/sim@COMMIT.
+# Copy to .github/workflows/sim.yml, name a deployment of sim.toml in DEPLOYMENT, and set the repository variable
+# SIM_SOURCE to where pip finds sim, such as git+https://git.example.com/platform/sim@COMMIT.
 name: Verify the manifests
 
 on:
@@ -13,7 +13,7 @@ permissions:
   security-events: write # for the findings beside the changed lines
 
 env:
-  MANIFESTS: k8s/overlays/production
+  DEPLOYMENT: production
 
 jobs:
   verify:
@@ -35,7 +35,7 @@ jobs:
         run: '[ ! -e /etc/apparmor.d/usr.sbin.mysqld ] || sudo apparmor_parser -R /etc/apparmor.d/usr.sbin.mysqld'
       - name: Verify
         run: >-
-          sim verify "$MANIFESTS" --against "origin/$GITHUB_BASE_REF"
+          sim verify "$DEPLOYMENT" --against "origin/$GITHUB_BASE_REF"
           --sarif sim.sarif --markdown "$GITHUB_STEP_SUMMARY"
       - uses: github/codeql-action/upload-sarif@v4
         if: ${{ !cancelled() && hashFiles('sim.sarif') != '' }}
@@ -66,7 +66,7 @@ jobs:
           python-version: "3.11"
       - run: pip install "$SIM_SOURCE" && sim doctor
       - run: '[ ! -e /etc/apparmor.d/usr.sbin.mysqld ] || sudo apparmor_parser -R /etc/apparmor.d/usr.sbin.mysqld'
-      - run: sim verify "$MANIFESTS" --shard "$I/$N" --report "shards/$I"
+      - run: sim verify "$DEPLOYMENT" --shard "$I/$N" --report "shards/$I"
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:

@@ -31,7 +31,6 @@ from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.starting import resume, started_stack
 from sim.report.printable import one_line
 from sim.servers.planning.fixed_ports import requested_ports, with_fixed_ports
-from sim.support.settings.project import Project
 from sim.support.wrapping import wrapped
 from sim.verify.sources import Sources
 
@@ -53,7 +52,7 @@ def start_manifests(
     plan = make_plan(with_project_defaults(VerifyOptions(**{**defaults, **manifests, "as_json": as_json})))
     project = plan.live.project
     folder = project.file.parent if project.file else Path.cwd()
-    name = name or _name_for(plan.sources, project, folder)
+    name = name or _name_for(plan.sources, folder)
     if cluster_state.is_kept(name) and not cluster_state.has_manifests(name):
         raise BadInput(f"Cluster {name!r} is up with something else.", next_step="another --stack name")
     requested = requested_ports(ports) if ports else project.ports
@@ -90,7 +89,7 @@ def resume_manifests(name: str) -> ManifestStack:
     return stack
 
 
-def _name_for(sources: Sources, project: Project, folder: Path) -> str:
+def _name_for(sources: Sources, folder: Path) -> str:
     """Returns the name of the stack which has these manifests, or else a free one after the project's folder."""
 
     def files(of: Sources) -> tuple[object, ...]:
@@ -105,8 +104,8 @@ def _name_for(sources: Sources, project: Project, folder: Path) -> str:
             is_same = earlier is not None and files(earlier) == files(sources)
         if is_same:
             return name
-    is_default = sources.named.name in {"", *list(project.deployments)[:1]}
-    return free_name(folder.resolve().name if is_default else f"{folder.resolve().name}-{sources.named.name}")
+    stem = folder.resolve().name
+    return free_name(f"{stem}-{sources.named.name}" if cluster_state.is_kept(stem) else stem)
 
 
 def free_name(wanted: str) -> str:

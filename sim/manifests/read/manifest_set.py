@@ -105,12 +105,13 @@ class Beyond:
 class Release:
     """What a chart was rendered with, besides its defaults. Each of the files ``values`` overrides those before it.
 
-    ``has_settings``: ``--set`` or a GitOps object gives more.
+    ``has_settings``: ``--set`` or a GitOps object gives more. ``given``: the text of the user's settings.
     """
 
     name: str
     values: tuple[Path, ...] = ()
     has_settings: bool = False
+    given: str = field(default="", repr=False)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -135,6 +136,7 @@ class Manifest:
     application: Manifest | None = field(default=None, repr=False)
     """The Argo CD Application that renders its chart."""
     release: Release | None = field(default=None, repr=False)
+    is_piped: bool = False
 
     def locate(self, *path: str | int) -> Location:
         """Returns where the field is written: in a file, a patch or a template.

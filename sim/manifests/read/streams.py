@@ -64,7 +64,14 @@ def read_stream(name: str, text: str, repository: Repository, base: Path, prepar
         return templates[charts[0]].locate(document, path)
 
     manifests = [
-        Manifest(id=document.id, data=document.data, part=stream, top=document.top, origin=partial(locate, document))
+        Manifest(
+            id=document.id,
+            data=document.data,
+            part=stream,
+            top=document.top,
+            origin=partial(locate, document),
+            is_piped=True,
+        )
         for document in parsed.objects
         if not str(at(document.data, "metadata", "annotations", "helm.sh/hook")).startswith("test")
     ]

@@ -55,7 +55,9 @@ def _release_lines(guess: Guess, folder: Path) -> Iterator[str]:
     mark = f"  # guess, after {script}" if script else "  # guess"
     yield f"chart = {toml_value(os.path.relpath(release.chart, folder))}"
     yield f"name = {toml_value(release.name)}{mark}"
-    yield f"namespace = {toml_value(release.namespace or 'default')}{mark}"
+    yield (
+        f"namespace = {toml_value(release.namespace)}{mark}" if release.namespace else 'namespace = "default"  # guess'
+    )
     yield f"values = {toml_value([os.path.relpath(file, folder) for file in release.values])}{mark}"
     if release.settings:
         yield f"# set = {toml_value(release.settings)}  # guess: fill these in"
@@ -66,12 +68,17 @@ def _release_lines(guess: Guess, folder: Path) -> Iterator[str]:
 def _paths_of(unit: Unit) -> list[Path]:
     """Returns what is applied by hand: not the charts, nor what an Application of the unit deploys."""
     deployed = {entry for part in unit.parts if part.application for entry in part.manifests.entries}
-    paths = sorted({path for part in unit.parts for path in _applied(part, unit, deployed)})
+    # A file whose Applications all went to other units has no object here.
+    files = {manifest.file for manifest in unit.manifests.read} | {
+        each.location.file for each in unit.manifests.failures
+    }
+    files |= unit.manifests.used
+    paths = sorted({path for part in unit.parts for path in _applied(part, files, deployed)})
     whole = {path for path in paths if not kustomization_in(path)}
     return [path for path in paths if whole.isdisjoint(path.parents)]
 
 
-def _applied(part: Part, unit: Unit, deployed: set[Path]) -> Iterator[Path]:
+def _applied(part: Part, files: set[Path | None], deployed: set[Path]) -> Iterator[Path]:
     if part.application:
         application = part.manifests.read[0]
         built = kustomization_in(application.part)
@@ -80,13 +87,12 @@ def _applied(part: Part, unit: Unit, deployed: set[Path]) -> Iterator[Path]:
             yield application.part if built else source
     elif part.is_chart:
         yield from () if part.guesses else (part.path,)
-    elif part.path.is_file() or kustomization_in(part.path) or _has_no_others(part.path, unit):
+    elif part.path.is_file() or kustomization_in(part.path) or _has_no_others(part.path, files):
         yield part.path
     else:
-        yield from (file for file in part.manifests.entries if file.parent == part.path)
+        yield from (file for file in part.manifests.entries if file.parent == part.path and file in files)
 
 
-def _has_no_others(folder: Path, unit: Unit) -> bool:
-    """Whether all manifests below it are the unit's plain files, since a deployment has the whole folder."""
-    files = (file for file in found_files(folder, bounded=False) if may_be_manifest(text_of(file)))
-    return all(file in unit.manifests.entries or file in unit.manifests.used for file in files)
+def _has_no_others(folder: Path, files: set[Path | None]) -> bool:
+    """Whether those are all manifests below it, since a deployment has the whole folder."""
+    return all(file in files or not may_be_manifest(text_of(file)) for file in found_files(folder, bounded=False))

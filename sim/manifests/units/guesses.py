@@ -87,9 +87,9 @@ def survey_of(units: Sequence[str], results: Sequence[Result]) -> str:
     undecided = units_of(result for result in results if result.status is Status.UNKNOWN and not result.beyond_fidelity)
     undecided = [name for name in undecided if name not in failed]
     passed = [name for name in units if name not in {*failed, *undecided}]
-    outcomes = (("Errors", failed), ("UNKNOWN", undecided), ("No error", passed))
-    sentences = [f"{outcome}: {some(names, 2)}." for outcome, names in outcomes if names]
-    return f"sim cannot know which of the {len(units)} units that it found are deployed. {' '.join(sentences)}"
+    outcomes = (("errors", failed), ("UNKNOWN", undecided), ("no error", passed))
+    fared = "; ".join(f"{outcome} in {some(names, 2)}" for outcome, names in outcomes if names)
+    return f"sim cannot know which of the {len(units)} units that it found are deployed: {fared}"
 
 
 def _is_error(result: Result) -> bool:

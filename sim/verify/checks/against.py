@@ -281,8 +281,8 @@ def _is_of_the_change(result: Result) -> bool:
 
 
 def _needs_an_object(note: Result) -> bool:
-    """The one note that counts in a change: somebody has to create the object before the change is deployed."""
-    return note.rule.name == "reference-missing"
+    """The notes that count in a change: somebody has to create the object before the change is deployed."""
+    return note.rule.name in {"reference-missing", "host-without-service"}
 
 
 def _is_unchecked(result: Result) -> bool:

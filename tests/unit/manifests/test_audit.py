@@ -220,7 +220,7 @@ def test_folder_with_manifests_of_two_environments_is_audited_one_by_one(tmp_pat
         folder.mkdir()
         (folder / "a.yaml").write_text(yaml.safe_dump(_object("v1", "ConfigMap", "settings", data={"a": value})))
     found = audit_manifests(tmp_path, tmp_path)
-    assert (found.findings, found.notes[0].endswith("No error: production, staging.")) == ([], True)
+    assert (found.findings, found.notes[0].endswith("no error in production, staging")) == ([], True)
 
 
 @pytest.mark.parametrize(

@@ -170,12 +170,15 @@ def _plain_secret(audited: Audited) -> Iterator[Remark]:
     for secret, data in audited.of("Secret"):
         generated = generated_keys(data)
         content = content_of("Secret", data)
+        manifest = audited.found.manifests[secret]
+        given = manifest.release.given if manifest.release else ""
         keys = [key for key, text in content.items() if key not in generated and _is_secret(key, text)]
-        drawn = {path[-1] for path in audited.found.manifests[secret].random_fields()} if keys else set()
-        if written := [key for key in keys if key not in drawn]:
+        drawn = {path[-1] for path in manifest.random_fields()} if keys else set()
+        if written := [key for key in keys if key not in drawn and content[key] not in given]:
             field = "stringData" if written[0] in mapping(data.get("stringData")) else "data"
             message = "anyone who can read this manifest can read the secret's values"
-            yield Remark(secret, message, (field,), expected=all(_is_harmless(key, content[key]) for key in written))
+            is_harmless = all(_is_harmless(key, content[key]) for key in written)
+            yield Remark(secret, message, (field,), expected=is_harmless or manifest.is_piped)
 
 
 def _is_harmless(key: str, text: str) -> bool:
@@ -325,7 +328,7 @@ RULES = (
         "A Secret's values are in the manifests",
         finds="A Secret has unencrypted values in `data` or `stringData`. Those that a chart draws at random or is "
         "given at its installation do not count, nor does a script without a password. One with only user names, "
-        "hosts and the like is a note.",
+        "hosts and the like is a note. So is one in a pipe, whose values may be in no file.",
         reason="Base64 is not encryption. Anyone who can read the repository has the values, and the Git history "
         "keeps them.",
         mend="Replace it with an ExternalSecret, a SealedSecret or a SOPS file, and rotate the values.",

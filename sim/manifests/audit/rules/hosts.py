@@ -12,9 +12,11 @@ from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.connections.commands import logins_in
 from sim.manifests.discover.connections.hosts import host_aliases, hosts_in, resolve
+from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import content_of
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.pipelines import line_at
 from sim.manifests.read.values import mapping
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.name_resolution import dns_protocol
@@ -161,7 +163,39 @@ def _without_service(audited: Audited) -> Iterator[Remark]:
         else:
             why = f"namespace {namespace} has no Service {name}" + (f", but {min(alike)} has" if alike else "")
             facts = replace(use.facts, values=(namespace, *sorted(alike)[:1]))
-        yield Remark(use.subject, f"{use.what} names {use.host}: {why}", use.path, facts=facts)
+        services = [service.id for service in audited.inventory.services if service.id.created_in == namespace]
+        renamed = next((service for service in services if _was_renamed(service, name, audited)), None)
+        if renamed:
+            why += f": Kustomize has renamed it to {renamed.name}"
+        yield Remark(
+            use.subject,
+            f"{use.what} names {use.host}: {why}",
+            use.path,
+            facts=facts,
+            breaks=renamed is not None and use.own,
+            expected=not alike and _may_be_of_another_release(use, name, namespace, audited),
+        )
+
+
+def _was_renamed(service: ObjectId, name: str, audited: Audited) -> bool:
+    manifest = audited.found.manifests.get(service)
+    if manifest is None or manifest.file is None or name not in service.name:
+        return False
+    return line_at(manifest.locate("metadata", "name")).split() == ["name:", name]
+
+
+def _may_be_of_another_release(use: _Use, name: str, namespace: str, audited: Audited) -> bool:
+    """Whether a chart names it, and nothing here can be meant: no similar name, and no server without a client."""
+    manifest, inventory = audited.found.manifests.get(use.subject), audited.inventory
+    if manifest is None or not (manifest.release or manifest.is_piped):
+        return False
+    used = {target.id for host in inventory.hosts for target in host.targets}
+    if any(server.workload.id not in used and server.workload.namespace == namespace for server in inventory.servers):
+        return False
+    names = [own.id.name for own in (*inventory.services, *inventory.workloads) if own.id.created_in == namespace]
+    words = set(name.split("-"))
+    is_part = any(words <= set(other.split("-")) or name.endswith(f"-{other}") for other in names)
+    return not is_part and not misspelling_of(name, names)
 
 
 def _wrong_port(audited: Audited) -> Iterator[Remark]:
@@ -284,7 +318,9 @@ RULES = (
         Severity.WARNING,
         "A host name matches no Service",
         finds="A cluster-internal host name matches no Service in the manifests. Names are read from variables, "
-        "from URLs and database clients in commands, and, if they contain `.svc`, from every ConfigMap and Secret.",
+        "from URLs and database clients in commands, and, if they contain `.svc`, from every ConfigMap and Secret. It "
+        "is an error if Kustomize has renamed the Service that a container's own variable names. It is a note if a "
+        "chart or a pipe has the name, and nothing in the manifests can be meant: another release may have it.",
         reason="Unless the cluster already has that Service, the name does not resolve. A short name resolves only "
         "in the pod's own namespace, and Kustomize does not rename hosts inside values.",
         mend="Use the Service's name after any namePrefix, as NAME.NAMESPACE if it is in another namespace.",

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from sim.facts import Facts, Problem
 from sim.manifests.discover.connections.addresses import addresses_in
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import HostReference, Server
+from sim.manifests.discover.model import HostReference, Server, Workload
 from sim.manifests.read.values import entries, mapping
 from sim.result import Result, Rule, Severity, Step
 from sim.servers.discovered.container import Container, Value, text_of
@@ -58,7 +58,8 @@ ADMINISTRATOR = Rule(
     Step.ACCEPTED,
     Severity.WARNING,
     "A client logs in as its server's administrator",
-    finds="A client logs in as the database's root user, or as the default user of the broker or the object store.",
+    finds="A client logs in as the database's root user, or as the default user of the broker or the object store. "
+    "It is a note if only one application uses that server.",
     reason="One SQL injection or leaked pod then gives full control of the server, including the data of its other "
     "clients.",
     mend="Create an account for each client, with only the permissions that it needs.",
@@ -302,12 +303,18 @@ def _missing_password(client: _Client) -> Iterator[Result]:
 
 
 def _administrator(client: _Client) -> Iterator[Result]:
+    """A server that only one application uses has nobody else's data."""
     uses_only_account = client.uses_initial_account and not client.server.credentials.root_user
     if client.login.user and (client.is_root or uses_only_account):
-        variable = client.login.user.variable
-        yield client.failed(
-            ADMINISTRATOR, variable, f"{variable} is the administrator of {client.server.workload.name}"
-        )
+        variable, server = client.login.user.variable, client.server.workload
+        result = client.failed(ADMINISTRATOR, variable, f"{variable} is the administrator of {server.name}")
+        lasting = (host for host in client.inventory.hosts if not host.workload.runs_to_completion)
+        images = {container_of(host).image for host in lasting if _is_client_of(host, server)}
+        yield result if len(images) > 1 else replace(result, severity=Severity.NOTE)
+
+
+def _is_client_of(host: HostReference, server: Workload) -> bool:
+    return host.workload.id != server.id and any(target.id == server.id for target in host.targets)
 
 
 def _unknown_account(client: _Client, scripts: str) -> Iterator[Result]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.samples.repositories import IN_GIT, app, application, chart, deployment, kustomization, made, verified
+from tests.unit.samples.repositories import app, chart, deployment, made, verified
 
 _NEEDS_A_SECTION = app("web") + "# {{ .Values.cluster.domain }}\n"
 _HELMFILE = "releases:\n  - name: web\n    chart: charts/web\n"

@@ -18,6 +18,7 @@ from tests.unit.samples.repositories import (
     deployment,
     kustomization,
     made,
+    service,
     verified,
     write,
 )
@@ -182,3 +183,53 @@ def test_a_reason_holds_for_an_object_that_each_overlay_puts_into_another_namesp
     assert _severity(verified(IN_GIT | files), "image-not-pinned") == "warning"
     built = {"skaffold.yaml": "apiVersion: skaffold/v4\nbuild: {artifacts: [{image: example.org/web}]}"}
     assert _severity(verified(built), "image-not-pinned") == "note"
+
+
+def _uses(host, name="web", image=None, **variables):
+    settings = {"DB_HOST": host, **variables}
+    return deployment(name, image=image, env=[{"name": key, "value": value} for key, value in settings.items()])
+
+
+_DATABASE = deployment("db", image="mysql:8.0", replicas=1) + service("db", target=3306)
+
+
+@pytest.mark.parametrize(
+    ("files", "is_note"),
+    [
+        (chart("web", _uses("orders-postgresql")), True),
+        ({"web/all.yaml": _uses("orders-postgresql")}, False),
+        (chart("web", _uses("orders-postgresql") + _DATABASE), False),
+        (chart("web", _uses("orders") + app("shop-orders")), False),
+        (chart("web", _uses("order") + app("orders")), False),
+    ],
+    ids=["a chart", "plain files", "a server without a client", "a longer name", "a typo"],
+)
+def test_a_host_that_another_release_may_have(files, is_note):
+    found = verified(files, "web")
+    assert ("host-without-service" in found.expected, "host-without-service" in found.warnings) == (
+        is_note,
+        not is_note,
+    )
+
+
+@pytest.mark.parametrize(("host", "exit_code"), [("orders", 1), ("live-orders", 0), ("live", 0)])
+def test_a_host_whose_service_kustomize_has_renamed(host, exit_code):
+    files = {
+        "all.yaml": _uses(host) + app("orders"),
+        "kustomization.yaml": kustomization("all.yaml", namePrefix="live-"),
+    }
+    assert verified(files).exit_code == exit_code
+
+
+@pytest.mark.parametrize(("image", "is_note"), [("example.org/web:1", True), ("example.org/other:1", False)])
+def test_an_administrator_of_a_server_that_one_application_has_for_itself(image, is_note):
+    found = verified({"all.yaml": _DATABASE + _uses("db", DB_USER="root") + _uses("db", "worker", image)})
+    rule = "client-is-administrator"
+    assert (rule in found.expected, rule in found.warnings) == (is_note, not is_note)
+
+
+@pytest.mark.parametrize(("arguments", "warns"), [(("--set", "key=Zq81-given"), False), (("--set", "other=1"), True)])
+def test_a_secret_whose_value_is_given_with_set(arguments, warns):
+    secret = made("v1", "Secret", "web", stringData={"key": "{{ .Values.key }}"})
+    found = verified(chart("web", app("web") + secret, "key: Zq81-written"), "web", *arguments)
+    assert ("secret-in-manifest" in found.warnings) == warns

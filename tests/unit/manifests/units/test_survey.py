@@ -93,7 +93,9 @@ def test_the_screen_says_which_unit_failed_and_how_the_others_fared(sim):
     done = sim("verify", ".", "--only", "1", "--no-server")
     screen = " ".join(done.stdout.split())
     assert done.returncode == 1
-    assert "cannot know which of the 2 units that it found are deployed. Errors: k8s/qa. No error: k8s/prod." in screen
+    assert (
+        "cannot know which of the 2 units that it found are deployed: errors in k8s/qa; no error in k8s/prod" in screen
+    )
     assert "deployments.toml" in screen
     assert "cannot know" not in sim("verify", "k8s/qa", "--only", "1", "--no-server").stdout
     assert not (_LATEST / "deployments.toml").exists()
