@@ -103,7 +103,9 @@ class Sources:
             namespace=deployment.namespace,
             variables=deployment.variables,
         )
-        return replace(self, paths=deployment.paths, named=named, project_file=project.file)
+        return replace(
+            self, paths=deployment.paths, named=named, project_file=project.file and Path(os.path.relpath(project.file))
+        )
 
     def named_deployments(self) -> dict[str, Sources]:
         """Returns all deployments of the settings that name this one, with the same options. Raises BadInput."""

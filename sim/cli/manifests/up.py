@@ -31,6 +31,7 @@ from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.starting import resume, started_stack
 from sim.report.printable import one_line
 from sim.servers.planning.fixed_ports import requested_ports, with_fixed_ports
+from sim.support.settings.project import find_project
 from sim.support.wrapping import wrapped
 from sim.verify.sources import Sources
 
@@ -89,6 +90,20 @@ def resume_manifests(name: str) -> ManifestStack:
     return stack
 
 
+def deployment_of(stack_id: str) -> tuple[str, ...]:
+    """Returns the name of this project's deployment that the stack has, if it was started without further values."""
+    sources = load_deployment(stack_id).sources if cluster_state.has_manifests(stack_id) else None
+    if sources is None or sources.values or sources.settings or sources.namespace or not _is_of_this_project(sources):
+        return ()
+    return sources.arguments
+
+
+def _is_of_this_project(sources: Sources) -> bool:
+    project = find_project()
+    file = sources.project_file and (sources.base / sources.project_file).resolve()
+    return sources.named.name in project.deployments and file == (project.file and project.file.resolve())
+
+
 def _name_for(sources: Sources, folder: Path) -> str:
     """Returns the name of the stack which has these manifests, or else a free one after the project's folder."""
 
@@ -99,7 +114,10 @@ def _name_for(sources: Sources, folder: Path) -> str:
     for name in filter(cluster_state.developed_in, cluster_state.remembered()):
         earlier = load_deployment(name).sources
         if earlier and earlier.project_file and sources.project_file:  # a deployment's files may change
-            is_same = earlier.project_file == sources.project_file and earlier.named.name == sources.named.name
+            is_same = _is_of_this_project(earlier) and (earlier.named.name, earlier.units) == (
+                sources.named.name,
+                sources.units,
+            )
         else:
             is_same = earlier is not None and files(earlier) == files(sources)
         if is_same:

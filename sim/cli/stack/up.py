@@ -96,15 +96,16 @@ def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
     name, as_json = arguments["name"], arguments["as_json"]
     options.check_stack_name(name)
     options.mind_borrowed_stacks(name, warns=False)
-    if manifests["paths"] or _means_default_deployment(name):
+    if not (name or manifests["paths"] or _given({*arguments, *manifests} - {"as_json"})):
+        name = _stopped_with_its_data()
+    manifests["paths"] = manifests["paths"] or _meant_deployment(name)
+    if manifests["paths"]:
         _refuse_given(_OF_DOCUMENTED, "is for the documented platform", "omit it, or omit PATH")
         from sim.cli.manifests.up import up_manifests  # noqa: PLC0415
 
         manifests["images"] = arguments["images"]
         context.exit(up_manifests(manifests, name, arguments["ports"], yes=yes, as_json=as_json))
     _refuse_given(_OF_MANIFESTS, "is for your own manifests", "sim up PATH")
-    if not name and not _given(arguments.keys() - {"as_json"}):
-        name = _stopped_with_its_data()
     if name and cluster_state.has_manifests(name):
         _refuse_given(arguments.keys() - {"name", "as_json"}, f"would change nothing on {name}", "sim up PATH")
         from sim.cli.manifests.status import print_workloads  # noqa: PLC0415
@@ -116,12 +117,18 @@ def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
     _up_documented(context, **arguments)
 
 
-def _means_default_deployment(name: str) -> bool:
-    """``--stack`` alone resumes a stack that exists, whichever deployment it has."""
+def _meant_deployment(stack_id: str) -> tuple[str, ...]:
+    """Returns the project's default, or the one that this stack has. A stack of anything else is only resumed."""
     from sim.backends.containers.saved import cluster_state, state  # noqa: PLC0415 - slow to load
 
-    exists = name in {*state.remembered(), *cluster_state.remembered()}
-    return bool(find_project().deployments) and not (exists or _given(_OF_DOCUMENTED))
+    deployments = list(find_project().deployments)
+    if not deployments or _given(_OF_DOCUMENTED):
+        return ()
+    if stack_id not in {*state.remembered(), *cluster_state.remembered()}:
+        return (deployments[0],)
+    from sim.cli.manifests.up import deployment_of  # noqa: PLC0415
+
+    return deployment_of(stack_id)
 
 
 def _stopped_with_its_data() -> str:

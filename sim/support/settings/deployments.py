@@ -129,7 +129,8 @@ def _release(table: Mapping[str, Any], where: KeyPath) -> HelmRelease:
 
 def _check_values(table: Mapping[str, Any], keys: Mapping[str, Key], where: KeyPath) -> None:
     for key, value in table.items():
-        if not keys[key].admits(value):
+        is_valid = isinstance(value, list) if key == "releases" else keys[key].admits(value)
+        if not is_valid:
             what = "has the wrong type" if key in {"set", "releases"} else f"cannot be {value!r}"
             raise where.at(key).error(what, f"{key} = {keys[key].example}")
 

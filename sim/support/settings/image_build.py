@@ -34,18 +34,6 @@ class Build:
     target: str = ""
 
 
-def are_builds(setting: object) -> bool:
-    def is_build(given: object) -> bool:
-        if not isinstance(given, dict):
-            return isinstance(given, str)
-        arguments = given.get("args", {})
-        texts = [value for key, value in given.items() if key != "args"]
-        is_known = given.keys() <= BUILD_KEYS.keys() and isinstance(arguments, dict)
-        return is_known and all(isinstance(each, str) for each in (*texts, *arguments.values()))
-
-    return isinstance(setting, dict) and all(map(is_build, setting.values()))
-
-
 def build_of(setting: str | Mapping[str, Any], folder: Path) -> Build:
     given: Mapping[str, Any] = {"context": setting} if isinstance(setting, str) else setting
     dockerfile, target = given.get("dockerfile", "Dockerfile"), given.get("target", "")

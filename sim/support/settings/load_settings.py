@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from sim.support.settings.keys import Key
 
 MAX_RATE_PER_S = 2000
-_MIN_SOAK_S, _MAX_SOAK_S = 10, 24 * 3600
 LOAD_KEYS: Mapping[str, Key] = {
     "max_rate_per_s": Key(
         {"type": "number", "minimum": 0, "maximum": MAX_RATE_PER_S},
@@ -17,7 +16,7 @@ LOAD_KEYS: Mapping[str, Key] = {
         " cluster, and with `--deploy` or `--stack` only the rate of a journey's objective.",
     ),
     "soak_s": Key(
-        {"type": "number", "minimum": _MIN_SOAK_S, "maximum": _MAX_SOAK_S},
+        {"type": "number", "minimum": 10, "maximum": 24 * 3600},
         "1800",
         "For how many seconds growth is measured, from 10 to 86400. Default: 4 to 45, while something grows.",
     ),
@@ -29,12 +28,3 @@ LOAD_HINT = "; max_rate_per_s is 0, or 1 to 2000, and soak_s is 10 to 86400"
 class LoadSettings:
     max_rate_per_s: float | None = None
     soak_s: float = 0.0
-
-
-def are_load_settings(table: object) -> bool:
-    if not isinstance(table, dict) or not table.keys() <= LOAD_KEYS.keys():
-        return False
-    if any(type(number) not in {int, float} for number in table.values()):
-        return False
-    rate_per_s, soak_s = table.get("max_rate_per_s") or 1, table.get("soak_s", _MIN_SOAK_S)
-    return bool(1 <= rate_per_s <= MAX_RATE_PER_S and _MIN_SOAK_S <= soak_s <= _MAX_SOAK_S)

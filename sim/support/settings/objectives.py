@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Mapping
 from dataclasses import dataclass
 
@@ -38,23 +37,6 @@ class Objective:
     p99_ms: float
     rate_per_s: float | None = None
     error_share: float = 0.01
-
-
-def are_objectives(value: object) -> bool:
-    def is_one(given: object) -> bool:
-        if not isinstance(given, dict) or "p99_ms" not in given or not given.keys() <= OBJECTIVE_KEYS.keys():
-            return False
-        return all(
-            type(each) in {int, float} and math.isfinite(each) and _is_in_range(key, each)
-            for key, each in given.items()
-        )
-
-    return isinstance(value, dict) and all(map(is_one, value.values()))
-
-
-def _is_in_range(key: str, number: float) -> bool:
-    bounds = OBJECTIVE_KEYS[key].schema
-    return bool(bounds["minimum"] <= number <= bounds.get("maximum", math.inf))
 
 
 def keys_for(name: str, namespace: str) -> tuple[str, ...]:

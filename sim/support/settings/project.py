@@ -7,7 +7,7 @@ import os
 import re
 import tomllib
 import unicodedata
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -20,8 +20,8 @@ from sim.support.settings.image_build import BUILD_KEYS
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.support.settings.journeys import JOURNEYS_SCHEMA, Journey
 from sim.support.settings.keys import TEXT, TEXTS, Key, table_of
-from sim.support.settings.load_settings import LOAD_HINT, LOAD_KEYS, LoadSettings, are_load_settings
-from sim.support.settings.objectives import OBJECTIVE_KEYS, OBJECTIVES_HINT, Objective, are_objectives
+from sim.support.settings.load_settings import LOAD_HINT, LOAD_KEYS, LoadSettings
+from sim.support.settings.objectives import OBJECTIVE_KEYS, OBJECTIVES_HINT, Objective
 from sim.support.settings.supply_settings import SUPPLY_SCHEMA, SupplySettings, parse_supply
 from sim.support.settings.toml_lines import KeyPath
 
@@ -123,14 +123,8 @@ SETTINGS: Mapping[str, Key] = {
         " refused.",
     ),
 }
-_CHECKS: Mapping[str, Callable[[object], bool]] = {
-    "objectives": are_objectives,
-    "load": are_load_settings,
-    "build": image_build.are_builds,
-    # Their parsers say what is wrong, without quoting a password.
-    **dict.fromkeys(("deployments", "journeys", "supply"), lambda _value: True),
-    "ports": lambda value: isinstance(value, dict) and all(type(port) is int for port in value.values()),
-}
+_PARSED = frozenset({"deployments", "journeys", "supply"})
+"""Their parsers say what is wrong, without quoting a password."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -225,7 +219,8 @@ def _project(where: KeyPath, settings: Any) -> Project:
         if key not in SETTINGS:
             near = difflib.get_close_matches(key, SETTINGS, n=1) or SETTINGS
             raise BadInput(f"{where.at(key).place}: sim has no setting {key!r}.", next_step=", ".join(near))
-        if not _CHECKS.get(key, SETTINGS[key].admits)(value):
+        is_valid = key in _PARSED or SETTINGS[key].admits(value)
+        if not is_valid or (key == "load" and 0 < value.get("max_rate_per_s", 0) < 1):
             hint = {"objectives": OBJECTIVES_HINT, "load": LOAD_HINT}.get(key, "")
             example = f"{key} = {SETTINGS[key].example}{hint}"
             raise BadInput(f"{where.at(key).place}: {key} cannot be {value!r}.", next_step=example)

@@ -136,26 +136,12 @@ def _server(given: object, where: KeyPath) -> ServerSettings:
     if not _SERVER_NAME.fullmatch(str(where.keys[-1])):
         raise where.error("is neither a host name nor a variable", '[supply.servers."db.example.com"]')
     for key, value in table.items():
-        if not _is_valid(key, value):
+        if not SERVER_KEYS[key].admits(value):
             wanted = ", ".join(SERVER_KINDS) if key == "kind" else f"{key} = {SERVER_KEYS[key].example}"
             raise where.at(key).error("is not a string" if key == "password" else f"cannot be {value!r}", wanted)
     if "load" in table:
         table["load"] = _path(table["load"], where.at("load"))
     return ServerSettings(place=where.place, **table)
-
-
-def _is_valid(key: str, value: object) -> bool:
-    if key == "port":
-        return type(value) is int and 0 < value <= _MAX_PORT
-    if key == "tls":
-        return isinstance(value, bool)
-    if not isinstance(value, str):
-        return False
-    if key == "kind":
-        return value in SERVER_KINDS
-    if pattern := {"version": _VERSION, "ca_file": _FILE_IN_POD}.get(key):
-        return bool(re.fullmatch(pattern, value))
-    return key == "password" or bool(value.strip())
 
 
 def _path(given: object, where: KeyPath) -> Path:

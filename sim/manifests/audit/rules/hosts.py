@@ -192,7 +192,8 @@ def _may_be_of_another_release(use: _Use, name: str, namespace: str, audited: Au
     used = {target.id for host in inventory.hosts for target in host.targets}
     if any(server.workload.id not in used and server.workload.namespace == namespace for server in inventory.servers):
         return False
-    names = [own.id.name for own in (*inventory.services, *inventory.workloads) if own.id.created_in == namespace]
+    objects = [*(service.id for service in inventory.services), *(workload.id for workload in inventory.workloads)]
+    names = [known.name for known in objects if known.created_in == namespace]
     words = set(name.split("-"))
     is_part = any(words <= set(other.split("-")) or name.endswith(f"-{other}") for other in names)
     return not is_part and not misspelling_of(name, names)
