@@ -43,7 +43,7 @@ def dev(
     sim dev orders --command 'uvicorn orders:app --port $PORT' --watch src
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     from sim.backends.containers.development.local_output import copied_to, output_file  # noqa: PLC0415
-    from sim.backends.containers.development.local_program import LocalProgram  # noqa: PLC0415
+    from sim.backends.containers.development.local_program import LocalProgram, source_watcher  # noqa: PLC0415
     from sim.backends.containers.development.local_service import in_place_of  # noqa: PLC0415
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
@@ -74,12 +74,12 @@ def dev(
         ExitStack() as replaced,
     ):
         program.wait_listening()
-        program.note_source(watch)  # replacing the stand-in takes seconds
+        watcher = replaced.enter_context(source_watcher(watch)) if watch else None  # what follows takes seconds
         for pod in pods:
             replaced.enter_context(in_place_of(found, pod, listens))
         say(f"{pods[0].app} is your application on 127.0.0.1:{listens}; Ctrl-C restores the stand-in")
         replaced.callback(say, f"restarting the stand-in of {pods[0].app}")
-        context.exit(program.supervise(watch, say))
+        context.exit(program.supervise(watcher, say))
 
 
 def _free_port() -> int:

@@ -6,20 +6,20 @@ import os
 import signal
 import socket
 import subprocess
-import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Self
 
 from sim.clock import SystemClock
 from sim.errors import BadInput
+from sim.support.file_watcher import FileWatcher
 from sim.support.waiting import poll
 
 _POLL_S = 0.3
 _GRACE_S = 10.0
 _LISTENS_WITHIN_S = 60.0
-_NOT_SOURCE = frozenset({"__pycache__", "node_modules", "vendor", "venv"})
+_NOT_SOURCE = frozenset({"node_modules", "vendor", "venv"})
 
 
 class LocalProgram:
@@ -34,7 +34,6 @@ class LocalProgram:
         self._command, self._port, self._output = command, port, output
         self._environment = {**os.environ, **environment}
         self._process: subprocess.Popen[bytes] | None = None
-        self._noted: frozenset[tuple[str, int]] | None = None
 
     def __enter__(self) -> Self:
         self.start()
@@ -95,40 +94,33 @@ class LocalProgram:
             return True
         return False
 
-    def note_source(self, source: Path | None) -> None:
-        """Let :meth:`supervise` count changes from now on, although it is called later."""
-        self._noted = _changes(source)
+    def supervise(self, watcher: FileWatcher | None, say: Callable[[str], None]) -> int:
+        """Start the program again whenever the watcher has a change; returns its exit code.
 
-    def supervise(self, source: Path | None, say: Callable[[str], None]) -> int:
-        """Start the program again whenever a file below ``source`` changes; returns its exit code.
-
-        With a ``source`` a program that has ended waits for the next change, so that a syntax error does not end the
+        With a watcher a program that has ended waits for the next change, so that a syntax error does not end the
         session.
         """
-        before, told = _changes(source) if self._noted is None else self._noted, False
+        if watcher is None:
+            assert self._process is not None  # noqa: S101 - the with block has started it
+            return self._process.wait()
+        is_told = False
         while True:
-            time.sleep(_POLL_S)
-            now = _changes(source)
-            if now != before:
-                before, told = now, False
+            if watcher.changes():
+                is_told = False
                 say("changed: restarting")
                 self.stop()
                 self.start()
-            elif self.exit_code is not None and not told:
-                if source is None:
-                    return self.exit_code
-                told = True
+            elif self.exit_code is not None and not is_told:
+                is_told = True
                 say(f"exited with code {self.exit_code}: restarts after the next change")
 
 
-def _changes(source: Path | None) -> frozenset[tuple[str, int]]:
-    """Each source file with the time of its last change. Hidden folders and installed packages are left out."""
-    return frozenset(_files(source)) if source is not None else frozenset()
+def source_watcher(folder: Path) -> FileWatcher:
+    """Hidden folders and installed packages are left out."""
+    root = folder.resolve()
 
+    def is_ignored(path: Path) -> bool:
+        parts = path.relative_to(root).parts
+        return not _NOT_SOURCE.isdisjoint(parts) or any(name.startswith(".") for name in parts[:-1])
 
-def _files(folder: Path) -> Iterator[tuple[str, int]]:
-    for path, folders, files in os.walk(folder):
-        folders[:] = [name for name in folders if not name.startswith(".") and name not in _NOT_SOURCE]
-        for name in files:
-            with suppress(OSError):  # an editor may replace the file at this moment
-                yield os.path.join(path, name), os.stat(os.path.join(path, name)).st_mtime_ns  # noqa: PTH116, PTH118
+    return FileWatcher([root], is_ignored)

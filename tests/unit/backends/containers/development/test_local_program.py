@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from sim.backends.containers.development import local_program
-from sim.backends.containers.development.local_program import LocalProgram
+from sim.backends.containers.development.local_program import LocalProgram, source_watcher
 from sim.errors import BadInput
 from tests.unit.samples.reserved_ports import reserved_port
 
@@ -81,8 +81,7 @@ def test_source_changed_before_the_supervision_begins_is_noticed(tmp_path: Path)
     def interrupt(line: str) -> None:
         raise InterruptedError(line)
 
-    with LocalProgram("exit 7", {}, 1) as program:
-        program.note_source(tmp_path)
+    with LocalProgram("exit 7", {}, 1) as program, source_watcher(tmp_path) as watcher:
         (tmp_path / "app.py").write_text("changed")
         with pytest.raises(InterruptedError, match="changed"):
-            program.supervise(tmp_path, interrupt)
+            program.supervise(watcher, interrupt)
