@@ -74,7 +74,7 @@ def started_stack(
 
     Raises BadInput before it applies anything if one of the ``required_names`` is that of no workload.
     """
-    _refuse_unreadable(units[0], sources)
+    refuse_unreadable(units[0], sources)
     built: dict[str, str] = {}
     if cluster_state.is_kept(options.stack):
         resume(options.stack, say)
@@ -95,7 +95,7 @@ def started_stack(
             yield Started(ManifestStack(options.stack), list(map(redactor.text, dict.fromkeys(context.state.notes))))
 
 
-def _refuse_unreadable(unit: Unit, sources: Sources) -> None:
+def refuse_unreadable(unit: Unit, sources: Sources) -> None:
     """What a broken file had would be deleted from the stack."""
     broken = [failure for failure in unit.manifests.failures if not failure.doubtful and failure.names != frozenset()]
     if broken or not (unit.inventory.workloads or unit.inventory.operated):

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import re
 import time
-from collections.abc import Callable, Collection, Generator
+from collections.abc import Callable, Collection, Generator, Iterable
 from contextlib import suppress
 from pathlib import Path
 from typing import Self
@@ -21,9 +22,14 @@ _OF_EDITORS = re.compile(r".*(?:~|\.sw[a-px]|\.tmp|___jb_\w+___)|\.#.*|#.*#|4913
 _NEVER_SOURCE = frozenset({".git", ".hg", ".idea", "__pycache__"})
 
 
-def is_temporary(relative: Path) -> bool:
-    """Whether an editor, Git or Python keeps it for itself."""
-    return bool(_OF_EDITORS.fullmatch(relative.name)) or not _NEVER_SOURCE.isdisjoint(relative.parts)
+def with_content(paths: Iterable[Path]) -> set[Path]:
+    """Returns them with all that is in those that are folders, except what an editor, Git or Python keeps there."""
+    found = set(paths)
+    for top in [path for path in found if not path.is_symlink() and found.isdisjoint(path.parents)]:
+        for parent, folders, files in os.walk(top):
+            folders[:] = set(folders) - _NEVER_SOURCE
+            found.update(Path(parent, name) for name in (*folders, *files) if not _OF_EDITORS.fullmatch(name))
+    return found
 
 
 class FileWatcher:
@@ -35,10 +41,18 @@ class FileWatcher:
         self._seen: dict[Path, object] = {}
         self._events: Generator[set[tuple[watchfiles.Change, str]]] | None = None
         self._pending: set[Path] = set()
+        self._existing: set[Path] = set()
 
     def __enter__(self) -> Self:
-        self._pending = self._subscribe()
+        self.watch(self._roots)
         return self
+
+    def watch(self, roots: Collection[Path]) -> None:
+        """Goes on with other roots. What has changed until now is not lost."""
+        self._pending |= self._tick() if self._seen else set()
+        self._roots = {root.resolve() for root in roots}
+        self._existing |= set(filter(os.path.lexists, with_content(self._roots)))
+        self._pending |= self._subscribe()
 
     def __exit__(self, *_: object) -> None:
         if self._events:
@@ -46,7 +60,7 @@ class FileWatcher:
 
     def changes(self) -> set[Path]:
         """Returns what has changed since the last call; empty after a moment without a change. Raises RigError."""
-        changed, self._pending = self._pending | self._tick(), set()
+        changed, self._pending = self._wanted(self._pending) | self._tick(), set()
         began_s = last_s = time.monotonic()
         while changed and time.monotonic() - began_s < _MAX_SETTLING_S:
             if more := self._tick():
@@ -54,7 +68,22 @@ class FileWatcher:
                 last_s = time.monotonic()
             elif len(changed) < _MANY_FILES or time.monotonic() - last_s > _PAUSE_OF_A_CHECKOUT_S:
                 break
-        return changed
+        # The kernel reports nothing of what is in a folder that was moved here.
+        changed |= self._wanted(with_content(changed))
+        present = set(filter(os.path.lexists, changed))
+        deleted = (changed - present) & self._existing  # any other has come and gone, as a temporary file does
+        self._existing |= present
+        self._existing -= deleted
+        return present | deleted
+
+    def has_changes(self) -> bool:
+        """Takes a moment, and leaves them for :meth:`changes`."""
+        self._pending |= self._tick()
+        return bool(self._wanted(self._pending))
+
+    def _wanted(self, paths: Iterable[Path]) -> set[Path]:
+        own = (path for path in paths if _NEVER_SOURCE.isdisjoint(path.parts) and not _OF_EDITORS.fullmatch(path.name))
+        return {path for path in own if not self._is_ignored(path)}
 
     def _tick(self) -> set[Path]:
         """The kernel forgets a root that is deleted or replaced, so the roots themselves are looked at each time."""
@@ -62,7 +91,7 @@ class FileWatcher:
         replaced = {root for root in self._roots if _identity(root) != self._seen[root]}
         if replaced or not changed.isdisjoint(self._roots):
             changed |= replaced | self._subscribe()
-        return {path for path in changed if not (is_temporary(path) or self._is_ignored(path))}
+        return self._wanted(changed)
 
     def _subscribe(self) -> set[Path]:
         """Returns the changes of the first moment: the library subscribes only when it is first asked."""

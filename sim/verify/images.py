@@ -4,23 +4,26 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from sim.backends.images.reference import REFERENCE, repository_of, short_reference
 from sim.backends.kubernetes.drilled import is_stand_in
 from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
+from sim.errors import BadInput
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.first_topology.compose import compose_files, read_compose
+from sim.manifests.first_topology.part import Part
 from sim.manifests.read.placeholders import MADE_UP
 from sim.manifests.read.repository import Repository
 from sim.servers.discovered.container import Container, parse_image
 from sim.servers.kinds import STORES
 from sim.support.settings.image_build import Build
-from sim.topology.validation.problems import near
+from sim.support.settings.syncs import Sync
+from sim.topology.validation.problems import near, suggest
 
 _SERVERS = frozenset(name for store in STORES.values() for name in store.images)
 _PUBLISHERS = _SERVERS | {"bitnami", "bitnamilegacy", "apache", "confluentinc", "timescale", "eqalpha"}
@@ -121,43 +124,58 @@ def paired_builds(inventory: Inventory, folder: Path, named: Mapping[str, Build]
 
     ``named`` are the project's builds, by image or workload; Compose has the rest.
     """
-    composed = dict(_compose_builds(Repository.around(folder.resolve()), folder))
+    composed = dict(_compose_services(Repository.around(folder.resolve()), folder))
     servers = {server.container.image for server in inventory.servers if server.known_image}
     builds = {}
     for workload in inventory.workloads:
         for container in workload.containers:
-            build = _project_build(workload, container, named)
+            build = next((named[name] for name in _project_names(workload, container) if name in named), None)
             if build is None and container.image not in servers:  # Compose may build a server only to add test data
-                build = _compose_build(workload, container, composed)
+                build = next(
+                    (composed[name].build for name in _compose_names(workload, container) if name in composed), None
+                )
             if build:
                 builds[container.image] = build
     return builds
 
 
-def _project_build(workload: Workload, container: Container, named: Mapping[str, Build]) -> Build | None:
+def paired_syncs(inventory: Inventory, folder: Path, named: Sequence[Sync]) -> list[tuple[Sync, Workload, Container]]:
+    """Each with a container that gets its files. ``named`` are the project's; Compose has the rest. Raises BadInput."""
+    composed = dict(_compose_services(Repository.around(folder.resolve()), folder))
+    paired = []
+    for workload in inventory.workloads:
+        for container in workload.containers:
+            own = tuple(sync for sync in named if sync.into in _project_names(workload, container))
+            # Several services may run one image, each with its own rules.
+            services = (composed[name] for name in reversed(_compose_names(workload, container)) if name in composed)
+            paired += [(sync, workload, container) for sync in own or next((each.syncs for each in services), ())]
+    for sync in named:
+        if all(sync != used for used, _, _ in paired):
+            hint = suggest(sync.into, [workload.name for workload in inventory.workloads])
+            raise BadInput(f"sync: no workload or image is called {sync.into!r}{hint}")
+    return paired
+
+
+def _project_names(workload: Workload, container: Container) -> list[str]:
     names = [container.image, parse_image(container.image).repository]
-    if container is workload.containers[0]:
-        names.append(workload.name)
-    return next((named[name] for name in names if name in named), None)
+    return [*names, workload.name] if container is workload.containers[0] else names
 
 
-def _compose_build(workload: Workload, container: Container, composed: Mapping[str, Build]) -> Build | None:
+def _compose_names(workload: Workload, container: Container) -> list[str]:
     image = parse_image(container.image)
-    names = [image.repository, image.name]
-    if container is workload.containers[0] and not needs_no_consent(container.image):
-        names.append(workload.name)
-    return next((composed[name] for name in names if name in composed), None)
+    is_main = container is workload.containers[0] and not needs_no_consent(container.image)
+    return [image.repository, image.name, workload.name] if is_main else [image.repository, image.name]
 
 
-def _compose_builds(repository: Repository, folder: Path) -> Iterator[tuple[str, Build]]:
-    """The builds of the Compose files, each by its service, by its image, and by the image's last part."""
+def _compose_services(repository: Repository, folder: Path) -> Iterator[tuple[str, Part]]:
+    """The services that Compose builds, each by its name, by its image, and by the image's last part."""
     files = compose_files(folder) or compose_files(repository.root)
-    if not files:
-        return
-    for service in read_compose(files):
+    for service in read_compose(files) if files else ():
         image = parse_image(service.image)
         if service.build and _is_usable(service.build, repository):
-            yield from ((name, service.build) for name in (service.name, image.name, image.repository) if name)
+            inside = tuple(sync for sync in service.syncs if sync.path.is_relative_to(repository.root))
+            names = filter(None, (service.name, image.name, image.repository))
+            yield from ((name, replace(service, syncs=inside)) for name in names)
 
 
 def _is_usable(build: Build, repository: Repository) -> bool:

@@ -72,7 +72,7 @@ def build_image(client: docker.DockerClient, name: str, build: Build, say: Calla
     Raises OSError when there is no Dockerfile, and ImageUnavailableError.
     """
     folder, dockerfile = build.folder, Path(os.path.normpath(build.folder / build.dockerfile))
-    text, ignored = dockerfile.read_text(encoding="utf-8", errors="replace"), _ignored(folder)
+    text, ignored = dockerfile.read_text(encoding="utf-8", errors="replace"), ignored_patterns(folder)
     say(f"{name}: building {dockerfile}")
     began_s, builder, arguments = time.monotonic(), Builder(client, say), dict(build.arguments)
     inside = dockerfile.is_relative_to(folder)
@@ -93,7 +93,7 @@ def build_image(client: docker.DockerClient, name: str, build: Build, say: Calla
     return f"{_REPOSITORY}/{name}:{version}", digest
 
 
-def _ignored(folder: Path) -> list[str]:
+def ignored_patterns(folder: Path) -> list[str]:
     file = folder / ".dockerignore"
     lines = file.read_text(encoding="utf-8", errors="replace").splitlines() if file.is_file() else []
     return [line for line in map(str.strip, lines) if line and not line.startswith("#")]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from itertools import chain, count
@@ -16,13 +17,15 @@ import psutil
 from sim.backends.containers.engine import connect
 from sim.backends.containers.network.taken_ports import require_free
 from sim.backends.containers.saved import cluster_state, state
+from sim.backends.preparing import Say
+from sim.cli.manifests.copied_files import drop_copied_files
 from sim.cli.manifests.status import print_workloads
 from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.spinner import say
 from sim.cli.verify.command import verify_manifests
 from sim.cli.verify.options import VerifyOptions
 from sim.cli.verify.output import showing_progress
-from sim.cli.verify.plan import make_plan, with_project_defaults
+from sim.cli.verify.plan import Plan, make_plan, with_project_defaults
 from sim.errors import BadInput
 from sim.manifest_stack.addresses import Ports
 from sim.manifest_stack.attaching import attached
@@ -49,11 +52,24 @@ def up_manifests(manifests: Mapping[str, Any], name: str, ports: Sequence[str], 
 def start_manifests(
     manifests: Mapping[str, Any], name: str, ports: Sequence[str], *, yes: bool, as_json: bool
 ) -> ManifestStack:
+    plan = plan_for(manifests, as_json=as_json)
+    name = name or stack_name(plan)
+    if manifests.get("build"):
+        drop_copied_files(name, yes=yes)
+    return start_plan(plan, name, ports, yes)
+
+
+def plan_for(manifests: Mapping[str, Any], *, as_json: bool) -> Plan:
+    """With ``as_json``, nothing is asked."""
     defaults = verify_manifests.make_context("verify", ["--only=3", "--keep", "--no-topology"]).params
-    plan = make_plan(with_project_defaults(VerifyOptions(**{**defaults, **manifests, "as_json": as_json})))
+    return make_plan(with_project_defaults(VerifyOptions(**{**defaults, **manifests, "as_json": as_json})))
+
+
+def start_plan(  # noqa: PLR0917 - a watch has them all at hand
+    plan: Plan, name: str, ports: Sequence[str], yes: bool, progress: Say | None = None, told: set[str] | None = None
+) -> ManifestStack:
+    """``progress`` takes the place of the usual lines. The notes that were ``told`` are not repeated."""
     project = plan.live.project
-    folder = project.file.parent if project.file else Path.cwd()
-    name = name or _name_for(plan.sources, folder)
     if cluster_state.is_kept(name) and not cluster_state.has_manifests(name):
         raise BadInput(f"Cluster {name!r} is up with something else.", next_step="another --stack name")
     requested = requested_ports(ports) if ports else project.ports
@@ -62,14 +78,20 @@ def start_manifests(
     live = replace(plan.live, stack=name)
     typed_names = [key.partition(":")[0] for key in requested] if ports else []
     with (
-        showing_progress() as progress,
-        started_stack(plan.sources, plan.units, live, progress, consent, required_names=typed_names) as started,
+        nullcontext(progress) if progress else showing_progress() as show,
+        started_stack(plan.sources, plan.units, live, show, consent, required_names=typed_names) as started,
     ):
-        cluster_state.mark_developed(name, folder)
-    for note in started.notes:
+        cluster_state.mark_developed(name, _folder_of(plan))
+    told = set() if told is None else told
+    for note in (note for note in started.notes if note not in told):
         print_note(note)
+    told.update(started.notes)
     started.stack.publish_addresses(_wanted_ports(started.stack, requested, are_typed=bool(ports)), print_note)
     return started.stack
+
+
+def _folder_of(plan: Plan) -> Path:
+    return plan.live.project.file.parent if plan.live.project.file else Path.cwd()
 
 
 def print_note(note: str) -> None:
@@ -104,13 +126,14 @@ def _is_of_this_project(sources: Sources) -> bool:
     return sources.named.name in project.deployments and file == (project.file and project.file.resolve())
 
 
-def _name_for(sources: Sources, folder: Path) -> str:
+def stack_name(plan: Plan) -> str:
     """Returns the name of the stack which has these manifests, or else a free one after the project's folder."""
 
     def files(of: Sources) -> tuple[object, ...]:
         paths = [(of.base / path).resolve() for path in of.files]
         return paths, of.base if of.named.streams else None, of.units, of.release, of.namespace or of.named.namespace
 
+    sources = plan.sources
     for name in filter(cluster_state.developed_in, cluster_state.remembered()):
         earlier = load_deployment(name).sources
         if earlier and earlier.project_file and sources.project_file:  # a deployment's files may change
@@ -122,7 +145,7 @@ def _name_for(sources: Sources, folder: Path) -> str:
             is_same = earlier is not None and files(earlier) == files(sources)
         if is_same:
             return name
-    stem = folder.resolve().name
+    stem = _folder_of(plan).resolve().name
     return free_name(f"{stem}-{sources.named.name}" if cluster_state.is_kept(stem) else stem)
 
 

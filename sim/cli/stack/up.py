@@ -53,6 +53,9 @@ _COMPARED_BY_PLAN = frozenset(
 
 @click.command()
 @deployment_options
+@click.option(
+    "--watch", is_flag=True, help="Go on, and apply, build or copy each change of your files. Implies --build."
+)
 @options.on_option
 @options.topology_option
 @options.environment_option
@@ -81,7 +84,7 @@ _COMPARED_BY_PLAN = frozenset(
 @yes_option
 @options.json_option
 @click.pass_context
-def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
+def up(context: click.Context, /, *, yes: bool, watch: bool, **arguments: Any) -> None:
     """Start your own manifests, or the documented servers, and leave them running.
 
     sim starts what step 3 of sim verify does: a deployment of sim.toml, paths, or with - a pipe. Run it again to apply
@@ -96,7 +99,7 @@ def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
     name, as_json = arguments["name"], arguments["as_json"]
     options.check_stack_name(name)
     options.mind_borrowed_stacks(name, warns=False)
-    if not (name or manifests["paths"] or _given({*arguments, *manifests} - {"as_json"})):
+    if not (name or manifests["paths"] or _given({"watch", *arguments, *manifests} - {"as_json"})):
         name = _stopped_with_its_data()
     manifests["paths"] = manifests["paths"] or _meant_deployment(name)
     if manifests["paths"]:
@@ -104,8 +107,13 @@ def up(context: click.Context, /, *, yes: bool, **arguments: Any) -> None:
         from sim.cli.manifests.up import up_manifests  # noqa: PLC0415
 
         manifests["images"] = arguments["images"]
+        if watch:
+            from sim.cli.manifests.watch import watch_manifests  # noqa: PLC0415
+
+            _refuse_given(["as_json"], "prints one document, and --watch does not end", "sim status --json")
+            watch_manifests(manifests, name, arguments["ports"], yes=yes)
         context.exit(up_manifests(manifests, name, arguments["ports"], yes=yes, as_json=as_json))
-    _refuse_given(_OF_MANIFESTS, "is for your own manifests", "sim up PATH")
+    _refuse_given(("watch", *_OF_MANIFESTS), "is for your own manifests", "sim up PATH")
     if name and cluster_state.has_manifests(name):
         _refuse_given(arguments.keys() - {"name", "as_json"}, f"would change nothing on {name}", "sim up PATH")
         from sim.cli.manifests.status import print_workloads  # noqa: PLC0415

@@ -65,9 +65,11 @@ def verify_manifests(**arguments: Any) -> int:
     options = with_project_defaults(VerifyOptions(**arguments))
     plan = make_plan(options)
     if options.stack:
+        from sim.cli.manifests.copied_files import drop_copied_files  # noqa: PLC0415
         from sim.cli.manifests.drill import require_drillable  # noqa: PLC0415 - slow to load
 
         require_drillable(options.stack, "Applying these manifests and drilling them", yes=options.yes)
+        drop_copied_files(options.stack, yes=options.yes)
     with showing_progress() as progress:
         live = _with_chosen_cluster(options, plan, progress)
         if live is None:

@@ -17,9 +17,11 @@ from sim.manifests.first_topology.part import Part, Variable
 from sim.manifests.read.values import entries, mapping
 from sim.servers.discovered.container import Container, Value
 from sim.support.settings.image_build import Build
+from sim.support.settings.syncs import Sync
 from sim.topology.extending import merged
 from sim.topology.load import topology_text
 from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
+from sim.topology.plain import texts
 from sim.topology.validation.problems import refuse
 
 FILE_NAMES = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml")
@@ -192,6 +194,7 @@ class _Reader:
             profiles=() if self._is_active(service) else tuple(map(str, entries(service["profiles"]))),
             memory_bytes=_bytes(self._text(limits.get("memory") or service.get("mem_limit"))),
             not_taken=tuple(self._not_taken(service)),
+            syncs=tuple(self._syncs(name, service)),
         )
         if server is None:
             return part
@@ -199,6 +202,27 @@ class _Reader:
         return replace(
             part, kind=server.store.section, credentials=server.store.credentials(replace(container, variables=values))
         )
+
+    def _syncs(self, name: str, service: Mapping[str, Plain]) -> Iterator[Sync]:
+        """Yields the rules of ``develop.watch``. What one of them rebuilds, no other copies."""
+        rules = [mapping(rule) for rule in entries(mapping(service.get("develop")).get("watch"))]
+        paths = [(self._folder / self._text(rule.get("path"))).resolve() for rule in rules]
+        rebuilding = [path for path, rule in zip(paths, rules, strict=True) if rule.get("action") == "rebuild"]
+        for path, rule in zip(paths, rules, strict=True):
+            actions = str(rule.get("action")).split("+")
+            ignored = (f"{'' if '/' in text.rstrip('/') else '**/'}{text}" for text in texts(rule.get("ignore")))
+            rebuilt = (str(other.relative_to(path)) for other in rebuilding if other.is_relative_to(path))
+            include = rule.get("include")
+            if actions != ["rebuild"]:
+                yield Sync(
+                    into=name,
+                    path=path,
+                    target=self._text(rule.get("target")) if "sync" in actions else "",
+                    ignore=(*ignored, *rebuilt),
+                    include=(include,) if isinstance(include, str) else tuple(texts(include)),
+                    restart="restart" in actions,
+                    command=self._words(mapping(rule.get("exec")).get("command")),
+                )
 
     def _not_taken(self, service: Mapping[str, Plain]) -> Iterator[str]:
         """What it has that a topology cannot say, with the names of its files."""

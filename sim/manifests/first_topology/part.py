@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from sim.servers.discovered.login import Credentials
 from sim.servers.discovered.store import Section
 from sim.support.settings.image_build import Build
+from sim.support.settings.syncs import Sync
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +49,7 @@ class Part:
     """Compose starts it only when one of these is asked for."""
     guesses: tuple[str, ...] = ()
     not_taken: tuple[str, ...] = ()
+    syncs: tuple[Sync, ...] = ()
     kind: Section | None = None
     credentials: Credentials = field(default_factory=Credentials)
 

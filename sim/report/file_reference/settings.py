@@ -13,6 +13,7 @@ from sim.support.settings.load_settings import LOAD_KEYS
 from sim.support.settings.objectives import OBJECTIVE_KEYS
 from sim.support.settings.project import SETTINGS
 from sim.support.settings.supply_settings import SERVER_KEYS, SUPPLY_KEYS
+from sim.support.settings.syncs import SYNC_KEYS
 
 
 def project_page(editor: str) -> str:
@@ -41,6 +42,9 @@ See [Name your deployment](../guides/deployments.md).
 
 ## An entry of `build`
 {_table(BUILD_KEYS)}
+
+## An entry of `sync`
+{_table(SYNC_KEYS)}
 
 ## An entry of `objectives`
 {_table(OBJECTIVE_KEYS)}

@@ -75,7 +75,7 @@ class NamedDeployment:
 
 def parse_deployments(given: object, where: KeyPath) -> dict[str, NamedDeployment]:
     """Returns them by name, the default first. Raises BadInput."""
-    tables = {name: where.at(name).table(table, DEPLOYMENT_KEYS) for name, table in where.table(given).items()}
+    tables = {name: where.at(name).checked(table, DEPLOYMENT_KEYS) for name, table in where.table(given).items()}
     deployments = {name: _deployment(name, table, where.at(name)) for name, table in tables.items()}
     defaults = [name for name, table in tables.items() if table.get("default")]
     if len(defaults) > 1:
@@ -86,14 +86,13 @@ def parse_deployments(given: object, where: KeyPath) -> dict[str, NamedDeploymen
 def _deployment(name: str, table: Mapping[str, Any], where: KeyPath) -> NamedDeployment:
     if not _DEPLOYMENT_NAME.fullmatch(name):
         raise where.error("is not a valid name", "letters, digits, -, _ and . only")
-    _check_values(table, DEPLOYMENT_KEYS, where)
     namespace = table.get("namespace", "")
     paths = tuple(map(where.beside, table.get("paths", ())))
     files = [(path, where.at("paths")) for path in paths]
     releases: dict[tuple[str, str], HelmRelease] = {}
     for index, entry in enumerate(table.get("releases", ())):
         place = where.at("releases").at(index)
-        release = _release(place.table(entry, RELEASE_KEYS), place)
+        release = _release(place.checked(entry, RELEASE_KEYS, ("chart", "name")), place)
         if releases.setdefault((release.namespace or namespace, release.name), release) is not release:
             raise place.at("name").error("is that of another release in its namespace", "a name of its own")
         files += [(release.chart, place.at("chart")), *((file, place.at("values")) for file in release.values)]
@@ -114,10 +113,6 @@ def _deployment(name: str, table: Mapping[str, Any], where: KeyPath) -> NamedDep
 
 
 def _release(table: Mapping[str, Any], where: KeyPath) -> HelmRelease:
-    _check_values(table, RELEASE_KEYS, where)
-    for key in ("chart", "name"):
-        if key not in table:
-            raise where.error(f"has no {key}", f"{key} = {RELEASE_KEYS[key].example}")
     return HelmRelease(
         chart=where.beside(table["chart"]),
         name=table["name"],
@@ -125,14 +120,6 @@ def _release(table: Mapping[str, Any], where: KeyPath) -> HelmRelease:
         values=tuple(map(where.beside, table.get("values", ()))),
         settings=dict(_by_dotted_name(table.get("set", {}))),
     )
-
-
-def _check_values(table: Mapping[str, Any], keys: Mapping[str, Key], where: KeyPath) -> None:
-    for key, value in table.items():
-        is_valid = isinstance(value, list) if key == "releases" else keys[key].admits(value)
-        if not is_valid:
-            what = "has the wrong type" if key in {"set", "releases"} else f"cannot be {value!r}"
-            raise where.at(key).error(what, f"{key} = {keys[key].example}")
 
 
 def _by_dotted_name(table: Mapping[str, Any], parent: str = "") -> Iterator[tuple[str, Any]]:

@@ -23,6 +23,7 @@ from sim.support.settings.keys import TEXT, TEXTS, Key, table_of
 from sim.support.settings.load_settings import LOAD_HINT, LOAD_KEYS, LoadSettings
 from sim.support.settings.objectives import OBJECTIVE_KEYS, OBJECTIVES_HINT, Objective
 from sim.support.settings.supply_settings import SUPPLY_SCHEMA, SupplySettings, parse_supply
+from sim.support.settings.syncs import SYNCS_SCHEMA, Sync, parse_syncs
 from sim.support.settings.toml_lines import KeyPath
 
 FILE, PYPROJECT = "sim.toml", "pyproject.toml"
@@ -88,6 +89,11 @@ SETTINGS: Mapping[str, Key] = {
         "How `sim verify --build` builds your images. A key is an image, with or without its tag, or the name of a"
         " workload for its first container. A value is a folder with a Dockerfile, or a table.",
     ),
+    "sync": Key(
+        SYNCS_SCHEMA,
+        '[{into = "web", path = "src", target = "/app/src", restart = true}]',
+        "The files that `sim up --watch` copies into containers, instead of building their image again.",
+    ),
     "objectives": Key(
         {"type": "object", "additionalProperties": {**table_of(OBJECTIVE_KEYS), "required": ["p99_ms"]}},
         "{db = {p99_ms = 50, rate_per_s = 100, error_share = 0.01}}",
@@ -123,7 +129,7 @@ SETTINGS: Mapping[str, Key] = {
         " refused.",
     ),
 }
-_PARSED = frozenset({"deployments", "journeys", "supply"})
+_PARSED = frozenset({"deployments", "journeys", "supply", "sync"})
 """Their parsers say what is wrong, without quoting a password."""
 
 
@@ -149,6 +155,7 @@ class Project:
     supply: SupplySettings = field(default_factory=SupplySettings)
     deployments: Mapping[str, NamedDeployment] = field(default_factory=dict)
     """The default is first."""
+    sync: tuple[Sync, ...] = ()
 
 
 def find_project(start: Path | None = None) -> Project:
@@ -245,6 +252,7 @@ def _project(where: KeyPath, settings: Any) -> Project:
         build={name: image_build.build_of(each, beside(".")) for name, each in settings.get("build", {}).items()},
         units=tuple(map(unit_beside, settings.get("units", ()))),
         verify=tuple(map(beside, settings.get("verify", ()))),
+        sync=parse_syncs(settings.get("sync", []), where.at("sync")),
         urls=tuple(settings.get("urls", ())),
         journeys=parse_journeys(settings.get("journeys", []), file),
         trusted_provisioners=tuple(settings.get("trusted_provisioners", ())),

@@ -5,13 +5,14 @@ from __future__ import annotations
 import difflib
 import os
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import islice
 from pathlib import Path
 from typing import Any
 
 from sim.errors import BadInput
+from sim.support.settings.keys import Key
 
 _ENTRY = re.compile(r"^[ \t]*(\[\[|\{)", re.MULTILINE)
 
@@ -57,6 +58,17 @@ class KeyPath:
                 hint = "; a name with dots needs quotes" if isinstance(value, dict) else ""
                 raise self.at(key).error("is not a setting", f"{near}{hint}")
         return given
+
+    def checked(self, given: object, keys: Mapping[str, Key], required: Collection[str] = ()) -> dict[str, Any]:
+        """Returns the table if each value fits its key. Those of Helm may have passwords, and are not quoted."""
+        table = self.table(given, keys)
+        for key in (key for key in required if key not in table):
+            raise self.error(f"has no {key}", f"{key} = {keys[key].example}")
+        for key, value in table.items():
+            if not (isinstance(value, list) if key == "releases" else keys[key].admits(value)):
+                what = "has the wrong type" if key in {"set", "releases"} else f"cannot be {value!r}"
+                raise self.at(key).error(what, f"{key} = {keys[key].example}")
+        return table
 
     def beside(self, path: str) -> Path:
         """Returns a path of the file as one that is usable from the current folder."""

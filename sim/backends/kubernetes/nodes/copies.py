@@ -81,10 +81,10 @@ class NodeCopies:
         return poll(read, SystemClock(), deadline_s=_LISTING_TIMEOUT_S, satisfied=lambda _: True, retry=Unreachable)
 
     def hold(self, node: str, holds: Sequence[str]) -> None:
-        self._shell(node, f'cd {HOLDS} && touch -- "$@"', *holds)
+        self.shell(node, f'cd {HOLDS} && touch -- "$@"', *holds)
 
     def release(self, node: str, holds: Sequence[str]) -> None:
-        self._shell(node, f'cd {HOLDS} && rm -f -- "$@"', *holds)
+        self.shell(node, f'cd {HOLDS} && rm -f -- "$@"', *holds)
 
     def stop(self, container: RuntimeContainer, signal: str, grace_s: float, saved_in: str = "") -> bool:
         """Returns whether it had to be killed. Its directories are moved to ``saved_in``, unless that has them."""
@@ -106,7 +106,7 @@ class NodeCopies:
 
     def sync(self) -> None:
         """Lets the copies outlast a loss of power."""
-        self._shell(self.nodes[0], f"sync -f {DISKS}")
+        self.shell(self.nodes[0], f"sync -f {DISKS}")
 
     def replace(self, node: str, pairs: Pairs, kept: Iterable[str]) -> None:
         """Makes directories that are mounted equal to their copies, or empty. No path in ``kept`` is deleted."""
@@ -133,15 +133,19 @@ class NodeCopies:
 
     def import_as(self, checkpoint: str, exported_as: str, archive: Iterator[bytes] | IO[bytes]) -> None:
         node, folder = self.nodes[0], f"{CHECKPOINTS}/{checkpoint}"
-        self._shell(node, 'mkdir -p -- "$1"', f"{folder}.new")
-        with _engine_errors(node):
-            self._client.api.put_archive(self._nodes.container(node), f"{folder}.new", archive)
-        self._shell(node, f'mv -T -- "$1.new/$2" "$1" && sync -f {DISKS}', folder, exported_as)
+        self.shell(node, 'mkdir -p -- "$1"', f"{folder}.new")
+        self.unpack(f"{folder}.new", archive)
+        self.shell(node, f'mv -T -- "$1.new/$2" "$1" && sync -f {DISKS}', folder, exported_as)
+
+    def unpack(self, folder: str, archive: Iterator[bytes] | IO[bytes]) -> None:
+        """Unpacks a tar archive on the volume that all nodes have."""
+        with _engine_errors(self.nodes[0]):
+            self._client.api.put_archive(self._nodes.container(self.nodes[0]), folder, archive)
 
     def _run(self, node: str, verb: str, *arguments: str) -> str:
-        return self._shell(node, self._script, verb, *arguments)
+        return self.shell(node, self._script, verb, *arguments)
 
-    def _shell(self, node: str, script: str, *arguments: str) -> str:
+    def shell(self, node: str, script: str, *arguments: str) -> str:
         with _engine_errors(node):
             code, output = self._nodes.run(node, "timeout", str(_TIMEOUT_S), "bash", "-c", script, "bash", *arguments)
         if code:

@@ -7,10 +7,10 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from sim.backends.containers.development import local_program
 from sim.backends.containers.development.local_program import LocalProgram, source_watcher
 from sim.errors import BadInput
 from tests.unit.samples.reserved_ports import reserved_port
@@ -31,28 +31,25 @@ def _is_alive(process: str) -> bool:
         return False
 
 
-def test_changed_source_restarts_the_command_and_ends_its_child_process(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    watching, enough, changes = threading.Event(), threading.Event(), local_program._changes
+def test_changed_source_restarts_the_command_and_ends_its_child_process(tmp_path: Path) -> None:
+    enough = threading.Event()
 
-    def noted_changes(source: Path) -> object:
+    def changes() -> set[Path]:
         if enough.is_set():
             raise KeyboardInterrupt
-        found = changes(source)
-        watching.set()
-        return found
+        return watcher.changes()
 
-    monkeypatch.setattr(local_program, "_changes", noted_changes)
     starts = tmp_path / "starts"
     source = tmp_path / "source"
     source.mkdir()
-    with LocalProgram(f"sleep 300 & echo $NAME $! >> {starts}; wait", {"NAME": "orders"}, 1) as program:
+    with (
+        LocalProgram(f"sleep 300 & echo $NAME $! >> {starts}; wait", {"NAME": "orders"}, 1) as program,
+        source_watcher(source) as watcher,
+    ):
         _wait_until(lambda: starts.exists() and starts.read_text().endswith("\n"))
         with ThreadPoolExecutor(1) as pool:
-            pool.submit(program.supervise, source, lambda _: None)
+            pool.submit(program.supervise, SimpleNamespace(changes=changes), lambda _: None)
             try:
-                _wait_until(watching.is_set)
                 # Written in place, the empty file and the full one could be seen as two changes.
                 (tmp_path / "app.py").write_text("changed")
                 (tmp_path / "app.py").rename(source / "app.py")

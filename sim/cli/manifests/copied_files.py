@@ -1,0 +1,26 @@
+"""Takes back what ``sim up --watch`` has copied, before a stack is to run its built images."""
+
+from __future__ import annotations
+
+from sim.backends.containers.saved import cluster_state
+from sim.backends.kubernetes.resources import uid_of
+from sim.cli.terminal.consent import require_consent
+from sim.cli.terminal.spinner import say
+from sim.manifest_stack.opening import data_at_risk
+from sim.manifest_stack.stack import ManifestStack
+from sim.manifest_stack.starting import resume
+from sim.manifest_stack.watch.copying import Copier, has_copied_files
+
+
+def drop_copied_files(stack_id: str, *, yes: bool) -> None:
+    """Returns the containers that a watch has copied files into to their images. Raises SimError."""
+    if not (has_copied_files(stack_id) and cluster_state.is_kept(stack_id)):
+        return
+    resume(stack_id, say)
+    stack = ManifestStack(stack_id)
+    copier = Copier(stack)
+    holders = copier.holders()
+    uids = {uid_of(pod) for pod, _ in holders}
+    names = [name for name, pod in stack.engine.pods.all().items() if uid_of(pod) in uids]
+    require_consent("Removing the copied files", data_at_risk(stack, "restart", names), yes=yes)
+    copier.drop(holders)

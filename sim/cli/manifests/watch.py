@@ -1,0 +1,158 @@
+"""``sim up --watch``: keeps a stack up to date with its manifests and its sources."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, NoReturn
+
+import click
+
+from sim.backends.containers.saved import cluster_state, state
+from sim.cli.manifests.copied_files import drop_copied_files
+from sim.cli.manifests.status import print_workloads
+from sim.cli.manifests.up import plan_for, stack_name, start_plan
+from sim.cli.terminal.spinner import note_output, say, spinner
+from sim.cli.verify.plan import Plan
+from sim.errors import BadInput, RigError, SimError
+from sim.manifest_stack.stack import ManifestStack
+from sim.manifest_stack.starting import refuse_unreadable
+from sim.manifest_stack.watch.copying import Copier
+from sim.manifest_stack.watch.routes import Route, Watched, Work
+from sim.manifests.read.streams import is_pipe
+from sim.report.printable import one_line, printable
+from sim.support.file_watcher import FileWatcher, with_content
+from sim.support.wording import counted, some
+from sim.verify.images import paired_builds, paired_syncs
+
+
+def watch_manifests(manifests: Mapping[str, Any], name: str, ports: Sequence[str], *, yes: bool) -> NoReturn:
+    """Ends with Ctrl-C, and leaves the stack up. Raises SimError if that cannot be started."""
+    if any(map(is_pipe, manifests["paths"])):
+        raise BadInput("--watch reads the manifests again, and a pipe is read once.", next_step="sim docs deployments")
+    _Watch({**manifests, "build": False}, name, ports, yes=yes).run()
+
+
+class _Watch:
+    def __init__(self, manifests: Mapping[str, Any], name: str, ports: Sequence[str], *, yes: bool) -> None:
+        self._manifests, self._ports, self._yes = manifests, ports, yes
+        self._plan = plan_for(manifests, as_json=False)
+        self._name = name or stack_name(self._plan)
+        refuse_unreadable(self._plan.units[0], self._plan.sources)
+        self._watched = _watched(self._plan)
+        self._unbuilt = set(self._watched.builds)
+        self._notes: set[str] = set()
+        self._held = ExitStack()
+        self._watcher = FileWatcher(self._watched.roots, self._is_ignored)
+
+    def run(self) -> NoReturn:
+        with self._held, self._watcher:  # before the start, which takes long enough for an edit
+            if cluster_state.is_kept(self._name):
+                self._lock()
+            print_workloads(self._start(self._plan, None), as_json=False)
+            self._copy_unbuilt()
+            say("Watching for changes. Ctrl-C ends that, and leaves the stack up.")
+            while True:
+                note_output()  # an idle watch needs no sign of life
+                if (work := self._watched.work_for(self._watcher.changes())).files:
+                    self._react(work)
+                try:
+                    self._copier.require_no_crash()
+                except SimError as error:
+                    _print_error(f"{time.strftime('%H:%M:%S')} after that copy:", error)
+
+    def _is_ignored(self, path: Path) -> bool:
+        return self._watched.is_ignored(path)
+
+    def _lock(self) -> None:
+        lock = self._held.enter_context((state.folder(self._name) / "watch.lock").open("w"))
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise BadInput(f"Stack {self._name} is being watched already.", next_step="end that first") from None
+
+    def _react(self, work: Work) -> None:
+        began_s = time.monotonic()
+        files = sorted(os.path.relpath(file) for file in work.files if not file.is_dir()) or ["a folder"]
+        head = f"{time.strftime('%H:%M:%S')} {files[0] if len(files) == 1 else counted(len(files), 'file')}:"
+        try:
+            with spinner(one_line(head)) as shown:
+                done = list(self._update(work, lambda text: shown.show(one_line(f"{head} {text}"))))
+        except (SimError, OSError) as error:
+            _print_error(f"{head} failed after {time.monotonic() - began_s:.1f} s", error)
+        else:
+            click.echo(one_line(f"{head} {', '.join(done)} in {time.monotonic() - began_s:.1f} s"))
+
+    def _update(self, work: Work, progress: Callable[[str], None]) -> Iterator[str]:
+        """Yields what it has done. What a failed update has not built waits for the next."""
+        self._unbuilt |= work.images
+        is_rolled_out = bool(work.images or work.has_manifests)
+        if work.copies:
+            self._copier.copy(work.copies, replaced_images=work.images)
+            yield f"copied to {some(sorted({route.workload.name for route in work.copies}))}"
+        if not is_rolled_out:
+            return
+        plan = plan_for(self._manifests, as_json=True)
+        refuse_unreadable(plan.units[0], plan.sources)
+        before, self._watched = self._watched, _watched(plan)
+        if self._watched.roots != before.roots:
+            self._watcher.watch(self._watched.roots)
+        has_other_routes = _described(before.routes) != _described(self._watched.routes)
+        self._unbuilt |= {
+            image
+            for image, build in self._watched.builds.items()
+            if has_other_routes or before.builds.get(image) != build
+        }
+        is_built = bool(self._unbuilt)
+        stack = self._start(plan, progress, drops_copies=has_other_routes)
+        if has_other_routes:
+            self._copy_unbuilt()
+        if failures := stack.deployment.failures:
+            raise RigError("\n".join(f"{subject}: {why}" for subject, why in failures.items()))
+        yield "built and rolled out" if is_built else "applied"
+
+    def _start(self, plan: Plan, progress: Callable[[str], None] | None, *, drops_copies: bool = True) -> ManifestStack:
+        builds = {image: build for image, build in self._watched.builds.items() if image in self._unbuilt}
+        live = replace(plan.live, obtaining=replace(plan.live.obtaining, builds=builds))
+        is_new = not cluster_state.is_kept(self._name)
+        if drops_copies:
+            drop_copied_files(self._name, yes=self._yes)
+        stack = start_plan(replace(plan, live=live), self._name, self._ports, self._yes, progress, self._notes)
+        if is_new:
+            self._lock()
+        self._copier = Copier(stack, self._watcher.has_changes)
+        if not stack.deployment.failures:
+            self._unbuilt.clear()
+        return stack
+
+    def _copy_unbuilt(self) -> None:
+        """An image that sim has built has the files already."""
+        routes = [route for route in self._watched.routes if route.image not in self._watched.builds]
+        copies = self._watched.work_for(with_content(route.sync.path for route in routes)).copies
+        if routes:
+            self._copier.copy({route: copies.get(route, ()) for route in routes})
+
+
+def _print_error(head: str, error: Exception) -> None:
+    click.echo(printable("\n  ".join([one_line(head), *str(error).splitlines()])))
+
+
+def _watched(plan: Plan) -> Watched:
+    """Raises BadInput."""
+    sources, project, inventory = plan.sources, plan.live.project, plan.inventory
+    paired = paired_syncs(inventory, sources.folder, project.sync)
+    return Watched(
+        unit=plan.units[0],
+        named=[*sources.files, *sources.values, *filter(None, [project.file])],
+        builds=paired_builds(inventory, sources.folder, project.build),
+        routes=[Route(sync, workload, container.name, container.image) for sync, workload, container in paired],
+    )
+
+
+def _described(routes: Sequence[Route]) -> set[object]:
+    return {(route.sync, route.workload.id, route.container) for route in routes}
