@@ -39,6 +39,7 @@ from tests.bench.manifests import (
     drilling,
     own_manifests,
     repositories,
+    watch,
 )
 from tests.bench.mistakes import command as mistakes
 
@@ -71,6 +72,7 @@ _ON_A_STACK = {
     "between-tests": between_tests.measure,
     "application-load": application_load.measure,
     "checkpoints": checkpoints.measure,
+    "watch": watch.measure,
     "copies": copies.measure,
     "up": own_manifests.measure,
 }

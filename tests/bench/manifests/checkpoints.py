@@ -15,7 +15,6 @@ from tests.bench import release
 from tests.bench.measuring import Figure, keep, timed
 from tests.docker.kept import SIM, removed_afterwards
 
-_SHOP = Path(__file__).parents[3] / "docs/examples/shop"
 _WITHOUT_CHECKPOINTS = "0ac9787d"
 _STACK = "bench-checkpoints"
 _ORDERS = 10_000
@@ -46,7 +45,7 @@ print(next(line.split()[1] for line in open("/proc/self/status") if line.startsw
 def measure(_client: docker.DockerClient, pairs: int, reports: Path) -> None:
     with tempfile.TemporaryDirectory() as folder:
         earlier = release.install(_WITHOUT_CHECKPOINTS, Path(folder))
-        with chdir(_SHOP):
+        with chdir(Path(folder, "source/docs/examples/shop")):  # with settings that both can read
             runs = [
                 {"quick_s": _output(sys.executable, _QUICK_RESETS), "earlier_s": _output(earlier, _QUICK_RESETS)}
                 | _on_a_stack()

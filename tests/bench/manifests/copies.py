@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -14,7 +13,7 @@ import docker
 
 from tests.bench import release
 from tests.bench.measuring import Figure, Timing, keep, timed
-from tests.docker.example_shop import ERRORS, SHOP, errors_in
+from tests.docker.example_shop import ERRORS, errors_in
 
 _EARLIER = "0ac9787d"
 _CHOSEN = "chosen"
@@ -24,7 +23,7 @@ _FIXED = {str(jobs): ("--jobs", str(jobs)) for jobs in range(1, 5)}
 def measure(_client: docker.DockerClient, pairs: int, reports: Path) -> None:
     with tempfile.TemporaryDirectory() as name:
         earlier = release.install(_EARLIER, Path(name))
-        shop = Path(shutil.copytree(SHOP, Path(name, "shop")))
+        shop = Path(name, "source/docs/examples/shop")  # with settings that both can read
         for python in (earlier, Path(sys.executable)):  # so that no timed run builds an image
             _verify(python, shop, "overlays/corrected", "--only", "3")
         runs = {overlay: [_round(earlier, shop, overlay) for _ in range(pairs)] for overlay in ERRORS}
