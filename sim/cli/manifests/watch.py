@@ -28,7 +28,7 @@ from sim.manifests.read.streams import is_pipe
 from sim.report.printable import one_line, printable
 from sim.support.file_watcher import FileWatcher, with_content
 from sim.support.wording import counted, some
-from sim.verify.images import paired_builds, paired_syncs
+from sim.verify.images import images_of, paired_builds, paired_syncs
 
 
 def watch_manifests(manifests: Mapping[str, Any], name: str, ports: Sequence[str], *, yes: bool) -> NoReturn:
@@ -46,6 +46,7 @@ class _Watch:
         refuse_unreadable(self._plan.units[0], self._plan.sources)
         self._watched = _watched(self._plan)
         self._unbuilt = set(self._watched.builds)
+        self._failures: Mapping[str, str] = {}
         self._notes: set[str] = set()
         self._held = ExitStack()
         self._watcher = FileWatcher(self._watched.roots, self._is_ignored)
@@ -54,8 +55,12 @@ class _Watch:
         with self._held, self._watcher:  # before the start, which takes long enough for an edit
             if cluster_state.is_kept(self._name):
                 self._lock()
-            print_workloads(self._start(self._plan, None), as_json=False)
-            self._copy_unbuilt()
+            stack = self._start(self._plan, None)
+            try:
+                self._copy_first()
+            except SimError as error:
+                _print_error("The first copy has failed.", error)
+            print_workloads(stack, as_json=False)
             say("Watching for changes. Ctrl-C ends that, and leaves the stack up.")
             while True:
                 note_output()  # an idle watch needs no sign of life
@@ -108,13 +113,18 @@ class _Watch:
             for image, build in self._watched.builds.items()
             if has_other_routes or before.builds.get(image) != build
         }
-        is_built = bool(self._unbuilt)
-        stack = self._start(plan, progress, drops_copies=has_other_routes)
+        built, failed_before = set(self._unbuilt), self._failures
+        self._start(plan, progress, drops_copies=has_other_routes)
         if has_other_routes:
-            self._copy_unbuilt()
-        if failures := stack.deployment.failures:
-            raise RigError("\n".join(f"{subject}: {why}" for subject, why in failures.items()))
-        yield "built and rolled out" if is_built else "applied"
+            self._copy_first()
+        rebuilt = {
+            str(user.id) for image, users in images_of(plan.inventory, {}).items() if image in built for user in users
+        }
+        if news := [subject for subject in self._failures if subject in rebuilt or subject not in failed_before]:
+            raise RigError("\n".join(f"{subject}: {self._failures[subject]}" for subject in news))
+        yield "built and rolled out" if built else "applied"
+        if self._failures:
+            yield f"except for {some(list(self._failures))} (see sim status),"
 
     def _start(self, plan: Plan, progress: Callable[[str], None] | None, *, drops_copies: bool = True) -> ManifestStack:
         builds = {image: build for image, build in self._watched.builds.items() if image in self._unbuilt}
@@ -126,13 +136,14 @@ class _Watch:
         if is_new:
             self._lock()
         self._copier = Copier(stack, self._watcher.has_changes)
-        if not stack.deployment.failures:
-            self._unbuilt.clear()
+        self._failures = stack.deployment.failures
+        self._unbuilt.clear()
         return stack
 
-    def _copy_unbuilt(self) -> None:
-        """An image that sim has built has the files already."""
-        routes = [route for route in self._watched.routes if route.image not in self._watched.builds]
+    def _copy_first(self) -> None:
+        """An image that sim has built has the files already, unless it relies on a bind mount and so did not start."""
+        built, routes = self._watched.builds, self._watched.routes
+        routes = [route for route in routes if route.image not in built or str(route.workload.id) in self._failures]
         copies = self._watched.work_for(with_content(route.sync.path for route in routes)).copies
         if routes:
             self._copier.copy({route: copies.get(route, ()) for route in routes})
