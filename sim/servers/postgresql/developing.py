@@ -12,7 +12,7 @@ from sim.servers.discovered.login import Credentials
 from sim.servers.endpoint import Endpoint
 from sim.servers.postgresql.contents import Database
 from sim.servers.postgresql.earlier_record import load_earlier_record
-from sim.servers.postgresql.ledger import open_session
+from sim.servers.postgresql.ledger import RESET_TIMEOUT_S, open_session
 from sim.topology.plan.model import LOOPBACK
 
 _DATABASES = "SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate AND pg_has_role(datdba, 'USAGE')"
@@ -87,19 +87,19 @@ class _Databases(OwnData):
         load_earlier_record(self.client, self._names(), self.fresh.other)
 
     def release(self, spared: Collection[str]) -> Sequence[str]:
-        with open_session(self.client.login, "") as fetch:
+        with open_session(self.client.login, "", RESET_TIMEOUT_S) as fetch:
             holders = [int(pid) for pid, address in fetch(_HOLDERS) if address not in spared]
             for pid in holders:
                 fetch(f"SELECT pg_terminate_backend({pid})")
         return [f"session {pid} holds a transaction or a lock" for pid in holders]
 
     def _names(self) -> set[str]:
-        with open_session(self.client.login, "") as fetch:
+        with open_session(self.client.login, "", RESET_TIMEOUT_S) as fetch:
             return {name for (name,) in fetch(_DATABASES)}
 
     @contextmanager
     def _database(self, name: str) -> Iterator[Database]:
-        with open_session(self.client.login, name) as fetch:
+        with open_session(self.client.login, name, RESET_TIMEOUT_S) as fetch:
             yield Database(fetch, name, self.client.rows)
 
 

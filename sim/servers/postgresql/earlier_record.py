@@ -9,7 +9,7 @@ from pg8000.native import identifier, literal
 
 from sim.servers.discovered.developing import OwnServer
 from sim.servers.postgresql.contents import NAMES, OWN_SCHEMAS, Database
-from sim.servers.postgresql.ledger import open_session
+from sim.servers.postgresql.ledger import RESET_TIMEOUT_S, open_session
 
 _EMPTYING = f"""
 DO $$ DECLARE own regnamespace; BEGIN
@@ -24,11 +24,11 @@ _ROWS_AT_ONCE = 5000
 def load_earlier_record(server: OwnServer, present: set[str], record: Mapping[str, Any]) -> None:
     """Raises SimError, and may have dropped anything by then."""
     for name in present ^ record.keys():
-        with open_session(server.login, "template1") as fetch:
+        with open_session(server.login, "template1", RESET_TIMEOUT_S) as fetch:
             statement = "CREATE DATABASE {} TEMPLATE template0" if name in record else "DROP DATABASE {} WITH (FORCE)"
             fetch(statement.format(identifier(name)))
     for name, recorded in record.items():
-        with open_session(server.login, name) as fetch:
+        with open_session(server.login, name, RESET_TIMEOUT_S) as fetch:
             database = Database(fetch, name, server.rows)
             if {line for (line,) in fetch(NAMES)} != set(recorded["schema"]):
                 fetch(_EMPTYING + recorded["dump"])

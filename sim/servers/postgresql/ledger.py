@@ -26,6 +26,8 @@ from sim.servers.postgresql.usage import usage_over
 from sim.servers.protocols.messaging_protocol import OperationResult
 
 _TIMEOUT_S = 5.0
+RESET_TIMEOUT_S = 120.0
+"""A reset measures nothing, and giving up costs the stack. Its waits for locks have their own limit."""
 _NO_TABLE, _NO_HOST_ENTRY = "42P01", "28000"
 _INTERRUPTED = ("08", "57")
 """The SQLSTATE classes of a lost connection and of a shutdown: the statement may have been committed."""
@@ -45,7 +47,7 @@ def _mapped_errors(server: str) -> Iterator[None]:
         raise Unreachable(f"{server} gave no answer as PostgreSQL.", evidence=str(error.__cause__ or error)) from error
 
 
-def _connect(login: Login) -> Connection:
+def _connect(login: Login, timeout_s: float) -> Connection:
     account, endpoint = login.account, login.route()
     connect = partial(
         Connection,
@@ -54,7 +56,7 @@ def _connect(login: Login) -> Connection:
         port=endpoint.port,
         database=text_of(account.database) or "postgres",
         password=text_of(account.password),
-        timeout=_TIMEOUT_S,
+        timeout=timeout_s,
         application_name="sim",
     )
     try:
@@ -70,15 +72,16 @@ def _connect(login: Login) -> Connection:
 class _Ledger:
     """Only a write creates the table, so that a standby can be read."""
 
-    def __init__(self, login: Login, name: str) -> None:
+    def __init__(self, login: Login, name: str, timeout_s: float = _TIMEOUT_S) -> None:
         self._login = login
+        self._timeout_s = timeout_s
         self._table = identifier(f"{SCRATCH}_{name}")
         self._connection: Connection | None = None
         self._has_table = False
 
     def run(self, statement: str, **values: str) -> list[list[Any]]:
         try:
-            self._connection = self._connection or _connect(self._login)
+            self._connection = self._connection or _connect(self._login, self._timeout_s)
             with _mapped_errors(self._login.server):
                 return list(self._connection.run(statement, **values) or ())
         except SimError:
@@ -132,14 +135,14 @@ def _settings(login: Login) -> SettingValues:
 
 
 @contextmanager
-def open_session(login: Login, database: str) -> Iterator[Fetch]:
+def open_session(login: Login, database: str, timeout_s: float = _TIMEOUT_S) -> Iterator[Fetch]:
     """As the superuser, if sim has its password: other accounts see neither ``data_directory`` nor all tables."""
     account = login.account
     if text_of(account.root_password):
         account = replace(account, user=account.root_user, password=account.root_password)
     if database:
         account = replace(account, database=Value(database))
-    with closing(_Ledger(replace(login, account=account), "")) as session:
+    with closing(_Ledger(replace(login, account=account), "", timeout_s)) as session:
         yield session.run
 
 
