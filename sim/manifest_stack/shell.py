@@ -19,21 +19,23 @@ _SAVE = 'umask 077 && printf %s "$SIM_EXPORTS" > "$0"'
 _LOAD = '. "$0" && rm -f "$0" && exec "$@"'
 
 
-def run_shell(stack: ManifestStack, name: str, arguments: Sequence[str], *, administrator: bool) -> int:
-    """Returns the program's exit code."""
+def run_shell(
+    stack: ManifestStack, name: str, program: Sequence[str], arguments: Sequence[str], *, administrator: bool
+) -> int:
+    """Returns the exit code. A ``program`` runs in place of the client, with its variables."""
     spec = server_called(name, stack.plan)
     server = stack.workloads.main_server(stack.workload_called(name))
     target = stack.data.primary(server) if server and name != spec.name else spec.name
     if (now := stack.engine.state(target).state) != "running":
         raise Unreachable(f"{target} cannot run a command: its container is {now}.", next_step=f"sim logs {target}")
-    command: Sequence[str] = ("sh",)
+    command: Sequence[str] = program or ("sh",)
     if server and (developing := developing_of(server.store)) and developing.terminal:
         account = as_administrator(server.credentials) if administrator else server.credentials
         client, variables = developing.terminal(server.port, account)
         file = f"/dev/shm/sim-{secrets.token_hex(8)}"  # noqa: S108 - the pod's own
         exports = "".join(f"export {variable}={shlex.quote(text)}\n" for variable, text in variables.items())
         stack.engine.execute(target, ("sh", "-c", _SAVE, file), {"SIM_EXPORTS": exports})
-        command = ("sh", "-c", _LOAD, file, *client)
+        command = ("sh", "-c", _LOAD, file, *(program or client))
     elif administrator:
         raise BadInput(f"{spec.name} has no separate administrator account.", next_step="omit --administrator")
     pod = stack.engine.pods.of(target)

@@ -28,6 +28,13 @@ def client_command(
     return ("sh",), {}
 
 
+def split_command(words: tuple[str, ...]) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Returns the program that follows ``--``, if any, and the arguments. An option is still the client's."""
+    if words[:1] == ("--",) and words[1:] and not words[1].startswith("-"):
+        return words[1:2], words[2:]
+    return (), words
+
+
 @click.command(context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False})
 @options.stack_option
 @click.option("--administrator", is_flag=True, help="Log in to a database as its superuser.")
@@ -43,6 +50,7 @@ def shell(
     sim shell orders-service-mysql -e 'SHOW TABLES'
     sim shell redis INFO server
     sim shell orders                        a shell in the service's pod
+    sim shell orders -- python -V           a command in that pod
     sim shell orders-service-mysql < dump.sql
 
     The exit code is the program's own.
@@ -53,12 +61,14 @@ def shell(
     from sim.manifest_stack.opening import open_meant, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
     from sim.topology.plan.resolver import server_called  # noqa: PLC0415 - drivers are imported only when needed
 
+    program, arguments = split_command(arguments)
     client = connect()
     found = open_meant(stack)
     if runs_manifests(found):
         from sim.manifest_stack.shell import run_shell  # noqa: PLC0415
 
-        context.exit(run_shell(found, name, arguments, administrator=administrator))
+        context.exit(run_shell(found, name, program, arguments, administrator=administrator))
     server = server_called(name, found.plan)
     command, environment = client_command(server, found.secrets, administrator=administrator)
-    context.exit(attach_terminal(client, container_name(found.id, server.name), (*command, *arguments), environment))
+    words = (*(program or command), *arguments)
+    context.exit(attach_terminal(client, container_name(found.id, server.name), words, environment))
