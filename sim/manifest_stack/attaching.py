@@ -43,6 +43,7 @@ def describe_to(platform: Deployed, saved: SavedDeployment, stack_id: str) -> No
     applied = json.loads((state.folder(stack_id) / cluster_state.APPLIED_FILE).read_bytes())
     inventory = platform.inventory = replace(saved.inventory(), locator=platform.inventory.locator)
     platform.provided = dict(saved.provided)
+    platform.view.done_jobs = saved.done_jobs()
     platform.applied = {known: applied[str(known)] for known in inventory.objects if str(known) in applied}
     platform.operators = {
         server: [workload for workload in inventory.workloads if workload.id in own] for server, own in saved.operators

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import heapq
 import json
 import os
 import time
@@ -27,10 +28,11 @@ from sim.servers.endpoint import Endpoint
 from sim.servers.readiness import why_not_listening
 from sim.support.waiting import poll
 from sim.topology.plan.model import Plan, ServerSpec
+from sim.verify.cluster.rollout import prompt_kubelet, revision_of
 from sim.verify.cluster.view import controller_of, has_ended, is_ending, is_ready, owner_of
-from sim.verify.drills.faults.restarts import prompt_kubelet
 
 _BACK_OFF_S = 15.0
+_EXIT_S = 5.0
 _ASSIGNMENT_FILE = "pods.json"
 
 
@@ -119,11 +121,17 @@ class WorkloadControl(ClusterControl):
 
     def stop(self, server: str) -> None:
         """With its pod's grace period, as far as anyone waits: RabbitMQ's operator asks for a week."""
-        if self.state(server).state in {"running", "paused"}:
-            pod, status = self._main(server)
+        if self.state(server).state not in {"running", "paused"}:
+            return
+        pod, status = self._main(server)
+        group = self._nodes.group(pod, status)
+        try:
             self._nodes.signal(pod, status, self._nodes.stop_signal(pod, status), hold=True)
             if not self._has_ended(server, min(self._plan.server(server).stop_grace_s, LONGEST_WAIT_S)):
                 self.kill(server)
+        except RigError:  # no signal reaches a container that has just ended, as after a failed liveness probe
+            if not poll(lambda: not group.pid(), SystemClock(), deadline_s=_EXIT_S):
+                raise
 
     def start(self, server: str) -> None:
         """After a second restart within minutes, the kubelet would look only 15 s later."""
@@ -162,7 +170,21 @@ class WorkloadControl(ClusterControl):
             yield from (line + b"\n" for line in self.api.follow(path, asked | {"follow": "1", "timestamps": "1"}))
 
     def _stamped(self, server: str, *, since: datetime | None = None, tail: int | None = None) -> list[str]:
-        pod = self.pods.of(server)
+        """During a rollout, also those of the other version's pods that have no name here, each marked."""
+        pod, named = self.pods.of(server), set(map(uid_of, self.pods.all().values()))
+        lines = self._log_of(pod, server, since, tail)
+        if server != self._workloads.pod_names(self._workloads.by_name[self.spec(server).app])[0]:
+            return lines
+        for other in self.api.items(PODS, namespace_of(pod)):
+            is_other_version = owner_of(other) == owner_of(pod) and revision_of(other) != revision_of(pod)
+            if is_other_version and uid_of(other) not in named and not is_ending(other):
+                marked = [
+                    line.replace(" ", f" [{name_of(other)}] ", 1) for line in self._log_of(other, server, since, tail)
+                ]
+                lines = list(heapq.merge(lines, marked))
+        return lines
+
+    def _log_of(self, pod: Object, server: str, since: datetime | None, tail: int | None) -> list[str]:
         with suppress(RigError):  # no container has started
             return self._nodes.log(pod, self._logging_container(pod, server), since, tail)
         return []

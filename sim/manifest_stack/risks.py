@@ -32,6 +32,8 @@ def risks_of_fault(workloads: Workloads, fault: str, hit: Iterable[Workload]) ->
             yield f"{workloads.names[workload.id]}: it loses what it has not synced"
         elif fault not in _ON_THE_NETWORK or main_container(workload).spec.get("livenessProbe"):
             yield from _risks(workloads, workload, replaced=fault in _REPLACING_PODS)
+            if fault in _REPLACING_PODS:
+                yield from _temporary_volumes(workloads, workload)
 
 
 def risks_of_change(workloads: Workloads, old: Mapping[str, Object], new: Mapping[ObjectId, Object]) -> Iterator[str]:
@@ -62,11 +64,18 @@ def _risks(workloads: Workloads, workload: Workload, *, replaced: bool) -> Itera
     reasons = [
         risk.why for server in workloads.servers_in(workload) for risk in predicted_risks(server, replaced=replaced)
     ]
-    container = main_container(workload)
-    if not workloads.main_server(workload) and workloads.provided[workload.id].get(container.name):
-        if sign := sign_of_unkept_data(container):
-            reasons.append(f"it may have data on no persistent volume: {sign}")
-        temporary = (mount for mount in container.mounts if replaced and mount.kind in TEMPORARY)
-        for_data = (mount for mount in temporary if not _SCRATCH_PATH.search(mount.path))
-        reasons += [f"{mount.path} is on the {mount.kind} volume {mount.volume}" for mount in for_data]
+    if _is_application(workloads, workload) and (sign := sign_of_unkept_data(main_container(workload))):
+        reasons.append(f"it may have data on no persistent volume: {sign}")
     yield from (f"{workloads.names[workload.id]}: {reason}" for reason in reasons)
+
+
+def _temporary_volumes(workloads: Workloads, workload: Workload) -> Iterator[str]:
+    """No reason to ask before an edit: an application is written to lose these with each release."""
+    for mount in main_container(workload).mounts if _is_application(workloads, workload) else ():
+        if mount.kind in TEMPORARY and not _SCRATCH_PATH.search(mount.path):
+            yield f"{workloads.names[workload.id]}: {mount.path} is on the {mount.kind} volume {mount.volume}"
+
+
+def _is_application(workloads: Workloads, workload: Workload) -> bool:
+    is_real = workloads.provided[workload.id].get(main_container(workload).name) is not None
+    return is_real and not workloads.main_server(workload)

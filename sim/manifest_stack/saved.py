@@ -43,6 +43,8 @@ class SavedDeployment:
     """What ``--build`` has last made for each image."""
     failures: Mapping[str, str] = field(default_factory=dict)
     """Step 3's diagnosis of each object that did not start."""
+    unapplied: frozenset[str] = frozenset()
+    """Those of the failures whose edit is not applied. Their earlier version may run well."""
     version: str = ""
     """Changes with the workloads, and so with their migrations."""
 
@@ -53,6 +55,9 @@ class SavedDeployment:
             for seen in self.observed
         ]
         return replace(self, observed=observed)
+
+    def done_jobs(self) -> set[ObjectId]:
+        return {known for known, _ in self.provided if known.kind == "Job" and str(known) not in self.failures}
 
     def inventory(self) -> Inventory:
         objects = dict(self.objects)
@@ -77,6 +82,17 @@ def describe_deployment(platform: Deployed) -> SavedDeployment:
         operators=[(server, [operator.id for operator in own]) for server, own in platform.operators.items()],
         secrets=frozenset(platform.recorder.secrets),
         version=short_key([json.dumps(workloads, default=str)]),
+    )
+
+
+def with_earlier_versions(saved: SavedDeployment, earlier: SavedDeployment) -> SavedDeployment:
+    """Where an edit is not applied, the stack still has what it had."""
+    objects = {known: body for known, body in earlier.objects if str(known) in saved.unapplied}
+    provided = {known: images for known, images in earlier.provided if str(known) in saved.unapplied}
+    return replace(
+        saved,
+        objects=list((dict(saved.objects) | objects).items()),
+        provided=list((dict(saved.provided) | provided).items()),
     )
 
 

@@ -10,6 +10,7 @@ from dataclasses import replace
 from sim.backends.containers.saved import checkpoints, cluster_state
 from sim.backends.kubernetes.resources import PODS, SECRETS, Object, name_of, namespace_of
 from sim.backends.kubernetes.running import RunningCluster
+from sim.manifest_stack.generated_values import GENERATED_FILE
 from sim.manifest_stack.saved import SavedDeployment, load_deployment, save_deployment
 
 _OF_THE_CLUSTER = frozenset(
@@ -59,6 +60,7 @@ def _save_secrets(running: RunningCluster, secrets: Sequence[Object]) -> None:
     """Enters them in what sim knows of the stack."""
     stack_id, file = running.cluster.id, running.cluster.folder / cluster_state.APPLIED_FILE
     save_deployment(stack_id, with_secrets(load_deployment(stack_id), secrets))
+    file.with_name(GENERATED_FILE).unlink(missing_ok=True)
     applied = json.loads(file.read_bytes())
     draft = file.with_suffix(".new")
     draft.write_text(

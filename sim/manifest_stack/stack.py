@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
+import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -17,7 +18,7 @@ from sim.backends.containers.stack import LiveStack
 from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.lifecycle import open_cluster
 from sim.backends.kubernetes.platform.view import PodView
-from sim.backends.kubernetes.resources import Object, name_of
+from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.backends.reset_report import Reset
 from sim.errors import Unreachable
 from sim.manifest_stack.addresses import Addresses, Ports, publish_addresses, read_addresses
@@ -38,7 +39,10 @@ from sim.servers.settings import ServerSettings
 from sim.support.waiting import poll
 from sim.topology.plan.model import LOOPBACK, Limits, Plan, ServerSpec
 from sim.topology.plan.resolver import server_called
+from sim.verify.cluster.rollout import has_old_pods, is_steady
+from sim.verify.cluster.view import CONTROLLERS, controller_of
 
+OUTDATED = "outdated"
 _FORWARDING_TIMEOUT_S = 10.0
 
 
@@ -138,8 +142,18 @@ class ManifestStack(LiveStack):
             poll(lambda: not why_not_listening(endpoint), self.clock, deadline_s=_FORWARDING_TIMEOUT_S)
 
     def rows(self) -> tuple[ServerRow, ...]:
-        """A Job that is done is ``completed``."""
-        return tuple(self.row(server, self.engine.state(server.name).state) for server in self._whole_plan.servers)
+        """A Job that is done is ``completed``. The ready pods of a rollout that is not over are ``outdated``."""
+        rows = (self.row(server, self.engine.state(server.name).state) for server in self._whole_plan.servers)
+        outdated = self.outdated()
+        return tuple(
+            replace(row, state=OUTDATED) if row.state == "ready" and row.app in outdated else row for row in rows
+        )
+
+    def outdated(self) -> set[str]:
+        """The names of the workloads that still have pods of an old version."""
+        live = ((kind, each) for kind, resource in CONTROLLERS.items() for each in self.running.api.items(resource))
+        old = {(namespace_of(each), kind, name_of(each)) for kind, each in live if has_old_pods(each)}
+        return {name for name, each in self.workloads.by_name.items() if (each.namespace, *controller_of(each)) in old}
 
     def row(self, server: ServerSpec, state: str) -> ServerRow:
         pod: Object = {"status": {}}
@@ -150,7 +164,8 @@ class ManifestStack(LiveStack):
         if server.kind == JOB and (pod["status"].get("phase") == "Succeeded" or has_deleted_itself):
             state = "completed"
         elif state == "running":
-            state = "ready" if has_condition(pod, "Ready") else "starting"
+            is_up = has_condition(pod, "Ready") and (not has_failed or is_steady(pod, time.time()))
+            state = "ready" if is_up else "starting"
         local = self.addresses[server.app]
         return ServerRow(
             name=server.name,

@@ -6,14 +6,15 @@ import tempfile
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 
 from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
 from sim.backends.containers.saved import active_faults, checkpoints, cluster_state, state
 from sim.backends.containers.saved.checkpoints import FIRST_START, SET_ASIDE
-from sim.backends.kubernetes.drilled import Provided
+from sim.backends.kubernetes.drilled import Provided, is_stand_in
+from sim.backends.kubernetes.inspection.health import holds_updates_back
 from sim.backends.kubernetes.lifecycle import last_start, open_cluster, resume_cluster, stop_cluster
 from sim.backends.kubernetes.own_cluster import was_left_in_use
 from sim.backends.kubernetes.platform.view import PodView
@@ -23,22 +24,34 @@ from sim.history import Outcome
 from sim.manifest_stack.attaching import undo_drills
 from sim.manifest_stack.checkpoints.members import data_in_memory
 from sim.manifest_stack.checkpoints.resetting import heal
+from sim.manifest_stack.generated_values import load_generated, settle_values
 from sim.manifest_stack.opening import has_stopped
 from sim.manifest_stack.risks import risks_of_change
-from sim.manifest_stack.saved import SavedDeployment, describe_deployment, load_deployment, save_deployment
+from sim.manifest_stack.saved import (
+    SavedDeployment,
+    describe_deployment,
+    load_deployment,
+    save_deployment,
+    with_earlier_versions,
+)
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.workloads import Workloads
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
+from sim.manifests.read.objects import GENERATED
 from sim.manifests.units.finding import Unit
 from sim.result import Step
+from sim.support.generated import GENERATED_VALUES
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.topology.plan.resolver import server_called
 from sim.verdict import Status
+from sim.verify.checks.telling_lines import error_lines
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.rollout import has_old_pods
 from sim.verify.context import Hooks, RunState, Verification
+from sim.verify.deployment.adaptations import mapping_at
 from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.reuse import Earlier
 from sim.verify.events.start import ApplyRejected, ImageUnavailable, Start
@@ -50,6 +63,7 @@ from sim.verify.steps.results import judged
 Consent = Callable[[Sequence[str]], None]
 """Gets what a change may lose, and raises BadInput unless the user agrees."""
 _KUBELET_TIMEOUT_S = 120.0
+_FIRST_ERRORS = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,13 +92,17 @@ def started_stack(
     built: dict[str, str] = {}
     if cluster_state.is_kept(options.stack):
         resume(options.stack, say)
+        GENERATED_VALUES.update(load_generated(options.stack))
+        if any(at(body, "metadata", "annotations", GENERATED) for body in units[0].inventory.objects.values()):
+            units = sources.read()  # its sealed Secrets have had another password
         earlier = load_deployment(options.stack).built
         built = {image: earlier[image] for image in earlier.keys() - {*options.obtaining.builds, *options.images}}
 
     def note_builds(chosen: Mapping[str, str]) -> None:
         built.update({image: chosen[image] for image in chosen.keys() - options.images.keys()})
 
-    hooks = keeping_hooks(Hooks(on_progress=say, on_images_supplied=note_builds), sources, consent, built)
+    hooks = Hooks(on_progress=say, on_images_supplied=note_builds, is_for_developer=True)
+    hooks = keeping_hooks(hooks, sources, consent, built)
     with tempfile.TemporaryDirectory(prefix="sim-") as folder:
         live = replace(options, images={**built, **options.images}, reuse=cluster_state.is_kept(options.stack))
         context = verification_of(sources, units, Step.STARTS, live, hooks, Path(folder))
@@ -139,55 +157,89 @@ def verification_of(  # noqa: PLR0917 - the fields that have no default
 def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mapping[str, str]) -> Hooks:
     """Adds those with which a cluster that stays becomes a stack, and a developer's data is not lost unasked."""
     read_again = cache(lambda: sources.read()[0].inventory.objects)
+    before = SavedDeployment(objects=(), provided=())
 
     def before_update(earlier: Earlier) -> None:
+        nonlocal before
         platform, stack_id = earlier.platform, earlier.file.parent.name
+        if earlier.objects:
+            before = load_deployment(stack_id)
+            platform.view.done_jobs = before.done_jobs()
         if active_faults.load(stack_id):  # of sim fault, and not the manifests' doing
             stack = ManifestStack(stack_id)
             for fault in active_faults.heal(stack_id, stack.engine, lambda _: True, stack.wait_ready):
                 platform.note(f"healed first: {fault.fault} of {', '.join(fault.targets)}")
         if not cluster_state.developed_in(stack_id):
             return
-        workloads = Workloads(load_deployment(stack_id))
-        if risks := list(risks_of_change(workloads, earlier.objects, platform.applied)):
+        earlier.withheld |= _lost_images(earlier)
+        if risks := list(risks_of_change(Workloads(before), earlier.objects, earlier.after_update(platform.applied))):
             consent(risks)
-
-        def is_written(secret: ObjectId, part: str, key: str) -> bool:
-            """A value that a chart or sim generates is another at each reading."""
-            values = [at(objects.get(secret), part, key) for objects in (platform.applied, read_again())]
-            if values[0] == values[1]:
-                platform.note(f"{secret} has changed. Its pods get the new values with sim restart")
-            return values[0] == values[1]
-
-        earlier.is_written = is_written
 
     def on_deployed(context: Verification, platform: Deployed) -> None:
         assert platform.cluster.kept  # noqa: S101 - only then is it called
+        redactor = Redactor.of([platform.inventory], context.state.secrets)
+        unapplied = {subject: redactor.text(why) for subject, why in _unapplied(platform).items()}
+        failures = _failures(context, platform, redactor) | unapplied
         saved = replace(
-            describe_deployment(platform), sources=sources, built=built, failures=_failures(context, platform)
+            describe_deployment(platform),
+            sources=sources,
+            built=built,
+            failures=failures,
+            unapplied=frozenset(unapplied),
         )
-        save_deployment(platform.cluster.kept.id, saved)
+        save_deployment(platform.cluster.kept.id, with_earlier_versions(saved, before))
         try:
             with platform.symptoms.while_frozen():
                 _checkpoint_what_is_new(ManifestStack(platform.cluster.kept.id, only_started=True))
         except SimError as error:
             platform.note(f"sim reset has no checkpoint of what is new: {error.what} {error.evidence}")
 
-    return replace(hooks, before_update=before_update, on_deployed=on_deployed)
+    settle = partial(settle_values, read_again=read_again)
+    return replace(hooks, settle_values=settle, before_update=before_update, on_deployed=on_deployed)
 
 
-def _failures(context: Verification, platform: Deployed) -> dict[str, str]:
-    """Step 3's diagnosis of each workload that is not up, and of each object that was rejected."""
-    down = {str(each.id) for each in platform.workloads if not platform.view.is_complete(each)}
-    down -= {event.target for event in Start.all_in(platform.recorder.history) if event.outcome is Outcome.OK}
-    down |= {event.target for event in ApplyRejected.all_in(platform.recorder.history) if not event.no_operator}
+def _lost_images(earlier: Earlier) -> dict[ObjectId, str]:
+    """A stand-in in the place of a program that has run would be Ready, and hide a mistyped tag or a failed build."""
+    lost = {}
+    for workload in earlier.platform.workloads:
+        pod = mapping_at(earlier.objects.get(str(workload.id)), *workload.path)
+        ran = {each["name"] for each in pod.get("containers", ()) if not is_stand_in(each["image"])}
+        for container in workload.containers:
+            if container.name in ran and not earlier.platform.provided[workload.id].get(container.name):
+                lost[workload.id] = f"its image {container.image} is not available. Add --build, --pull or --image"
+    return lost
+
+
+def _unapplied(platform: Deployed) -> dict[str, str]:
+    rejections = ApplyRejected.all_in(platform.recorder.history)
+    unapplied = {event.target: event.message for event in rejections if not event.no_operator}
+    for workload in platform.workloads:
+        live = platform.view.controller(workload)
+        if has_old_pods(live) and holds_updates_back(live):
+            unapplied[str(workload.id)] = (
+                "It is paused, or its updateStrategy keeps the old pods until you delete them."
+            )
+    return unapplied
+
+
+def _failures(context: Verification, platform: Deployed, redactor: Redactor) -> dict[str, str]:
+    """Step 3's diagnosis of each workload that is not up, and of each image that was not built."""
+    down = {event.target for event in Start.all_in(platform.recorder.history) if event.outcome is not Outcome.OK}
     down |= {event.target for event in ImageUnavailable.all_in(platform.recorder.history) if event.build_failed}
     failures = dict.fromkeys(sorted(down), "")
     results = judged(Step.STARTS, context, finished=True) if down else ()
-    for result in Redactor.of([platform.inventory], context.state.secrets).results(list(results)):
+    for result in redactor.results(list(results)):
         if result.subject in down and result.status is not Status.PASS:
             lines = (result.message, *result.evidence, result.mend and f"Fix: {result.mend}")
             failures[result.subject] += "".join(f"{line}\n" for line in lines if line)
+    for workload in (workload for workload in platform.workloads if str(workload.id) in down):
+        cause, subject = platform.cause(workload), str(workload.id)
+        log = redactor.text(
+            "\n".join(platform.log_lines(workload, cause.pod, cause.container, previous=cause.previous))
+        )
+        # A supervisor's last words, such as gunicorn's, bury the error in the user's code.
+        buried = (line for line in error_lines(log)[:_FIRST_ERRORS] if line.strip() not in failures[subject])
+        failures[subject] += "".join(f"Earlier in its log: {line}\n" for line in buried)
     return {subject: text.strip() or "It is not ready." for subject, text in failures.items()}
 
 

@@ -44,8 +44,12 @@ class Hooks:
     """What step 1 foresees of a unit's upgrade, where there is an old side."""
     after_last_step: Callable[[], None] = lambda: None
     """Is called while the cluster is still there."""
+    settle_values: Callable[[Verification, Earlier], None] = lambda _context, _earlier: None
+    """Is called to give the objects the generated values that a cluster that stays has already."""
     before_update: Callable[[Earlier], None] = lambda _earlier: None
-    """Is called before anything is applied to a cluster that stays. It may raise SimError."""
+    """Is called before anything is applied to such a cluster. It may raise SimError."""
+    is_for_developer: bool = False
+    """Whether somebody waits for the stack itself, and no verdict or drill follows."""
     on_deployed: Callable[[Verification, Deployed], None] = lambda _context, _platform: None
     """Is called once the workloads have started on such a cluster."""
     attach: Callable[[Deployed], None] | None = None

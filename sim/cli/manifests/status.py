@@ -12,7 +12,7 @@ from sim.backends.containers.data import freshness
 from sim.backends.containers.inventory import meant_manifests
 from sim.cli.stack.status_view import FIDELITY_MARKS, fault_warnings
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
-from sim.manifest_stack.stack import ManifestStack
+from sim.manifest_stack.stack import OUTDATED, ManifestStack
 from sim.manifest_stack.workloads import APPLICATION
 from sim.record import ServerRow, plain
 from sim.report.printable import printable
@@ -29,6 +29,7 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
     unwell = {row.app for row in rows if row.state not in _WELL}
     recovered = {str(workload.id) for name, workload in stack.workloads.by_name.items() if name not in unwell}
     recovered -= {str(stack.workload_called(row.name).id) for row in rows if row.fidelity is Fidelity.STAND_IN}
+    recovered -= stack.deployment.unapplied
     failures = {subject: why for subject, why in stack.deployment.failures.items() if subject not in recovered}
     condition = "degraded" if unwell or failures else "ready"
     warning = freshness.unreturned_data_warning(stack.id)
@@ -50,7 +51,8 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
     else:
         lines = [f"stack {stack.id}: {condition}", *_table(rows)]
         for subject, why in failures.items():
-            lines += ["", f"{subject} did not start:", *map(wrapped, why.splitlines())]
+            what = "was not applied" if subject in stack.deployment.unapplied else "did not start"
+            lines += ["", f"{subject} {what}:", *map(wrapped, why.splitlines())]
         if warning:
             lines += ["", wrapped(warning, "", "")]
         click.echo(printable("\n".join([*lines, "", *fault_warnings(stack.id), *_next_steps(stack.id, rows)])))
@@ -62,6 +64,8 @@ def _table(rows: Sequence[ServerRow]) -> Iterator[str]:
     for name, group in groupby(rows, key=lambda row: row.app):
         pods = list(group)
         problems = [f"{pod.name} {pod.state}".removeprefix(f"{name} ") for pod in pods if pod.state != "ready"]
+        if any(pod.state == OUTDATED for pod in pods):
+            problems = ["the old version still serves"]
         well = sum(pod.state in _WELL for pod in pods)
         head = f"{'✓' if well == len(pods) else '✗'} {FIDELITY_MARKS[pods[0].fidelity]} {name:<{width}}"
         details = "  ".join(filter(None, (_addresses(pods[0]), ", ".join(problems))))

@@ -10,6 +10,7 @@ from sim.cli import options
 from sim.cli.terminal.consent import require_consent, yes_option
 from sim.cli.terminal.fitting import fit_to_terminal
 from sim.cli.terminal.spinner import spinner
+from sim.errors import RigError
 
 
 @click.command()
@@ -48,3 +49,5 @@ def restart(*, names: tuple[str, ...], stack: str | None, yes: bool) -> None:
                 f" ({ended} in {done.stop_s:.1f} s, started in {done.ready_s:.1f} s)"
             )
             click.echo(fit_to_terminal(line, sys.stdout))
+    if runs_manifests(found) and (old := sorted(found.outdated() & {server.app for server in servers})):
+        raise RigError(f"The old version of {', '.join(old)} still serves.", next_step=f"sim logs {old[0]}")

@@ -22,8 +22,8 @@ from sim.errors import RigError
 from sim.manifest_stack.checkpoints.members import Member, mounted_paths
 from sim.manifest_stack.control import WorkloadControl
 from sim.support.waiting import poll, wait_until
+from sim.verify.cluster.rollout import prompt_kubelet
 from sim.verify.cluster.view import is_ready
-from sim.verify.drills.faults.restarts import prompt_kubelet
 
 _Item = TypeVar("_Item")
 _AT_ONCE = 16

@@ -5,12 +5,12 @@ from __future__ import annotations
 import base64
 import secrets
 from dataclasses import replace
-from functools import cache
 
 from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.manifest_set import Beyond, Manifest, ManifestSet, in_cluster
 from sim.manifests.read.objects import GENERATED, generated_keys
 from sim.manifests.read.placeholders import PLACEHOLDER
+from sim.support.generated import generated
 from sim.topology.marked_yaml import Plain, plain_yaml
 from sim.topology.plain import at, mapping
 
@@ -20,13 +20,12 @@ PARSED_BY_API_SERVER = {".dockerconfigjson": '{"auths":{}}', ".dockercfg": "{}"}
 """The values for the keys that cannot have a password."""
 
 
-@cache
 def generated_password() -> str:
     """One for all keys: a client and its server then agree, in whichever Secrets they have it.
 
     Frameworks want 32 characters for a signing key, and MySQL takes no more for a user's name.
     """
-    return f"g{secrets.token_hex(16)[1:]}"
+    return generated("password", lambda: f"g{secrets.token_hex(16)[1:]}")
 
 
 def with_generated_values(found: ManifestSet) -> ManifestSet:

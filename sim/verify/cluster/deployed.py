@@ -302,10 +302,12 @@ class Deployed:
         check: Callable[[], None] = lambda: None,
         *,
         goal: str = "to be ready",
+        has_failed: Callable[[Workload, Cause, WaitTimer], bool] = lambda _workload, _cause, _timer: False,
     ) -> dict[ObjectId, Cause]:
         """Waits until each has arrived, or waiting is of no use. Returns the causes of the others.
 
         The progress line is "``doing``: waiting for NAMES ``goal``". ``check`` is called in every round.
+        The wait ends early once ``has_failed`` says so of all that are left.
         """
         clock = self.recorder.clock
         self._waiting_since_s = began_s = clock.now_s()
@@ -323,6 +325,8 @@ class Deployed:
                 timer.note_arrival()
             waiting = still_waiting
             causes = {workload.id: self.cause(workload) for workload in waiting}
+            if all(has_failed(workload, causes[workload.id], timer) for workload in waiting):
+                return {known: cause.confirmed() for known, cause in causes.items()}
             timer.note_causes(causes.values(), have_given_up=self._have_given_up(waiting))
             allowed_s = {workload.id: allowed_wait_s(self.view, workload, causes[workload.id]) for workload in waiting}
             if final_causes := timer.final_causes(causes, allowed_s):

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import math
 import re
+import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
+from sim.backends.kubernetes.inspection.readiness import container_statuses
 from sim.backends.kubernetes.resources import Object, name_of, uid_of
 from sim.verify.cluster.view import is_ending, is_ready
 from sim.verify.events.pods import STOPPED_BY_KUBELET
@@ -52,6 +54,11 @@ class Cause:
     @property
     def may_be_a_time_out(self) -> bool:
         return not self.is_rejected and (not self.seen_at_s or self.reason == "Unhealthy")
+
+    def confirmed(self) -> Cause:
+        """A crash is no time-out, however busy the machine is."""
+        is_crash = self.reason in {"CrashLoopBackOff", "OOMKilled"}
+        return replace(self, seen_at_s=self.seen_at_s or time.time()) if is_crash else self
 
 
 def cause_of(controller: Object, pods: Sequence[Object], warnings: Sequence[Object]) -> Cause:
@@ -102,7 +109,6 @@ def _pod_causes(pod: Object, warnings: Sequence[Object]) -> Iterator[Cause]:
     status, name = pod["status"], name_of(pod)
     if why := why_unschedulable(pod):
         yield Cause(UNSCHEDULABLE, why, seen_at_s=math.inf, pod=name)
-    containers = [*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())]
     if not status.get("podIP"):  # a pod gets its address once it has its volumes
         for event in warnings:
             if event["reason"] not in _VOLUME_FAILURES:
@@ -111,7 +117,7 @@ def _pod_causes(pod: Object, warnings: Sequence[Object]) -> Iterator[Cause]:
             reason = "FailedAttachVolume" if "Multi-Attach" in event["message"] else event["reason"]
             yield Cause(reason, event["message"], seen_at_s=math.inf, pod=name)
     probe = next((event["message"] for event in warnings if event["reason"] == "Unhealthy"), "")
-    for container in containers:
+    for container in container_statuses(pod).values():
         if not container["ready"]:
             yield from _container_causes(name, container, probe, has_failed=status.get("phase") == "Failed")
     yield Cause("NotReady", f"the pod is {status.get('phase', 'Pending')}", pod=name)

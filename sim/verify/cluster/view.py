@@ -26,6 +26,7 @@ from sim.backends.kubernetes.resources import (
 from sim.errors import RigError
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.servers.kinds import OPERANDS
+from sim.topology.object_id import ObjectId
 
 CONTROLLERS = {resource.kind: resource for resource in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, JOBS)}
 _CACHE_SYNC_TIMEOUT_S = 60.0
@@ -79,6 +80,8 @@ class View:
 
     def __init__(self, cache: Cache) -> None:
         self._cache = cache
+        self.done_jobs: set[ObjectId] = set()
+        """Those that have succeeded in an earlier run. They may have deleted themselves."""
         self._by_owner = cache_of(self._group_pods)
         cache.store(PODS).on_change(self._forget_pods)
 
@@ -143,7 +146,8 @@ class View:
     def is_complete(self, workload: Workload) -> bool:
         """Whether it has all its pods ready, or has done its work."""
         if workload.id.kind == "Job":
-            return has_condition(self.controller(workload), "Complete")
+            live = self.controller(workload)
+            return has_condition(live, "Complete") if live else workload.id in self.done_jobs
         if workload.runs_to_completion and any(
             pod["status"].get("phase") == "Succeeded" for pod in self.pods(workload)
         ):

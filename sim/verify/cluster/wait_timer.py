@@ -34,7 +34,7 @@ class WaitTimer:
     waited_s: float = 0.0
     _arrival_s: float = 0.0
     _last_hope_s: float = 0.0
-    _arrival_epoch_s: float = field(default_factory=time.time)
+    arrival_epoch_s: float = field(default_factory=time.time)
 
     @property
     def time_since_arrival_s(self) -> float:
@@ -45,10 +45,10 @@ class WaitTimer:
 
     def note_arrival(self) -> None:
         self._arrival_s = self._last_hope_s = self.waited_s
-        self._arrival_epoch_s = time.time()
+        self.arrival_epoch_s = time.time()
 
     def note_causes(self, causes: Iterable[Cause], *, have_given_up: bool) -> None:
-        if any(cause.seen_at_s < self._arrival_epoch_s for cause in causes):
+        if any(cause.seen_at_s < self.arrival_epoch_s for cause in causes):
             self._last_hope_s = self.waited_s
         elif have_given_up:
             self._last_hope_s = -math.inf
@@ -71,7 +71,7 @@ def allowed_wait_s(view: View, workload: Workload, cause: Cause) -> float:
         return _OPERATED_TIMEOUT_S
     between_pods_s = view.controller(workload).get("spec", {}).get("minReadySeconds", 0) * workload.replicas
     new_node_s = _NODE_PROVISIONING_TIMEOUT_S if cause.doubt == ADDING_A_NODE else 0.0
-    return float(_PROGRESS_TIMEOUT_S + _spec_allows_s(workload) + between_pods_s + new_node_s)
+    return float(_PROGRESS_TIMEOUT_S + spec_allows_s(workload) + between_pods_s + new_node_s)
 
 
 def _timed_out(cause: Cause, allowed_s: float) -> Cause:
@@ -86,7 +86,7 @@ def _cut_short(cause: Cause, allowed_s: float) -> Cause:
     return replace(cause, doubt=f"sim waited {_MAX_WAIT_S:.0f} s, and its probes and grace period allow longer")
 
 
-def _spec_allows_s(workload: Workload) -> float:
+def spec_allows_s(workload: Workload) -> float:
     """The time that its pods may take on purpose to end and to start, one after the other."""
 
     def integer(spec: object, key: str, default: int = 0) -> int:

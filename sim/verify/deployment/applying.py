@@ -58,8 +58,7 @@ class Manifests:
             object_id = ids_by_identity[id(body)]
             self.applied_s[object_id] = clock.now_s()
             deadline_s = _APPLY_RETRY_TIMEOUT_S if object_id.kind in retried_kinds else 0.0
-            sent = self._without_ttl(object_id, body)
-            create = partial(poll, partial(applier.create, sent), clock, deadline_s=deadline_s, retry=Refused)
+            create = partial(self._create, applier, object_id, deadline_s)
             try:
                 if self.earlier:
                     self.earlier.apply(object_id, body, create)
@@ -67,6 +66,11 @@ class Manifests:
                     create()
             except Refused as error:
                 self._record_rejection(object_id, error)
+
+    def _create(self, applier: Applier, object_id: ObjectId, deadline_s: float) -> Object:
+        self.platform.view.done_jobs.discard(object_id)
+        create = partial(applier.create, self._without_ttl(object_id, self.objects[object_id]))
+        return poll(create, self.platform.recorder.clock, deadline_s=deadline_s, retry=Refused)
 
     def release_jobs(self) -> None:
         """Gives the Jobs their TTL back, once their results and logs have been recorded."""

@@ -98,7 +98,8 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         else:
             _find_existing(context, platform)
         state.stopwatch.begin(Phase.CHECKING, "the workloads")
-        try_services(platform)
+        if not context.hooks.is_for_developer:  # the start has waited for the ports of the pods that are new
+            try_services(platform)
         if cluster.capabilities.deploys_workloads:
             inspect_servers(platform, state.secrets)
         state.is_deployed = True
@@ -141,8 +142,9 @@ def _deploy(context: Verification, platform: Deployed) -> None:
         crowd_one_node(cluster)
     if cluster.kept:
         held_pods.release_all(cluster.api)
-        mark_inputs(adapted, list(context.inventory.workloads))
         manifests.earlier = Earlier.read(platform, cluster.kept.folder / APPLIED_FILE)
+        context.hooks.settle_values(context, manifests.earlier)
+        mark_inputs(adapted, list(context.inventory.workloads), manifests.earlier)
         context.hooks.before_update(manifests.earlier)
         context.state.resources.callback(manifests.earlier.save)
         manifests.earlier.prune(adapted.objects)

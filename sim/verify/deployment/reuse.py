@@ -2,44 +2,68 @@
 
 from __future__ import annotations
 
+import base64
 import hashlib
 import json
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from sim.backends.kubernetes.api import NOT_FOUND
 from sim.backends.kubernetes.applying import Applier
-from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
+from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.probing.own_pods import ROLE
-from sim.backends.kubernetes.resources import NETWORK_POLICIES, Object, Resource, name_of, namespace_of, uid_of
+from sim.backends.kubernetes.resources import NETWORK_POLICIES, PODS, Object, Resource, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.updates import HOLD_DATA, merge_patch
-from sim.support.waiting import wait_until
+from sim.support.waiting import poll, wait_until
 from sim.topology.object_id import ObjectId
+from sim.topology.plain import at, entries, walk
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.cluster.view import is_ending
+from sim.verify.cluster.rollout import revision_of
+from sim.verify.cluster.view import is_ready, owner_of
 from sim.verify.deployment.adaptations import Adapted, mapping_at
 
 _INPUTS = "sim.local/inputs"
+_SECRETS = "sim.local/secrets"
 _INVALID = "422"
 _DELETION_TIMEOUT_S = 300.0
 
 
-def mark_inputs(adapted: Adapted, workloads: list[Workload]) -> None:
-    """Annotates each pod template with a digest of its images' content and its ConfigMaps.
+def mark_inputs(adapted: Adapted, workloads: list[Workload], earlier: Earlier) -> None:
+    """Annotates each pod template with digests of its images' content, its ConfigMaps and its Secrets.
 
     The template then changes with them, so a new build under the same tag runs.
     """
+    objects = {str(object_id): body for object_id, body in earlier.after_update(adapted.objects).items()}
     for workload in workloads:
         has_template = len(workload.path) > 1
         if workload.id not in adapted.objects or not has_template:
             continue
         template = mapping_at(adapted.objects[workload.id], *workload.path[:-1])
-        digest = _digest_of_inputs(adapted, workload, template)
+        digests = {_INPUTS: _digest_of_inputs(adapted, workload, template)}
+        secrets, earlier_secrets = (_digest_of_secrets(each, workload, template) for each in (objects, earlier.objects))
+        marks = mapping_at(earlier.objects.get(str(workload.id)), *workload.path[:-1], "metadata", "annotations")
+        # Release 0.6 has not marked the Secrets, which is no reason to replace its pods.
+        if not marks or _SECRETS in marks or secrets != earlier_secrets:
+            digests[_SECRETS] = secrets
         metadata = template["metadata"] = template.get("metadata") or {}
-        metadata["annotations"] = {**(metadata.get("annotations") or {}), _INPUTS: digest}
+        metadata["annotations"] = {**(metadata.get("annotations") or {}), **digests}
+
+
+def _digest_of_secrets(objects: Mapping[str, Object], workload: Workload, template: Object) -> str:
+    """Of the keys that it reads: a database is not restarted for its application's key in the same Secret."""
+    values = []
+    for path, reference in walk(template):
+        if path and path[-1] in {"secret", "secretRef", "secretKeyRef"} and isinstance(reference, dict):
+            name = str(reference.get("secretName") or reference.get("name"))
+            namespaces = {workload.namespace, workload.id.namespace}
+            for secret in filter(None, (objects.get(str(ObjectId(each, "Secret", name))) for each in namespaces)):
+                data = mapping_at(_as_stored(secret), "data")
+                values.append(data.get(str(reference["key"])) if "key" in reference else sorted(map(str, data.items())))
+    return _digest(values)
 
 
 def _digest_of_inputs(adapted: Adapted, workload: Workload, template: Object) -> str:
@@ -51,7 +75,20 @@ def _digest_of_inputs(adapted: Adapted, workload: Workload, template: Object) ->
         if f'"{object_id.name}"' in text
     ]
     images = [image.content if image else None for image in adapted.provided[workload.id].values()]
-    return hashlib.sha256(json.dumps([config_maps, images], default=str).encode()).hexdigest()[:16]
+    return _digest([config_maps, images])
+
+
+def _digest(value: object) -> str:
+    return hashlib.sha256(json.dumps(value, default=str).encode()).hexdigest()[:16]
+
+
+def _as_stored(body: Object) -> Object:
+    """A Secret has no ``stringData`` on the cluster, so a patch of that would remove no key."""
+    texts = mapping_at(body, "stringData")
+    if not texts or not all(isinstance(text, str) for text in texts.values()):
+        return body
+    encoded = {key: base64.b64encode(text.encode()).decode() for key, text in texts.items()}
+    return {key: body[key] for key in body if key != "stringData"} | {"data": mapping_at(body, "data") | encoded}
 
 
 @dataclass(slots=True)
@@ -61,13 +98,16 @@ class Earlier:
     platform: Deployed
     file: Path
     objects: dict[str, Object]
-    is_written: Callable[[ObjectId, str, str], bool] = lambda _secret, _part, _key: False
-    """Whether a Secret's value is the user's own, and is applied when it changes."""
-    _changed: dict[ObjectId, Object] = field(default_factory=dict)
+    withheld: dict[ObjectId, str] = field(default_factory=dict)
+    """Why sim does not apply the edits of these objects."""
+    changed: dict[ObjectId, Object] = field(default_factory=dict)
+    """The objects that this run has created or updated, as the API server has returned them."""
+    _known: frozenset[str] = field(init=False)
     _applier: Applier = field(init=False)
 
     def __post_init__(self) -> None:
         self._applier = Applier(self.platform.cluster.api, "sim")
+        self._known = frozenset(self.objects)
 
     @classmethod
     def read(cls, platform: Deployed, file: Path) -> Earlier:
@@ -75,6 +115,9 @@ class Earlier:
 
     def save(self) -> None:
         self.file.write_text(json.dumps(self.objects, default=str), encoding="utf-8")
+
+    def after_update(self, wanted: Mapping[ObjectId, Object]) -> dict[ObjectId, Object]:
+        return {**wanted, **{object_id: self.objects[str(object_id)] for object_id in self.withheld}}
 
     def prune(self, wanted: Mapping[ObjectId, Object]) -> None:
         """Deletes the objects that are no longer wanted, unless they hold data.
@@ -93,57 +136,66 @@ class Earlier:
     def apply(self, object_id: ObjectId, wanted: Object, create: Callable[[], Object]) -> None:
         """Creates or updates the object, unless the cluster has it as it is wanted. Raises Refused."""
         previous = self.objects.get(str(object_id))
-        if previous is not None and object_id.kind == "Secret":
-            wanted = self._with_earlier_values(object_id, previous, wanted)
-        if previous is None:
-            self._changed[object_id] = create()
-        elif previous != wanted or self._has_vanished(object_id, previous):
-            self._changed[object_id] = self._update(object_id, previous, wanted, create)
+        live = previous and self.platform.cluster.api.get(*self._address(previous))
+        if previous is None or not live:
+            has_deleted_itself = at(wanted, "spec", "ttlSecondsAfterFinished") is not None
+            if not (previous == wanted and has_deleted_itself and object_id in self.platform.view.done_jobs):
+                self.changed[object_id] = create()
+        elif why := self.withheld.get(object_id) or _why_volumes_stay(previous, wanted):
+            raise Refused(f"{object_id} is not updated.", _INVALID, evidence=why)
+        elif object_id.kind == "Job" and has_condition(live, "Failed"):  # another object's edit may be the fix
+            self.changed[object_id] = self._replace(object_id, wanted, create)
+        elif previous != wanted:
+            self.changed[object_id] = self._update(object_id, previous, wanted, create)
+            if object_id.kind == "StatefulSet":
+                self._delete_stuck_pods(self.changed[object_id])
         self.objects[str(object_id)] = wanted
 
-    def _has_vanished(self, object_id: ObjectId, body: Object) -> bool:
-        """Whether it is a Job or a pod that is gone. A Job may have deleted itself."""
-        return object_id.kind in {"Job", "Pod"} and not self.platform.cluster.api.get(*self._address(body))
-
-    def has_rolled_out(self, workload: Workload) -> bool:
-        """Whether the changed workload has replaced its pods. Readiness does not tell: its old pods are Ready, too."""
-        view = self.platform.view
-        applied = self._changed.get(workload.id)
-        live = view.controller(workload)
+    def is_seen(self, workload: Workload) -> bool:
+        """Whether the view has caught up with what this run has applied."""
+        applied, live = self.changed.get(workload.id), self.platform.view.controller(workload)
         if applied is None or not live or live["kind"] != applied["kind"]:
             return True
-        is_seen = (
-            uid_of(live) == uid_of(applied) and live["metadata"]["generation"] >= applied["metadata"]["generation"]
-        )
-        is_done = workload.runs_to_completion or health_of(live) == HEALTHY
-        return is_seen and is_done and not any(map(is_ending, view.pods(workload)))
+        return uid_of(live) == uid_of(applied) and live["metadata"]["generation"] >= applied["metadata"]["generation"]
 
-    def _with_earlier_values(self, object_id: ObjectId, previous: Object, wanted: Object) -> Object:
-        """The Secret with the values that it has on the cluster.
-
-        A chart, or sim, may generate others each time, and the servers have set up their accounts already.
-        """
-
-        def value_of(part: str, key: str) -> object:
-            new = wanted[part][key]
-            old = mapping_at(previous, part).get(key, new)
-            return new if old != new and self.is_written(object_id, part, key) else old
-
-        parts = [part for part in ("data", "stringData") if isinstance(wanted.get(part), dict)]
-        kept = wanted | {part: {key: value_of(part, key) for key in wanted[part]} for part in parts}
-        if kept != wanted:
-            self.platform.note(f"{object_id} keeps the values that it had on this cluster; new ones need a new cluster")
-        return kept
+    def had(self, workload: Workload) -> bool:
+        """Whether an earlier run has applied it."""
+        return str(workload.id) in self._known
 
     def _update(self, object_id: ObjectId, previous: Object, wanted: Object, create: Callable[[], Object]) -> Object:
+        patch = merge_patch(_as_stored(previous), _as_stored(wanted))
         try:
-            return self.platform.cluster.api.patch(*self._address(previous), merge_patch(previous, wanted))
+            return self.platform.cluster.api.patch(*self._address(previous), patch)
         except Refused as error:
             if error.code not in {NOT_FOUND, _INVALID} or previous["kind"] in HOLD_DATA:
                 raise
-        self._delete(previous)  # a field that is immutable has changed
-        del self.objects[str(object_id)]  # if the new one is rejected, the next run must not take it to be there
+        return self._replace(object_id, wanted, create)  # a field that is immutable has changed
+
+    def _replace(self, object_id: ObjectId, wanted: Object, create: Callable[[], Object]) -> Object:
+        """Raises Refused before it deletes what runs, if the new object is invalid."""
+        resource, namespace, _ = self._address(wanted)
+        try:
+            self.platform.cluster.api.request("POST", resource.path(namespace), wanted, parameters={"dryRun": "All"})
+        except Refused as error:  # its name, its address and its share of a quota are still taken
+            if error.code == _INVALID and "already allocated" not in error.evidence:
+                raise
+        self._delete(self.objects.pop(str(object_id)))  # if the new one is rejected, it is not there
         return create()
+
+    def _delete_stuck_pods(self, stateful_set: Object) -> None:
+        """Its controller waits for a broken pod to be Ready before it gives that pod the fix."""
+        api, address = self.platform.cluster.api, self._address(stateful_set)
+        live = poll(
+            lambda: api.get(*address) or stateful_set,
+            self.platform.recorder.clock,
+            deadline_s=_DELETION_TIMEOUT_S,
+            satisfied=lambda live: live["status"].get("observedGeneration", 0) >= live["metadata"]["generation"],
+        )
+        for pod in self.platform.view.pods_in(namespace_of(live)):
+            is_own = owner_of(pod) == (live["kind"], name_of(live))
+            if is_own and not is_ready(pod) and revision_of(pod) != live["status"].get("updateRevision"):
+                with suppress(Refused):  # the controller has been faster
+                    api.delete(PODS, namespace_of(pod), name_of(pod), {"preconditions": {"uid": uid_of(pod)}})
 
     def _delete(self, body: Object) -> None:
         api = self.platform.cluster.api
@@ -156,3 +208,12 @@ class Earlier:
     def _address(self, body: Object) -> tuple[Resource, str, str]:
         served = self._applier.served(body["apiVersion"], body["kind"])
         return served.resource, (namespace_of(body) or "default") if served.namespaced else "", name_of(body)
+
+
+def _why_volumes_stay(previous: Object, wanted: Object) -> str:
+    """A new StatefulSet would take over the PVCs as they are."""
+    templates = (entries(at(body, "spec", "volumeClaimTemplates")) for body in (previous, wanted))
+    old, new = ({str(at(each, "metadata", "name")): at(each, "spec") for each in listed} for listed in templates)
+    if changed := sorted(name for name in old.keys() & new.keys() if old[name] != new[name]):
+        return f"the PVCs of the volumeClaimTemplate {changed[0]} exist, and cannot change. A new stack gets new ones"
+    return ""

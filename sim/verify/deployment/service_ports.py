@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import time
 from dataclasses import dataclass
 from functools import partial
 
 from sim.manifests.discover.connections.spare_ports import is_spare
-from sim.manifests.discover.model import Service, ServicePort
+from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.mesh import accepts_everything
 from sim.verify.cluster.recorder import outcome_of
+from sim.verify.cluster.rollout import running_s
 from sim.verify.events import start as events
 
 _STAND_IN_LISTEN_TIMEOUT_S = 3.0
@@ -55,6 +57,14 @@ def try_services(platform: Deployed) -> None:
                 stand_in=attempt.has_stand_in,
             )
         )
+
+
+def may_listen_soon(platform: Deployed, workload: Workload) -> bool:
+    """Whether a Service's port refuses connections, while a pod of this program is new."""
+    if all(running_s(pod, time.time()) > _PROGRAM_LISTEN_TIMEOUT_S for pod in platform.view.ready_pods(workload)):
+        return False
+    own = (each for each in _attempts(platform) if workload.id in (other.id for other in each.service.workloads))
+    return any(_refusal(platform, attempt.service, attempt.port) for attempt in own if not attempt.has_stand_in)
 
 
 def _attempts(platform: Deployed) -> list[_Attempt]:

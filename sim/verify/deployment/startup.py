@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
@@ -13,19 +15,25 @@ from sim.manifests.discover.connections.dependencies import awaited_servers, lik
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
+from sim.verify.cluster import rollout
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import secrets_of
 from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.view import is_ending
+from sim.verify.cluster.wait_timer import WaitTimer
 from sim.verify.context import Verification
 from sim.verify.deployment.applying import Manifests
 from sim.verify.deployment.inspection import PortFinder
 from sim.verify.deployment.install_order import stages_of
 from sim.verify.deployment.operators.starting import Operators
+from sim.verify.deployment.service_ports import may_listen_soon
 from sim.verify.deployment.start_record import record_start
 from sim.verify.events import operations as ops
 from sim.verify.events.start import ClusterUsed
 
 _JOB_DELETION_TIMEOUT_S = 120.0
+_SETTLING_S, _CONFIRMATION_S = 3.0, 15.0
+"""How long after another workload's arrival a definite cause counts, and a failing probe."""
 
 
 @dataclass(slots=True)
@@ -94,9 +102,10 @@ class Startup:
         first, *later = stages_of(programs, self.platform.inventory)
         self._apply_after(servers, [program.id for program in first.programs])
         waited_for: set[ObjectId] = set()
+        doing = "starting in the order of hooks and sync waves"
         for stage in later:
             awaited = [program for program in self._accepted(stage.awaited) if program.id not in waited_for]
-            self.platform.wait_for(awaited, self._is_up, "starting in the order of hooks and sync waves")
+            self.platform.wait_for(awaited, self._is_up, doing, has_failed=self._has_failed)
             waited_for |= {program.id for program in awaited}
             self.manifests.apply({program.id for program in stage.programs} - self.manifests.applied_s.keys())
 
@@ -111,7 +120,7 @@ class Startup:
             if due := [program for program in unapplied() if awaited[program] <= self._ready_s.keys()]:
                 self.manifests.apply(due)
 
-        self.platform.wait_for(servers, self._is_up, "starting the servers", apply_due)
+        self.platform.wait_for(servers, self._is_up, "starting the servers", apply_due, has_failed=self._has_failed)
         self.manifests.apply(unapplied())
 
     def _admit_relay(self) -> None:
@@ -125,7 +134,9 @@ class Startup:
         platform.recorder.record(
             ClusterUsed(target="", outcome=Outcome.OK, shared=is_shared, command=self.context.local_command)
         )
-        causes = platform.wait_for(self._accepted(platform.workloads), self._is_up, "starting")
+        causes = platform.wait_for(
+            self._accepted(platform.workloads), self._is_up, "starting", has_failed=self._has_failed
+        )
         if self.unstarted and (failed := [program for program in platform.programs() if program.id in causes]):
             self._start_the_others(failed)
             return
@@ -172,13 +183,47 @@ class Startup:
 
     def _is_up(self, workload: Workload) -> bool:
         """Whether its current pods are Ready and listen. The first time that they do is noted. Raises RigError."""
-        platform, earlier = self.platform, self.manifests.earlier
+        platform = self.platform
         self.manifests.require_one_interface(workload)
-        is_current = earlier is None or earlier.has_rolled_out(workload)
-        if is_current and platform.view.is_complete(workload) and self._ports.is_listening(platform, workload):
+        if self._runs_present_version(workload) and self._ports.is_listening(platform, workload):
             self._ready_s.setdefault(workload.id, platform.recorder.clock.now_s())
             return True
         return False
+
+    def _runs_present_version(self, workload: Workload) -> bool:
+        view, earlier = self.platform.view, self.manifests.earlier
+        if not self.platform.cluster.kept:  # it has had no other
+            return view.is_complete(workload)
+        if (earlier and not earlier.is_seen(workload)) or not rollout.is_rolled_out(view, workload):
+            return False
+        if not self.context.hooks.is_for_developer:  # a drill must not count a pod that is ending
+            return not any(map(is_ending, view.pods(workload)))
+        if workload.runs_to_completion or self.platform.servers_in(workload):
+            return True
+        are_steady = all(rollout.is_steady(pod, time.time()) for pod in view.ready_pods(workload))
+        return are_steady and not may_listen_soon(self.platform, workload)
+
+    def _has_failed(self, workload: Workload, cause: Cause, timer: WaitTimer) -> bool:
+        """Whether ``sim up`` need not wait. A first start gets more time: its servers may still be setting up."""
+        platform, earlier = self.platform, self.manifests.earlier
+        if not (self.context.hooks.is_for_developer and earlier and earlier.is_seen(workload)):
+            return False
+        if not earlier.had(workload):  # without a probe, it is Ready between its crashes
+            return (
+                timer.arrival_epoch_s + _CONFIRMATION_S < cause.seen_at_s < math.inf and not workload.runs_to_completion
+            )
+        if cause.seen_at_s == math.inf:
+            return timer.time_since_arrival_s > _SETTLING_S
+        if workload.runs_to_completion:  # its backoffLimit decides
+            return False
+        # After a reboot, what has not changed may crash until the Service of its database has an endpoint.
+        since_s = timer.arrival_epoch_s + (0.0 if workload.id in earlier.changed else _SETTLING_S)
+        for pod in (pod for pod in platform.view.pods(workload) if name_of(pod) == cause.pod):
+            if crashed_at_s := rollout.crashed_at_s(pod):
+                rollout.prompt_kubelet(platform.cluster.api, pod, time.monotonic())
+                return crashed_at_s >= since_s
+        is_alone = timer.time_since_arrival_s > _CONFIRMATION_S
+        return is_alone and rollout.overdue(platform.view, workload, time.time()) > platform.patience()
 
     def _read_secrets(self) -> None:
         """Adds the Secrets that the pods use to the inventory and to what is redacted: operators have made some."""

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from http import HTTPStatus
 
+from sim.backends.kubernetes.inspection.readiness import container_statuses
 from sim.backends.kubernetes.probing.http_clients import HttpAnswer
 from sim.backends.kubernetes.resources import Object, uid_of
 from sim.history import Outcome
@@ -170,8 +171,7 @@ def _is_a_success(answer: HttpAnswer) -> bool:
 
 
 def _is_ready(pod: Object, container: Container) -> bool:
-    statuses = (*pod["status"].get("containerStatuses", ()), *pod["status"].get("initContainerStatuses", ()))
-    return any(status["name"] == container.name and status.get("ready") for status in statuses)
+    return bool(container_statuses(pod).get(container.name, {}).get("ready"))
 
 
 def _is_probe(route: Route, program: Workload, container: Container) -> bool:

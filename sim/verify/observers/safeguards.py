@@ -8,12 +8,12 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from typing import TypeVar
 
-from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
 from sim.backends.kubernetes.shared.consent import LABEL, NEVER, label_of
 from sim.errors import RigError
 from sim.history import History, Outcome
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.rollout import is_rolled_out
 from sim.verify.cluster.view import View
 from sim.verify.observers.availability import answering_port, sampling
 
@@ -53,19 +53,14 @@ def split_into_batches(items: Sequence[_T], of_all: int, pdbs_of: Callable[[_T],
 
 def unhealthy(view: View, workloads: Sequence[Workload]) -> list[Workload]:
     """The workloads that lack a ready pod, or are in the middle of a rollout."""
-    return [workload for workload in workloads if not _is_healthy(view, workload)]
-
-
-def _is_healthy(view: View, workload: Workload) -> bool:
-    controller = view.controller(workload)
-    return view.is_complete(workload) and (not controller or health_of(controller) == HEALTHY)
+    return [workload for workload in workloads if not is_rolled_out(view, workload)]
 
 
 def require_health(platform: Deployed) -> None:
     """Waits until all workloads are healthy. Raises RigError if some stay unhealthy."""
     view = platform.view
     causes = platform.wait_for(
-        platform.workloads, lambda workload: _is_healthy(view, workload), "health check", goal="to be healthy"
+        platform.workloads, lambda workload: is_rolled_out(view, workload), "health check", goal="to be healthy"
     )
     if causes:
         named = [workload for workload in platform.workloads if workload.id in causes][:3]

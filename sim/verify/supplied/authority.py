@@ -1,17 +1,15 @@
-"""The certificate authority of one run. Its key never leaves this process."""
+"""The certificate authority of one run, or of a stack that stays. No pod gets its key."""
 
 from __future__ import annotations
 
 import base64
-from collections.abc import Sequence
-from functools import cache
 from typing import NamedTuple
 
 import trustme
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import NoEncryption, pkcs12
 
-_generated: list[str] = []
+from sim.support.generated import GENERATED_VALUES, generated
 
 
 class KeyPair(NamedTuple):
@@ -21,38 +19,43 @@ class KeyPair(NamedTuple):
     key: str
 
 
-def generated_texts() -> Sequence[str]:
-    """Lists all that this module has handed out. Each run has others, and no result depends on which."""
-    return tuple(_generated)
-
-
-@cache
 def authority_certificate() -> str:
-    return _noted(_authority().cert_pem.bytes())
+    return _authority().certificate
 
 
-@cache
 def java_trust_store() -> str:
     """Returns a PKCS #12 file without a password, in base64."""
     certificate = x509.load_pem_x509_certificate(authority_certificate().encode())
     store = pkcs12.serialize_java_truststore([pkcs12.PKCS12Certificate(certificate, b"sim")], NoEncryption())
-    return _noted(base64.b64encode(store))
+    return generated("trust store", base64.b64encode(store).decode)
 
 
-@cache
 def issue(*hosts: str) -> KeyPair:
     """Returns a certificate for those names or addresses, with an RSA key as every library takes."""
-    # IDNA reserves labels such as db--eu, which DNS allows.
-    names = [host for host in hosts if not any(label[2:4] == "--" for label in host.split("."))]
-    issued = _authority().issue_cert(*names, common_name="sim", key_type=trustme.KeyType.RSA)
-    return KeyPair(_noted(issued.cert_chain_pems[0].bytes()), _noted(issued.private_key_pem.bytes()))
+
+    def make() -> str:
+        # IDNA reserves labels such as db--eu, which DNS allows.
+        names = [host for host in hosts if not any(label[2:4] == "--" for label in host.split("."))]
+        authority = trustme.CA.from_pem(*map(str.encode, _authority()))
+        issued = authority.issue_cert(*names, common_name="sim", key_type=trustme.KeyType.RSA)
+        return issued.private_key_and_cert_chain_pem.bytes().decode()
+
+    return _split(generated(f"certificate for {' '.join(hosts)}", make))
 
 
-@cache
-def _authority() -> trustme.CA:
-    return trustme.CA(organization_name="sim", organization_unit_name="authority of one run")
+def _authority() -> KeyPair:
+    def make() -> str:
+        authority = trustme.CA(organization_name="sim", organization_unit_name="authority of one run")
+        return (authority.private_key_pem.bytes() + authority.cert_pem.bytes()).decode()
+
+    return _split(generated("authority", make))
 
 
-def _noted(content: bytes) -> str:
-    _generated.append(content.decode())
-    return content.decode()
+def generated_texts() -> list[str]:
+    """Lists all that sim has made up. Each run has others, and no result depends on which."""
+    return [part for text in list(GENERATED_VALUES.values()) for part in _split(text) if part]
+
+
+def _split(pem: str) -> KeyPair:
+    key, begin, rest = pem.partition("-----BEGIN CERTIFICATE-----")
+    return KeyPair(begin + rest, key)

@@ -9,7 +9,6 @@ from functools import partial
 
 from sim.backends.kubernetes.api import NOT_FOUND
 from sim.backends.kubernetes.applying import Applier, in_order
-from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
 from sim.backends.kubernetes.probing import own_pods
 from sim.backends.kubernetes.resources import NETWORK_POLICIES, Object, Resource, name_of, uid_of
 from sim.errors import Refused
@@ -21,6 +20,7 @@ from sim.support.waiting import poll, wait_until
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
+from sim.verify.cluster.rollout import is_rolled_out
 from sim.verify.cluster.view import CONTROLLERS, is_ending
 from sim.verify.deployment.applying import create_namespaces
 from sim.verify.deployment.start_record import closed_port
@@ -102,9 +102,9 @@ class Update:
             is_same = bool(live) and uid_of(live) == uid_of(applied)
             if not is_same or live["metadata"]["generation"] < applied["metadata"]["generation"]:
                 return False
-        if (live and health_of(live) != HEALTHY) or any(map(is_ending, view.pods(workload))):
+        if any(map(is_ending, view.pods(workload))):
             return False
-        return view.is_complete(workload) and not closed_port(self.new, workload)
+        return is_rolled_out(view, workload) and not closed_port(self.new, workload)
 
     def _admit_relay(self) -> None:
         """Makes the relay's NetworkPolicies follow the user's: a leftover would isolate pods that are now open."""

@@ -105,3 +105,16 @@ def test_a_pod_keeps_its_name_when_its_sibling_is_replaced():
     for new in "az":
         assigned = assign_pods(_workloads(), [pod(new), pod("m")], {"web-0": "gone", "web-1": "m"})
         assert assigned == {"web-0": pod(new), "web-1": pod("m")}
+
+
+@pytest.mark.parametrize(("edited", "asks"), [(_WEB, False), (_DB, True)])
+def test_an_edit_asks_about_the_empty_dir_of_a_server_only(edited, asks):
+    objects = deepcopy(_workloads(volume=_EMPTY_DIR).inventory.objects)
+    pod = objects[_WEB]["spec"]["template"]["spec"]
+    pod["volumes"] = [{"name": "made", **_EMPTY_DIR}]
+    pod["containers"][0]["volumeMounts"] = [{"name": "made", "mountPath": "/etc/web"}]
+    provided = [(workload, {"main": Provided()}) for workload in (_DB, _WEB)]
+    workloads = Workloads(SavedDeployment(objects=list(objects.items()), provided=provided))
+    newer = deepcopy(objects)
+    newer[edited]["spec"]["template"]["spec"]["containers"][0]["env"] = [{"name": "MORE", "value": "1"}]
+    assert any(risks_of_change(workloads, {str(known): body for known, body in objects.items()}, newer)) is asks

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.inspection.readiness import container_statuses
 from sim.backends.kubernetes.resources import EVENTS, Object, name_of, namespace_of
 
 SHOWN_LOG_LINES = 15
@@ -19,16 +20,16 @@ def is_hopeless(pod: Object, earlier_restarts: int = 0) -> bool:
     return any(
         (_waiting(status).get("reason") in _HOPELESS and _TIMED_OUT not in _waiting(status).get("message", ""))
         or (status["restartCount"] - earlier_restarts >= _MOST_RESTARTS and not status["ready"])
-        for status in _containers(pod)
+        for status in container_statuses(pod).values()
     )
 
 
 def restarts_of(pod: Object) -> int:
-    return sum(status["restartCount"] for status in _containers(pod))
+    return sum(status["restartCount"] for status in container_statuses(pod).values())
 
 
 def state_of(pod: Object) -> str:
-    reasons = [reason for status in _containers(pod) if (reason := _waiting(status).get("reason"))]
+    reasons = [reason for status in container_statuses(pod).values() if (reason := _waiting(status).get("reason"))]
     return f"pod {namespace_of(pod)}/{name_of(pod)}: {reasons[0] if reasons else pod['status'].get('phase')}"
 
 
@@ -39,10 +40,6 @@ def last_events(api: KubernetesApi, namespace: str, prefix: str) -> list[str]:
     ]
     found.sort(key=lambda event: event.get("lastTimestamp") or event.get("eventTime") or "")
     return [f"  {event.get('type')} {event.get('reason')}: {event.get('message')}" for event in found[-_SHOWN_EVENTS:]]
-
-
-def _containers(pod: Object) -> list[Object]:
-    return [*pod["status"].get("initContainerStatuses", ()), *pod["status"].get("containerStatuses", ())]
 
 
 def _waiting(container: Object) -> Mapping[str, str]:

@@ -8,6 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from docker.errors import DockerException
 
 from sim.backends.containers.engine import engine_message
+from sim.backends.kubernetes.inspection.readiness import container_statuses
 from sim.backends.kubernetes.inspection.written_files import NodeContainer
 from sim.backends.kubernetes.nodes.files import TASKS, NodeFiles, Run
 from sim.backends.kubernetes.nodes.pods import container_id
@@ -53,7 +54,5 @@ class NodeProcesses:
 
 
 def _on_node(container: PodContainer) -> NodeContainer:
-    status = container.pod["status"]
-    reported = (*status.get("containerStatuses", ()), *status.get("initContainerStatuses", ()))
-    ids = {entry["name"]: container_id(entry) for entry in reported}
-    return NodeContainer(container.pod["spec"]["nodeName"], ids.get(container.name, ""))
+    status = container_statuses(container.pod).get(container.name, {})
+    return NodeContainer(container.pod["spec"]["nodeName"], container_id(status))

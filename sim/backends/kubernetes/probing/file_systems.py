@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.inspection.readiness import container_statuses
 from sim.backends.kubernetes.probing.containers import NOBODY, restricted_context, run_in_pod
 from sim.backends.kubernetes.resources import Object, name_of
 from sim.errors import RigError
@@ -64,11 +65,11 @@ def read_file_system(api: KubernetesApi, pod: Object, container: str, paths: Seq
 
 def settings_volumes(pod: Object, container: str) -> dict[str, float]:
     """Each ConfigMap or Secret volume of the container or an init container → when the first of them started."""
-    spec, status = pod["spec"], pod["status"]
+    spec = pod["spec"]
     of_settings = {volume["name"] for volume in spec.get("volumes", ()) if _may_hold_settings(volume)}
     started_s = {
         reported["name"]: datetime.fromisoformat(state["startedAt"]).timestamp()
-        for reported in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ()))
+        for reported in container_statuses(pod).values()
         for state in reported["state"].values()
         if state.get("startedAt")
     }

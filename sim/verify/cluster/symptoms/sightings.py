@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
 
+from sim.backends.kubernetes.inspection.readiness import container_statuses
 from sim.backends.kubernetes.resources import Object
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.events.symptoms import Kind
@@ -65,11 +66,6 @@ def probe_in(cause: Cause) -> str:
 
 def runs_to_completion(pod: Object) -> bool:
     return pod["spec"].get("restartPolicy") in {"Never", "OnFailure"}
-
-
-def container_statuses(pod: Object) -> dict[str, Object]:
-    statuses = [*pod["status"].get("initContainerStatuses", ()), *pod["status"].get("containerStatuses", ())]
-    return {status["name"]: status for status in statuses}
 
 
 def container_spec(pod: Object, name: str) -> Object:

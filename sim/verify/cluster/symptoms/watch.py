@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
-from sim.backends.kubernetes.inspection.readiness import has_condition
+from sim.backends.kubernetes.inspection.readiness import container_statuses, has_condition
 from sim.backends.kubernetes.probing.own_pods import is_own
 from sim.backends.kubernetes.resources import EVENTS, JOBS, PODS, Object, name_of, namespace_of, uid_of
 from sim.clock import Clock
@@ -20,7 +20,6 @@ from sim.verify.cluster.symptoms.sightings import (
     Sighting,
     container_in,
     container_spec,
-    container_statuses,
     duration_of_run_s,
     ended_runs,
     runs_to_completion,

@@ -7,7 +7,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
 from sim.backends.kubernetes.ephemeral.egress import CHECK
-from sim.backends.kubernetes.inspection.readiness import has_condition
+from sim.backends.kubernetes.inspection.readiness import container_statuses, has_condition
 from sim.backends.kubernetes.resources import JOBS, Object, name_of
 from sim.history import Outcome, only
 from sim.manifests.discover.model import Workload
@@ -30,11 +30,7 @@ _CONTROL_RUN_TIMEOUT_S = 120.0
 
 def has_started(platform: Deployed, workload: Workload) -> bool:
     """Whether a container of it has run, be it an init container."""
-    kinds = ("initContainerStatuses", "containerStatuses")
-    statuses = []
-    for pod in platform.view.pods(workload):
-        for kind in kinds:
-            statuses += pod["status"].get(kind, ())
+    statuses = [status for pod in platform.view.pods(workload) for status in container_statuses(pod).values()]
     return any(
         "waiting" not in status["state"] or status["restartCount"] for status in statuses if status["name"] != CHECK
     )

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 
+from sim.backends.kubernetes.inspection.readiness import container_statuses
 from sim.backends.kubernetes.resources import Object, name_of, uid_of
 from sim.errors import RigError
 from sim.manifests.discover.model import Workload
@@ -40,11 +41,7 @@ def _frozen(platform: Deployed, workload: Workload) -> Iterator[str]:
         raise RigError("It had no ready pod.")
 
     def status_in(live_pod: Object) -> Object:
-        statuses: Sequence[Object] = (
-            *live_pod["status"].get("containerStatuses", ()),
-            *live_pod["status"].get("initContainerStatuses", ()),
-        )
-        return next(status for status in statuses if status["name"] == container)
+        return container_statuses(live_pod)[container]
 
     def has_ended() -> bool:
         statuses = [status_in(live_pod) for live_pod in platform.view.pods(workload) if uid_of(live_pod) == uid_of(pod)]

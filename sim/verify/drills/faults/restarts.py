@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 
-from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
-from sim.errors import Refused
+from sim.backends.kubernetes.inspection.readiness import container_statuses
+from sim.backends.kubernetes.resources import Object, uid_of
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.rollout import prompt_kubelet
 from sim.verify.cluster.view import View
 
-_PROMPTED = "sim.local/prompted"
 _PROMPT_INTERVAL_S = 1.0
 
 
 def status_of(pod: Object, container: str) -> Object:
     """The status of that container of the pod; empty while it has none."""
-    statuses = (*pod["status"].get("containerStatuses", ()), *pod["status"].get("initContainerStatuses", ()))
-    return next((status for status in statuses if status["name"] == container), {})
+    return container_statuses(pod).get(container, {})
 
 
 def have_restarted(view: View, workload: Workload, container: str, pods: Sequence[Object]) -> Callable[[], bool]:
@@ -52,9 +49,3 @@ def prompting_kubelets(platform: Deployed, workload: Workload, is_over: Callable
         return False
 
     return check
-
-
-def prompt_kubelet(api: KubernetesApi, pod: Object, now_s: float) -> None:
-    """Changes the pod, at most once in a second."""
-    with suppress(Refused):  # it has just been replaced
-        api.patch(PODS, namespace_of(pod), name_of(pod), {"metadata": {"annotations": {_PROMPTED: f"{now_s:.0f}"}}})

@@ -8,13 +8,14 @@ from datetime import UTC, datetime
 
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.drilled import Undo, apply_undo, undo_of
-from sim.backends.kubernetes.inspection.health import HEALTHY, health_of, holds_updates_back
+from sim.backends.kubernetes.inspection.health import holds_updates_back
 from sim.backends.kubernetes.permissions import Disruption, permissions
 from sim.backends.kubernetes.resources import PODS, Object, name_of, uid_of
 from sim.errors import SimError
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.rollout import is_rolled_out
 from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.cluster.view import CONTROLLERS, controller_of, has_ended, is_ready
 from sim.verify.deployment.placement import keep_new_pods_from
@@ -132,8 +133,7 @@ def _watch_rollback(platform: Deployed, workloads: Sequence[Workload], restarts:
         live = view.controller(workload)
         if not live or _restarted_at(live["spec"]["template"]) == restarts[workload.id]:
             return False
-        is_healthy = health_of(live) == HEALTHY and view.is_complete(workload)
-        return is_healthy and not _pods_restarted_at(platform, workload, restarts[workload.id])
+        return is_rolled_out(view, workload) and not _pods_restarted_at(platform, workload, restarts[workload.id])
 
     causes = platform.wait_for(workloads, is_back, "rolling back")
     late = [workload for workload in workloads if workload.id in causes]

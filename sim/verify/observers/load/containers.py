@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 from sim.backends.containers.on_host.resources import Pressure
 from sim.backends.control import HostLoad
+from sim.backends.kubernetes.inspection.readiness import container_statuses
 from sim.backends.kubernetes.nodes.pods import ControlGroup, read_pressures
 from sim.backends.kubernetes.resources import Object
 from sim.errors import SimError
@@ -16,7 +17,6 @@ from sim.servers.discovered.container import Container
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to
-from sim.verify.cluster.symptoms.sightings import container_statuses
 from sim.verify.events.application_load import ContainerUse
 
 

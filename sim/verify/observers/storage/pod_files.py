@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from posixpath import basename
 
+from sim.backends.kubernetes.inspection.readiness import container_statuses
 from sim.backends.kubernetes.inspection.written_files import LAYER, Listing, NodeContainer
 from sim.backends.kubernetes.nodes.pods import container_id
 from sim.backends.kubernetes.resources import Object, name_of, uid_of
@@ -70,8 +71,7 @@ def _is_node_agent(workload: Workload) -> bool:
 
 
 def _running_in(pod: Object, names: list[str]) -> Iterator[AppContainer]:
-    reported = (*pod["status"].get("containerStatuses", ()), *pod["status"].get("initContainerStatuses", ()))
-    statuses = {status["name"]: status for status in reported if "running" in status["state"]}
+    statuses = {name: status for name, status in container_statuses(pod).items() if "running" in status["state"]}
     conditions = pod["status"].get("conditions", ())
     ready_since = [each["lastTransitionTime"] for each in conditions if (each["type"], each["status"]) == _READY]
     for container in read_containers("", pod["spec"], (), None, Sources({})):

@@ -59,3 +59,14 @@ def test_immutable_object_is_recreated_unless_it_holds_data(
         earlier.apply(known(changed), changed, create)
     assert create.called is is_recreated
     assert cluster.names(resource, "shop") == ([] if is_recreated else ["it"])
+
+
+def test_an_object_is_not_deleted_for_one_that_is_invalid(
+    cluster: StoredCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    earlier, changed = _kept(cluster, (CONFIG_MAPS, "it")), made("ConfigMap", "it", data={"no key": ""})
+    monkeypatch.setattr(type(earlier.platform.cluster.api), "patch", Mock(side_effect=Refused("invalid", "422")))
+    cluster.reject("POST", "/configmaps", 422)
+    with pytest.raises(Refused):
+        earlier.apply(known(changed), changed, Mock())
+    assert cluster.names(CONFIG_MAPS, "shop") == ["it"]
