@@ -56,7 +56,8 @@ class UndoStep:
     ``start`` and ``unpause`` act only where needed; ``limit`` restores ``memory_bytes`` and ``cpu_cores`` (0 for
     unlimited, None for unchanged); ``image`` restores the plan's image; ``network`` runs ``argv`` with ``stdin`` in the
     pod's network namespace, ``inside`` runs ``argv`` in the server's container; ``renew`` replaces the container by one
-    with the stack's own secrets; ``access`` restores the credential, policy or databases that ``argv`` names.
+    with the stack's own secrets, or the relay of ``sim dev`` by the workload's own; ``access`` restores the credential,
+    policy or databases that ``argv`` names.
     ``shrink`` restores ``memory_bytes`` too, but restarts a server that holds more than that by now.
     """
 

@@ -23,7 +23,7 @@ GROUPS = {
         "ls": ("sim.cli.stack.stacks", "list_stacks", "List the stacks that are up."),
         "env": ("sim.cli.stack.env", "env", "Print the environment variables for connecting to a stack."),
         "seed": ("sim.cli.stack.seed", "seed", "Fill a running platform with realistic shop data."),
-        "dev": ("sim.cli.stack.dev", "dev", "Run a service from your source instead of its stand-in."),
+        "dev": ("sim.cli.stack.dev", "dev", "Run a service from your source instead of its pods."),
         "restart": ("sim.cli.stack.restart", "restart", "Restart servers or services, and wait until they are ready."),
         "reset": ("sim.cli.stack.reset", "reset", "Reset a stack to its state after start-up, in seconds."),
         "init": ("sim.cli.init", "init", "Write a first topology from a Compose file or manifests."),
@@ -69,7 +69,6 @@ COMMANDS = {name: row for group in GROUPS.values() for name, row in group.items(
 WITH_OWN_MANIFESTS = {
     "alerts": "sim status, for the address of your own Prometheus",
     "backup": "sim env DATABASE, for mysqldump or pg_dump",
-    "dev": "sim env WORKLOAD, and start your program with those variables",
     "policy": "sim verify PATH --only 4",
     "restore": "sim shell DATABASE < dump.sql",
     "run": "sim drill, or sim verify PATH",

@@ -1,17 +1,18 @@
-"""A workload's variables and accounts, with addresses that work from this machine. Pure."""
+"""A workload's variables, files and accounts, with addresses that work from this machine. Pure."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
+from pathlib import Path
 
 from sim.manifest_stack.addresses import Addresses, LocalAddress
 from sim.manifest_stack.workloads import Workloads
 from sim.manifests.discover.connections.addresses import plain_addresses, port_of, with_new_address
 from sim.manifests.discover.connections.dependencies import main_container
-from sim.manifests.discover.connections.hosts import by_name, hosts_in, resolve
+from sim.manifests.discover.connections.hosts import Services, by_name, hosts_in, resolve
 from sim.manifests.discover.model import Server, Service, Workload
 from sim.servers.discovered.developing import developing_of
 from sim.servers.endpoint import Endpoint
@@ -19,6 +20,13 @@ from sim.topology.plan.model import LOOPBACK
 from sim.verify.checks.accepted.accounts import client_accounts
 
 _HOST_WORD = re.compile(r"(?:HOSTNAME|HOSTS?|ADDRESS|ADDR|SERVERS?)$", re.IGNORECASE)
+_HOST_WITH_PORT = re.compile(r"(?<![\w.-])([a-z0-9][a-z0-9.-]*):\d")
+_SETTING = re.compile(
+    r"""(?P<head>(?<![\w.-])(?P<key>[\w.-]+)["']?[ \t]*(?:=>|[:=])[ \t]*["']?)"""
+    r"""(?P<value>[\w.-]+)(?=["',;}]|[ \t]*(?:$|[#\r}\]])| \w+=)""",
+    re.MULTILINE,
+)
+"""A key with one word, in YAML, JSON, TOML, INI, properties or PHP."""
 _AUTHORITY_IN_PODS = re.compile(r"(?:-D[\w.]+=)?/etc/sim-authority/\S+")
 
 
@@ -38,9 +46,17 @@ class LocalVariables:
         if unknown := [name for name, value in declared.items() if value.text is None]:
             self.warnings.append(f"only its pod has {', '.join(unknown)}")
         texts = {name: value.text for name, value in declared.items() if value.text is not None}
-        variables = {name: text for name, text in texts.items() if not _AUTHORITY_IN_PODS.fullmatch(text)}
+        reachable = {name: text for name, text in texts.items() if not _AUTHORITY_IN_PODS.fullmatch(text)}
+        variables = self.rewritten(workload, reachable)
+        if variables == texts and (needed := self.workloads.needed_by(workload)) and not self.warnings:
+            names = ", ".join(self.workloads.names[other.id] for other in needed)
+            self.warnings.append(f"none of its variables names {names}. sim env without a name has their addresses")
+        return variables
+
+    def rewritten(self, workload: Workload, texts: Mapping[str, str]) -> dict[str, str]:
+        variables = dict(texts)
         services = by_name(self.workloads.inventory.services)
-        for name in list(variables):
+        for name in texts:
             for host, port in _hosts_of(name, texts[name]).items():
                 if (service := resolve(host, workload.namespace, services)) is None:
                     continue
@@ -48,10 +64,39 @@ class LocalVariables:
                     variables |= self._for_bare_host(name, service, texts)
                 else:
                     variables[name] = with_new_address(variables[name], host, partial(self._text, service, port))
-        if variables == texts and (needed := self.workloads.needed_by(workload)) and not self.warnings:
-            names = ", ".join(self.workloads.names[other.id] for other in needed)
-            self.warnings.append(f"none of its variables names {names}. sim env without a name has their addresses")
         return variables
+
+    def file_of(self, workload: Workload, content: bytes, mounts: Collection[str], folder: Path) -> bytes:
+        """A mounted file for this machine. It is edited as text, so that any format keeps its comments and layout."""
+        if b"\0" in content:
+            return content
+        services = by_name(self.workloads.inventory.services)
+        lines = content.decode(errors="surrogateescape").split("\n")
+        for number, line in enumerate(lines):
+            for host, port in (dict.fromkeys(_HOST_WITH_PORT.findall(line), 0) | _hosts_of("", line)).items():
+                if service := resolve(host, workload.namespace, services):
+                    lines[number] = with_new_address(lines[number], host, partial(self._text, service, port))
+        text = self._with_host_settings("\n".join(lines), workload, services)
+        return with_local_paths(text, mounts, folder).encode(errors="surrogateescape")
+
+    def _with_host_settings(self, text: str, workload: Workload, services: Services) -> str:
+        """For ``host: db``, whose port is another setting or the driver's default."""
+        settings = list(_SETTING.finditer(text))
+        values: dict[int, str] = {}
+        for host in settings:
+            service = resolve(host["value"], workload.namespace, services) if _HOST_WORD.search(host["key"]) else None
+            if service is None or service.leads_to(workload):  # its own name is not one that it connects to
+                continue
+            port = _port_beside(host, settings)
+            if (address := self._address(service, port_of(port["value"]) if port else 0)) is None:
+                continue
+            if port:
+                values |= {host.start(): LOOPBACK, port.start(): str(address.port)}
+            else:
+                values[host.start()] = address.alias or LOOPBACK
+            if not port and not address.alias:
+                self.warnings.append(f"a file has {host['key']} without a port. Add one there, or use sim up --port")
+        return _SETTING.sub(lambda found: found["head"] + values.get(found.start(), found["value"]), text)
 
     def of_server(self, server: Server, client: Workload | None = None) -> dict[str, str]:
         """With the client's account, if its variables have one. Empty for a server that sim has no client for."""
@@ -109,3 +154,29 @@ def _hosts_of(name: str, text: str) -> dict[str, int]:
     """Each with its port, or 0. A list of brokers may have any name, and libpq's have no underscore."""
     with_port = {address.host: address.port for address in plain_addresses(text) if address.port}
     return with_port | {host: port or 0 for host, port in hosts_in(re.sub("^PG", "PG_", name), text)}
+
+
+def _port_beside(host: re.Match[str], settings: Sequence[re.Match[str]]) -> re.Match[str] | None:
+    """The nearest ``db_port`` for ``db_host``; for a plain ``host``, only a ``port`` of the same block."""
+    stem = _HOST_WORD.sub("", host["key"]).lower()
+    ports = [each for each in settings if each["key"].lower() == f"{stem}port" and port_of(each["value"])]
+    beside = (port for port in ports if stem or _share_block(host.string, *sorted((host.start(), port.start()))))
+    return min(beside, key=lambda port: abs(port.start() - host.start()), default=None)
+
+
+def _share_block(text: str, first: int, second: int) -> bool:
+    """Braces, a section's header and a line with less indentation end a block."""
+    head, *lines = text[text.rfind("\n", 0, first) + 1 : second + 1].split("\n")
+    depth = len(head) - len(head.lstrip(" \t-"))
+    depths = [len(line) - len(line.lstrip()) for line in lines if line.strip()[:1] not in {"", "#"}]
+    between = re.sub(r"\$\{.*?\}", "", text[first:second])
+    is_level = not depths or min(depths) == depths[-1] == depth
+    return is_level and not re.search(r"[{}]|\n[ \t]*\[", between)
+
+
+def with_local_paths(text: str, mounts: Collection[str], folder: Path) -> str:
+    """Leads each path into a mount to its copy below ``folder``. The path of a URL with a host stays."""
+    if not mounts:
+        return text
+    start = r"(?:(?<![\w./~})\]*-])|(?<=://)|(?<=:///))"
+    return re.sub(rf"{start}(?:{'|'.join(map(re.escape, mounts))})(?![\w.-])", lambda path: f"{folder}{path[0]}", text)

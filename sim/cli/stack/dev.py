@@ -1,16 +1,26 @@
-"""``sim dev``: runs a service from its source on this machine, in its stand-in's place."""
+"""``sim dev``: runs a service from its source on this machine, in the place of its pods."""
 
 from __future__ import annotations
 
-import socket
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
 from sim.cli import options
+from sim.cli.terminal.consent import require_consent, yes_option
 from sim.cli.terminal.spinner import say
-from sim.errors import BadInput
+from sim.errors import BadInput, RigError
+
+# ruff: noqa: PLC0415 - drivers are imported only when needed
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from sim.backends.containers.development.local_service import Place
+    from sim.backends.containers.stack import LiveStack
+    from sim.topology.plan.model import ServerSpec
 
 
 @click.command()
@@ -26,62 +36,102 @@ from sim.errors import BadInput
     "--port",
     type=click.IntRange(1, 65535),
     metavar="N",
-    help="The port it listens on. Default: a free port, passed as HTTP_PORT and PORT.",
+    help="The port it listens on. Default: a free port, your pod's if possible, passed as HTTP_PORT and PORT.",
 )
 @options.stack_option
+@yes_option
 @click.pass_context
 def dev(
-    context: click.Context, *, service: str, command: str, watch: Path | None, port: int | None, stack: str | None
+    context: click.Context,
+    *,
+    service: str,
+    command: str,
+    watch: Path | None,
+    port: int | None,
+    stack: str | None,
+    yes: bool,
 ) -> None:
-    """Run SERVICE from your own source on this machine, instead of its stand-in, until Ctrl-C.
+    """Run SERVICE from your own source on this machine, instead of its pods, until Ctrl-C.
 
-    It gets the variables that sim env prints. Requests of the gateway come through the service's queue, as
-    compose/CONTRACT.md says; HTTP requests to the service's name and port reach it, too. Its output is also in sim
-    logs and on the dashboard.
+    It gets the service's variables, and requests to the service's name reach it. Its output is also in sim logs and
+    on the dashboard. On your own manifests, copies of its mounted files are below $SIM_FILES. On the documented
+    platform, requests of the gateway come through the service's queue, as compose/CONTRACT.md says.
 
     \b
     sim dev orders --command 'uvicorn orders:app --port $PORT' --watch src
+    sim dev worker --command './worker -c $SIM_FILES/etc/app/config.yaml'
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    from sim.backends.containers.development.local_output import copied_to, output_file  # noqa: PLC0415
-    from sim.backends.containers.development.local_program import LocalProgram, source_watcher  # noqa: PLC0415
-    from sim.backends.containers.development.local_service import in_place_of  # noqa: PLC0415
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
-    from sim.servers.planning.connections import service_variables  # noqa: PLC0415 - drivers only when needed
-    from sim.topology.plan.resolver import pods_called, server_called  # noqa: PLC0415
+    from sim.backends.containers.development.local_output import copied_to, output_file
+    from sim.backends.containers.development.local_program import LISTENS_WITHIN_S, LocalProgram, source_watcher
+    from sim.backends.containers.development.local_service import reserved
+    from sim.backends.containers.saved.active_faults import is_replaced
+    from sim.manifest_stack.opening import open_meant
 
-    found = open_stack(connect(), resolve_stack_id(stack))
-    pods = pods_called([service], found.plan)
-    if server_called(service, found.plan).kind != "service":
-        raise BadInput(f"{pods[0].name} is not a service.", next_step="sim dev orders --command …")
-    if "http" not in {port.name for port in pods[0].ports}:
-        raise BadInput(
-            f"{pods[0].app} has no HTTP port to take over.", next_step=f"sim env {service}, for its variables"
+    found = open_meant(stack)
+    pods = _replaceable_pods(found, service)
+    name, log = pods[0].app, output_file(found.id, pods[0].name)
+    with ExitStack() as undo:
+        undo.enter_context(reserved(found, pods))
+        output = undo.enter_context(copied_to(log, 1)), undo.enter_context(copied_to(log, 2))
+        place = _prepare_place(found, pods, port, undo, yes=yes)
+        program = undo.enter_context(LocalProgram(command, place.variables, place.port, output))
+        watcher = undo.enter_context(source_watcher(watch)) if watch else None  # what follows takes seconds
+        if not program.wait_listening():
+            what = f"The command does not listen on 127.0.0.1:{place.port} after {LISTENS_WITHIN_S:g} s."
+            step = "let it listen on $HTTP_PORT, or name its port: --port N"
+            if found.is_documented:
+                raise BadInput(what, next_step=step)
+            say(f"warning: {what} Unless it is at a breakpoint, {step}")
+        undo.enter_context(place.take_over())
+        address = f" on 127.0.0.1:{place.port}" if place.port else ""
+        say(f"{name} is your application{address}; Ctrl-C restores its pods")
+        undo.callback(say, f"restoring the pods of {name}")
+        exit_code = program.supervise(watcher, say, partial(is_replaced, found.id, pods[0].name))
+    if exit_code is None:
+        raise RigError(
+            f"Another command, such as sim up or sim reset, has restored {name}, so your application was stopped.",
+            next_step="the same sim dev again",
         )
+    context.exit(exit_code)
+
+
+def _replaceable_pods(stack: LiveStack, service: str) -> Sequence[ServerSpec]:
+    """Raises BadInput."""
+    from sim.manifest_stack.opening import runs_manifests
+    from sim.topology.plan.resolver import pods_called, server_called
+
+    server = server_called(service, stack.plan_with_jobs)
+    if runs_manifests(stack):
+        from sim.manifest_stack.local_process import require_replaceable
+
+        require_replaceable(stack, server.app)
+        return [pod for pod in stack.plan.servers if pod.app == server.app]
+    if server.kind != "service":
+        raise BadInput(f"{server.name} is not a service.", next_step="sim dev orders --command …")
+    if "http" not in {port.name for port in server.ports}:
+        raise BadInput(
+            f"{server.app} has no HTTP port to take over.", next_step=f"sim env {service}, for its variables"
+        )
+    return pods_called([service], stack.plan)
+
+
+def _prepare_place(
+    stack: LiveStack, pods: Sequence[ServerSpec], port: int | None, undo: ExitStack, *, yes: bool
+) -> Place:
+    from sim.backends.containers.development.local_service import Place, free_port, in_place_of
+    from sim.manifest_stack.opening import data_at_risk, runs_manifests
+    from sim.servers.planning.connections import service_variables
+
+    if runs_manifests(stack):
+        from sim.manifest_stack.local_process import place_of
+
+        require_consent("Replacing the pods", data_at_risk(stack, "rollout", [pods[0].name]), yes=yes)
+        return undo.enter_context(place_of(stack, pods, port, say))
 
     def published(server: str, number: int) -> int:
-        return found.engine.endpoints(server)[number].port
+        return stack.engine.endpoints(server)[number].port
 
-    listens = port or _free_port()
-    ports = {"HTTP_PORT": str(listens), "PORT": str(listens), "METRICS_PORT": str(_free_port())}
-    variables = service_variables(found.plan, pods[0], published, found.secrets, ports)
-    log = output_file(found.id, pods[0].name)
-    with (
-        copied_to(log, 1) as stdout,
-        copied_to(log, 2) as stderr,
-        LocalProgram(command, variables, listens, (stdout, stderr)) as program,
-        ExitStack() as replaced,
-    ):
-        program.wait_listening()
-        watcher = replaced.enter_context(source_watcher(watch)) if watch else None  # what follows takes seconds
-        for pod in pods:
-            replaced.enter_context(in_place_of(found, pod, listens))
-        say(f"{pods[0].app} is your application on 127.0.0.1:{listens}; Ctrl-C restores the stand-in")
-        replaced.callback(say, f"restarting the stand-in of {pods[0].app}")
-        context.exit(program.supervise(watcher, say))
-
-
-def _free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as one:
-        return int(one.getsockname()[1])
+    listens = port or free_port()
+    ports = {"HTTP_PORT": str(listens), "PORT": str(listens), "METRICS_PORT": str(free_port())}
+    variables = service_variables(stack.plan, pods[0], published, stack.secrets, ports)
+    return Place(variables, listens, partial(in_place_of, stack, pods, listens))

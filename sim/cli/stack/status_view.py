@@ -80,7 +80,7 @@ def fault_warnings(stack_id: str) -> list[str]:
 
     heal = f"sim fault heal --all --stack {stack_id}"
     lines = [
-        f"sim dev stopped {', '.join(fault.targets)} for your application. End it with Ctrl-C; if it was killed: {heal}"
+        f"A local process stands in for {', '.join(fault.targets)} (sim dev). End it with Ctrl-C, or: {heal}"
         if fault.fault == active_faults.DEV
         else f"Active fault: {fault.fault} of {', '.join(fault.targets)}. Heal it: {heal}"
         for fault in active_faults.load(stack_id)

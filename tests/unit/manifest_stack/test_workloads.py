@@ -1,6 +1,7 @@
 """What a stack of manifests works out without a cluster: local variables, risks, and which pod has which name."""
 
 from copy import deepcopy
+from pathlib import Path
 
 import pytest
 
@@ -62,6 +63,45 @@ def _local(variables, alias="127.77.0.1"):
 def test_only_the_address_in_a_value_changes(written, local):
     variables, warnings = _local({"STORE": written})
     assert (variables, bool(warnings)) == ({"STORE": local}, local == written)
+
+
+def _file(text, alias="127.77.0.1"):
+    workloads = _workloads()
+    local = LocalVariables(workloads, {"db": {5432: LocalAddress(30001, alias)}, "web": {}})
+    return local.file_of(workloads.by_name["web"], text.encode(), ["/etc/app"], Path("/copy")).decode(), local.warnings
+
+
+@pytest.mark.parametrize(
+    "template",
+    [
+        "port: 8008\nargs:\n  user: db\n  host: HOST # ours\n\n  # usual\n  port: PORT\nother:\n  port: 5432\n",
+        "- port: PORT\n  host: 'HOST'\n- port: 5432\n  host: elsewhere\n",
+        '{"web": {"port": 5432}, "db": {"host": "HOST", "port": PORT}}',
+        '{\n  "host": "HOST",\n  "password": "${SECRET}",\n  "port": PORT\n}',
+        "[web]\r\nport = 80\r\n[db]\r\nhost = HOST\r\nname = db\r\nport = PORT\r\n",
+        "db.host=HOST\nweb.port=5432\ndb.port=PORT",
+        "['host' => 'HOST', 'port' => PORT]",
+        'dsn: "host=HOST port=PORT dbname=db"',
+        "url: postgres://db:db@HOST:PORT/db\nupstream { server HOST:PORT; }\nservers: [HOST:PORT]",
+    ],
+)
+def test_only_the_addresses_in_a_mounted_file_change(template):
+    written = template.replace("HOST", "db").replace("PORT", "5432")
+    local = template.replace("HOST", "127.0.0.1").replace("PORT", "30001")
+    assert _file(written) == (local, [])
+
+
+def test_a_host_in_a_file_without_a_port_gets_an_address_with_the_usual_one_or_a_warning():
+    written = "db:\n  host: db\nweb:\n  port: 80\n"
+    assert _file(written) == (written.replace("host: db", "host: 127.77.0.1"), [])
+    assert "host without a port" in _file(written, alias="")[1][0]
+
+
+def test_only_paths_into_a_mount_lead_to_the_copy():
+    copied = "key: /etc/app/key\n-c=/etc/app:/etc/app/more file:///etc/app/x sqlite:////etc/app/x"
+    assert _file(copied)[0] == copied.replace("/etc/app", "/copy/etc/app")
+    for kept in ("/etc/apple /usr/etc/app ./etc/app ${ROOT}/etc/app http://example.org/etc/app", "\0 /etc/app"):
+        assert _file(kept)[0] == kept
 
 
 def test_a_bare_host_gets_its_port_beside_it_or_an_address_with_the_usual_one():

@@ -2,55 +2,138 @@
 
 from __future__ import annotations
 
-import asyncio
+import fcntl
 import secrets
-import threading
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+import socket
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
+from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 from docker.errors import DockerException
 from requests.exceptions import RequestException
 
 from sim.backends.containers import labels, pod_relay
+from sim.backends.containers.development.guard import start_guard
+from sim.backends.containers.development.tunnels import open_tunnels
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.pod.pod_containers import PodContainers
 from sim.backends.containers.saved import active_faults, state
 from sim.backends.containers.stack import LiveStack, pod_settings
 from sim.backends.undo import ActiveFault, UndoStep
-from sim.errors import RigError
-from sim.servers.endpoint import Endpoint
-from sim.topology.plan.model import ServerSpec
+from sim.errors import EXIT_UNKNOWN, BadInput, RigError
+from sim.support.pipes import close_pipes
+from sim.support.waiting import poll
+from sim.topology.plan.model import LOOPBACK, ServerSpec
 
-_WAITING = 16
-"""How many idle tunnel connections wait in the pod for clients. Each one that gets a client is replaced at once."""
-_CONNECT_FOR_S = 10.0
-_RETRY_S = 0.1
-_CHUNK_BYTES = 1 << 16
+_LOCK_TIMEOUT_S = 120.0
+_HEAL = f'for _ in $(seq 60); do "$@"; [ $? = {EXIT_UNKNOWN} ] || break; sleep 5; done'
+"""Tries again while another sim process has the stack."""
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """What a local program needs to stand in for pods. ``port`` is where it is to listen; None for a worker."""
+
+    variables: Mapping[str, str]
+    port: int | None
+    take_over: Callable[[], AbstractContextManager[object]] = nullcontext
+    """What is left to do once it listens."""
+
+
+def free_port(wish: int = 0) -> int:
+    with suppress(OSError), socket.create_server((LOOPBACK, wish)):
+        if wish:
+            return wish
+    with socket.create_server((LOOPBACK, 0)) as listening:
+        return int(listening.getsockname()[1])
+
+
+def relay_command(verb: str, token: str, *ports: int) -> tuple[str, ...]:
+    return ("python3", "-I", "-c", Path(pod_relay.__file__).read_text(), verb, token, *map(str, ports))
 
 
 @contextmanager
-def in_place_of(stack: LiveStack, server: ServerSpec, port: int) -> Iterator[None]:
-    """In the block, clients of ``server`` reach ``port`` of this machine; afterwards its container runs again.
-
-    The undo steps are stored: ``sim fault heal`` restores the container if this process is killed.
-    """
-    token, inside = secrets.token_hex(16), str(server.port("http").number)
-    program = ("python3", "-c", Path(pod_relay.__file__).read_text())
-    undo = (UndoStep("network", server.name, (*program, "end", inside, token)), UndoStep("start", server.name))
-    now = datetime.now(UTC).isoformat(timespec="microseconds")
-    record = ActiveFault(active_faults.DEV, (server.name,), undo, now, by_hand=True)
-    with state.ownership(stack.id):
-        stack.engine.record_fault(record)
-    try:
-        stack.engine.stop(server.name)
-        _start_relay(stack, server, (*program, "serve", inside, token))
-        with _running(_Tunnels(stack.engine.endpoint(server.name, "http"), token.encode(), port)):
+def reserved(stack: LiveStack, pods: Sequence[ServerSpec]) -> Iterator[None]:
+    """Admits one ``sim dev`` for these pods, and heals them if it is killed. Raises BadInput for a second."""
+    names = [pod.name for pod in pods]
+    with (state.folder(stack.id) / f"dev-{pods[0].app}.lock").open("w") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise BadInput(
+                f"Another sim dev stands in for {pods[0].app}, or is still restoring its pods.",
+                next_step="end it with Ctrl-C in its terminal",
+            ) from None
+        for name in names:  # a reboot ends the guard, too
+            _restore(stack, name)
+        # The guard inherits the lock, so that it cannot heal the pods under the next sim dev.
+        heal = (sys.executable, "-P", "-m", "sim", "fault", "heal", "--stack", stack.id, *names)
+        guard = start_guard(_HEAL, *heal, inherited=[lock.fileno()])
+        try:
             yield
+        finally:
+            if not any(active_faults.is_replaced(stack.id, name) for name in names):
+                guard.communicate(b"\n")
+            close_pipes(guard)
+
+
+@contextmanager
+def replaced(
+    stack: LiveStack, pods: Sequence[str], undo: Sequence[UndoStep], replace: Callable[[], None]
+) -> Iterator[None]:
+    """Calls ``replace``, and undoes it after the block. The steps are stored, so that any sim process can do that."""
+    now = datetime.now(UTC).isoformat(timespec="microseconds")
+    were_ready = [pod for pod in pods if stack.engine.ready(pod)]
+    try:
+        with _owning(stack):
+            stack.engine.record_fault(ActiveFault(active_faults.DEV, tuple(pods), tuple(undo), now, by_hand=True))
+            replace()
+        yield
     finally:
-        with state.ownership(stack.id):
-            active_faults.heal(stack.id, stack.engine, lambda one: one.undo_steps == undo, stack.wait_ready)
+        if _restore(stack, pods[0]):
+            for pod in were_ready:
+                stack.wait_ready(pod)
+
+
+def _restore(stack: LiveStack, pod: str) -> bool:
+    """False if there is nothing to undo: another command has done it, or has removed the stack."""
+    if not active_faults.is_replaced(stack.id, pod):
+        return False
+    with _owning(stack):
+        return bool(active_faults.heal(stack.id, stack.engine, partial(active_faults.replaces, pod)))
+
+
+def _owning(stack: LiveStack) -> ExitStack:
+    """Waits for the stack's lock, which the ``sim dev`` of another service may have for a moment."""
+    held = ExitStack()
+
+    def take() -> bool:
+        held.enter_context(state.ownership(stack.id))
+        return True
+
+    poll(take, stack.clock, deadline_s=_LOCK_TIMEOUT_S, retry=RigError)
+    return held
+
+
+@contextmanager
+def in_place_of(stack: LiveStack, servers: Sequence[ServerSpec], port: int) -> Iterator[None]:
+    """In the block, clients of these documented services reach ``port`` of this machine."""
+    token = secrets.token_hex(16)
+    with ExitStack() as undo:
+        for server in servers:
+            inside = server.port("http").number
+            steps = (
+                UndoStep("network", server.name, relay_command("end", token, inside)),
+                UndoStep("start", server.name),
+            )
+            undo.enter_context(replaced(stack, [server.name], steps, partial(stack.engine.stop, server.name)))
+            _start_relay(stack, server, relay_command("serve", token, inside))
+            undo.enter_context(open_tunnels(partial(stack.engine.endpoint, server.name, "http"), token, {inside: port}))
+        yield
 
 
 def _start_relay(stack: LiveStack, server: ServerSpec, command: tuple[str, ...]) -> None:
@@ -68,72 +151,3 @@ def _start_relay(stack: LiveStack, server: ServerSpec, command: tuple[str, ...])
         raise RigError(
             f"The relay that replaces {server.name} could not be started.", evidence=engine_message(error)
         ) from error
-
-
-@contextmanager
-def _running(tunnels: _Tunnels) -> Iterator[None]:
-    """Serve clients in a background thread."""
-    loop = asyncio.new_event_loop()
-    task = loop.create_task(tunnels.keep_open())
-
-    def work() -> None:
-        with suppress(asyncio.CancelledError):
-            loop.run_until_complete(task)
-
-    thread = threading.Thread(target=work, daemon=True)
-    thread.start()
-    try:
-        yield
-    finally:
-        loop.call_soon_threadsafe(task.cancel)
-        thread.join()
-        loop.close()
-
-
-class _Tunnels:
-    """Connections from this machine into the pod; each serves one client."""
-
-    def __init__(self, pod: Endpoint, token: bytes, port: int) -> None:
-        self._pod, self._token, self._port = pod, token, port
-        self._free = asyncio.Semaphore(_WAITING)
-
-    async def keep_open(self) -> None:
-        async with asyncio.TaskGroup() as serving:
-            while True:
-                await self._free.acquire()
-                serving.create_task(self._serve_one())
-
-    async def _serve_one(self) -> None:
-        try:
-            tunnel, first = await self._client()
-        finally:
-            self._free.release()
-        if first:
-            local = await self._program()
-            if local is None:
-                tunnel[1].close()
-                return
-            local[1].write(first)
-            await pod_relay.join(tunnel, local)
-
-    async def _client(self) -> tuple[pod_relay.Connection, bytes]:
-        """Wait in the pod for a client; returns the connection and the first bytes that the client sent."""
-        while True:
-            try:
-                tunnel = await asyncio.open_connection(self._pod.host, self._pod.port)
-                tunnel[1].write(self._token + pod_relay.TUNNEL)
-                if await tunnel[0].readexactly(len(self._token)) == self._token:
-                    return tunnel, await tunnel[0].read(_CHUNK_BYTES)
-                tunnel[1].close()
-            except (OSError, asyncio.IncompleteReadError):
-                pass  # the relay is starting, or has ended
-            await asyncio.sleep(_RETRY_S)
-
-    async def _program(self) -> pod_relay.Connection | None:
-        """Connect to the program, which may be restarting; None when it does not listen in time."""
-        for _ in range(round(_CONNECT_FOR_S / _RETRY_S)):
-            try:
-                return await asyncio.open_connection("127.0.0.1", self._port)
-            except OSError:
-                await asyncio.sleep(_RETRY_S)
-        return None

@@ -16,7 +16,7 @@ from functools import partial
 
 from sim.backends.containers.development.local_output import follow_output, is_written, kept_output, output_file
 from sim.backends.containers.pod.pods import PodEngine
-from sim.backends.containers.saved import cluster_state, state
+from sim.backends.containers.saved import active_faults, cluster_state, state
 from sim.backends.control import ServerState
 from sim.errors import RigError, Unreachable
 
@@ -120,8 +120,11 @@ def _followed(engine: PodEngine, server: str, since_s: float) -> Iterator[LogLin
         # The container is missing while it is replaced, and the engine may restart, too.
         with suppress(Unreachable, RigError):
             container = engine.state(server)
+            # What runs during sim dev is its relay, whose silent stream would hide the program's output.
+            runs = container.state == "running"
+            is_relay = runs and active_faults.is_replaced(engine.stack_id, server)
             # A stopped container is read once more: the engine may end a stream before its last lines.
-            if container.state == "running" or container != last_read:
+            if not is_relay and (runs or container != last_read):
                 chunks = engine.log_stream(server, since_s=of_container.since_s, follow=True)
                 yield from of_container.unread(_lines(server, chunks))
                 last_read = container

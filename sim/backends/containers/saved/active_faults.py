@@ -97,6 +97,15 @@ def heal(
     return tuple(mended)
 
 
+def is_replaced(stack_id: str, pod: str) -> bool:
+    """Whether a program of ``sim dev`` stands in for it."""
+    return any(replaces(pod, fault) for fault in load(stack_id))
+
+
+def replaces(pod: str, fault: ActiveFault) -> bool:
+    return fault.fault == DEV and pod in fault.targets
+
+
 def is_orphaned(fault: ActiveFault) -> bool:
     """True for a fault that was not injected by hand: the process that injected it died before healing it."""
     return not fault.by_hand

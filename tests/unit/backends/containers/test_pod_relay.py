@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
+from contextlib import ExitStack, asynccontextmanager
 
 import pytest
 
 from sim.backends.containers import pod_relay
-from sim.backends.containers.development.local_service import _running, _Tunnels
+from sim.backends.containers.development.tunnels import open_tunnels
 from sim.servers.endpoint import Endpoint
 from tests.unit.samples.reserved_ports import reserved_port
 
@@ -46,23 +47,46 @@ async def _ask(port: int, text: bytes) -> bytes:
     return answer
 
 
+@asynccontextmanager
+async def _relay(tunnel_port: int, ports: dict[int, int]) -> AsyncIterator[None]:
+    relay = asyncio.create_task(pod_relay.Relay(_TOKEN).serve(tunnel_port, *ports.keys() - {tunnel_port}))
+    await asyncio.wait_for(_listening(tunnel_port), 60)
+    with ExitStack() as undo:
+        tunnels = open_tunnels(lambda: Endpoint("127.0.0.1", tunnel_port), _TOKEN.decode(), ports)
+        await asyncio.to_thread(undo.enter_context, tunnels)
+        yield
+    await asyncio.wait_for(pod_relay.end(tunnel_port, _TOKEN), 60)
+    await asyncio.wait_for(relay, 60)
+
+
 def test_forty_clients_reach_the_program_and_the_relays_port_is_free_afterwards(ports: tuple[int, int]) -> None:
     """At most 16 tunnels wait for a client, and a client that sends nothing must not use one up."""
     inside, local = ports
 
     async def exchange() -> list[bytes]:
-        relay = asyncio.create_task(pod_relay.Relay(_TOKEN).serve(inside))
-        program = await asyncio.start_server(_echo, "127.0.0.1", local)
-        await asyncio.wait_for(_listening(inside), 60)
-        assert await _ask(inside, b"") == b""
-        texts = [f"client {number}".encode() for number in range(40)]
-        answers = await asyncio.wait_for(asyncio.gather(*(_ask(inside, text) for text in texts)), 60)
-        program.close()
-        await asyncio.wait_for(pod_relay.end(inside, _TOKEN), 60)
-        await asyncio.wait_for(relay, 60)
-        return answers
+        async with await asyncio.start_server(_echo, "127.0.0.1", local), _relay(inside, {inside: local}):
+            assert await _ask(inside, b"") == b""
+            texts = [f"client {number}".encode() for number in range(40)]
+            return await asyncio.wait_for(asyncio.gather(*(_ask(inside, text) for text in texts)), 60)
 
-    with _running(_Tunnels(Endpoint("127.0.0.1", inside), _TOKEN, local)):
-        assert asyncio.run(exchange()) == [f"CLIENT {number}".encode() for number in range(40)]
+    assert asyncio.run(exchange()) == [f"CLIENT {number}".encode() for number in range(40)]
     with pytest.raises(OSError, match="refused"):
         socket.create_connection(("127.0.0.1", inside)).close()
+
+
+def test_on_a_port_of_its_own_the_program_may_speak_first(ports: tuple[int, int]) -> None:
+    inside, local = ports
+
+    def greet(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.write(b"220 ready")
+        writer.close()
+
+    async def greeting(tunnel_port: int) -> bytes:
+        async with await asyncio.start_server(greet, "127.0.0.1", local), _relay(tunnel_port, {inside: local}):
+            reader, writer = await asyncio.open_connection("127.0.0.1", inside)
+            heard = await asyncio.wait_for(reader.read(), 60)
+            writer.close()
+            return heard
+
+    with reserved_port() as tunnel_port:
+        assert asyncio.run(greeting(tunnel_port)) == b"220 ready"

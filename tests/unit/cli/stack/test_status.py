@@ -13,5 +13,5 @@ def test_service_replaced_by_sim_dev_is_not_called_a_fault(monkeypatch: pytest.M
     faults = (ActiveFault(active_faults.DEV, ("orders-service",), (), ""), ActiveFault("pause", ("redis",), (), ""))
     monkeypatch.setattr(active_faults, "load", lambda _stack_id: faults)
     replaced, paused = fault_warnings("no-such-stack")
-    assert replaced.startswith("sim dev stopped orders-service for your application. End it with Ctrl-C")
+    assert replaced.startswith("A local process stands in for orders-service (sim dev). End it with Ctrl-C")
     assert paused == "Active fault: pause of redis. Heal it: sim fault heal --all --stack no-such-stack"

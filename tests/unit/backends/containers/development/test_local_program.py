@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -82,3 +84,18 @@ def test_source_changed_before_the_supervision_begins_is_noticed(tmp_path: Path)
         (tmp_path / "app.py").write_text("changed")
         with pytest.raises(InterruptedError, match="changed"):
             program.supervise(watcher, interrupt)
+
+
+def test_a_program_that_is_no_longer_wanted_has_no_exit_code() -> None:
+    with LocalProgram("sleep 300", {}, None) as program:
+        assert program.wait_listening()
+        assert program.supervise(None, print, iter([True, False]).__next__) is None
+
+
+def test_the_program_ends_when_its_supervisor_is_killed(tmp_path: Path) -> None:
+    pid = tmp_path / "pid"
+    command = f"trap '' TERM; sleep 300 & echo $! > {pid}; kill -9 $PPID; wait"
+    supervise = f"LocalProgram({command!r}, {{}}, None).__enter__().supervise(None, print)"
+    script = f"from {LocalProgram.__module__} import LocalProgram; {supervise}"
+    assert subprocess.run([sys.executable, "-c", script], check=False).returncode == -9
+    _wait_until(lambda: not _is_alive(pid.read_text().strip()))
