@@ -23,6 +23,7 @@ from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_o
 from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
 from sim.errors import Refused, RigError, Unreachable
+from sim.manifest_stack.relay_pods import restore_containers
 from sim.manifest_stack.workloads import JOB, Workloads
 from sim.servers.endpoint import Endpoint
 from sim.servers.readiness import why_not_listening
@@ -143,6 +144,10 @@ class WorkloadControl(ClusterControl):
         self._release(server)
         poll(has_started, SystemClock(), deadline_s=_BACK_OFF_S, poll_s=0.25)
         super().start(server)
+
+    def renew(self, server: str) -> None:  # type: ignore[override]  # the base class only raises
+        """Ends what ``sim dev`` has done to its workload."""
+        restore_containers(self.api, self._workloads.by_name[self._plan.server(server).app])
 
     def log_stream(
         self,
