@@ -13,6 +13,7 @@ from sim.backends.containers.inventory import meant_manifests
 from sim.cli.stack.status_view import FIDELITY_MARKS, fault_warnings
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
 from sim.manifest_stack.stack import OUTDATED, ManifestStack
+from sim.manifest_stack.watch.copying import has_copied_files
 from sim.manifest_stack.workloads import APPLICATION
 from sim.record import ServerRow, plain
 from sim.report.printable import printable
@@ -53,6 +54,8 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
         for subject, why in failures.items():
             what = "was not applied" if subject in stack.deployment.unapplied else "did not start"
             lines += ["", f"{subject} {what}:", *map(wrapped, why.splitlines())]
+        if has_copied_files(stack.id):
+            lines += ["", "Its pods have files that a watch has copied. sim up --build builds them in."]
         if warning:
             lines += ["", wrapped(warning, "", "")]
         click.echo(printable("\n".join([*lines, "", *fault_warnings(stack.id), *_next_steps(stack.id, rows)])))

@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path, PurePosixPath
 
 from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import state
+from sim.backends.containers.saved import active_faults, state
 from sim.backends.kubernetes import streams
 from sim.backends.kubernetes.nodes.copies import NodeCopies
 from sim.backends.kubernetes.nodes.pods import NodePods, container_id
@@ -20,8 +20,9 @@ from sim.errors import RigError, Unreachable
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.watch.routes import Route
 from sim.support.waiting import poll
+from sim.verify.cluster.rollout import prompt_kubelet
 from sim.verify.cluster.view import controller_of, has_ended, is_ending, owner_of
-from sim.verify.drills.faults.restarts import prompt_kubelet, status_of
+from sim.verify.drills.faults.restarts import status_of
 
 _MARK = "has-copied-files"
 _GRACE_S = 2.0
@@ -66,7 +67,7 @@ class Copier:
         restarted = {}
         self._reloading, self._copied_s = [], time.monotonic()
         pods = self._api.items(PODS)
-        for route in (route for route in changes if route.image not in replaced_images):
+        for route in (route for route in changes if route.image not in replaced_images and not self._is_local(route)):
             for pod in (pod for pod in pods if _is_of(pod, route)):
                 is_running = "running" in status_of(pod, route.container).get("state", ())
                 if route.sync.restart or not is_running:  # one that has crashed would wait for its back-off
@@ -75,6 +76,12 @@ class Copier:
                     self._reloading.append((pod, route.container))
                     self._run(pod, route)
         self.restart(list(restarted.values()))
+
+    def _is_local(self, route: Route) -> bool:
+        """Whether ``sim dev`` stands in for it: its pods then run a relay."""
+        workloads = self._stack.workloads
+        is_applied = route.workload.id in workloads.names
+        return is_applied and active_faults.is_replaced(self._stack.id, workloads.pod_names(route.workload)[0])
 
     def require_no_crash(self) -> None:
         """Raises Unreachable, once, if a program that reloads by itself has ended soon after the last copy."""
