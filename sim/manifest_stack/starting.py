@@ -201,12 +201,17 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mappi
 def _lost_images(earlier: Earlier) -> dict[ObjectId, str]:
     """A stand-in in the place of a program that has run would be Ready, and hide a mistyped tag or a failed build."""
     lost = {}
+    events = ImageUnavailable.all_in(earlier.platform.recorder.history)
+    unbuilt = {
+        event.target: f"{event.image}: {event.message}\n{event.evidence}" for event in events if event.build_failed
+    }
     for workload in earlier.platform.workloads:
         pod = mapping_at(earlier.objects.get(str(workload.id)), *workload.path)
         ran = {each["name"] for each in pod.get("containers", ()) if not is_stand_in(each["image"])}
         for container in workload.containers:
             if container.name in ran and not earlier.platform.provided[workload.id].get(container.name):
-                lost[workload.id] = f"its image {container.image} is not available. Add --build, --pull or --image"
+                unavailable = f"its image {container.image} is not available. Add --build, --pull or --image"
+                lost[workload.id] = unbuilt.get(str(workload.id), unavailable).strip()
     return lost
 
 

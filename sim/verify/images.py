@@ -124,7 +124,7 @@ def paired_builds(inventory: Inventory, folder: Path, named: Mapping[str, Build]
 
     ``named`` are the project's builds, by image or workload; Compose has the rest.
     """
-    composed = dict(_compose_services(Repository.around(folder.resolve()), folder))
+    composed = dict(_compose_services(folder))
     servers = {server.container.image for server in inventory.servers if server.known_image}
     builds = {}
     for workload in inventory.workloads:
@@ -141,7 +141,7 @@ def paired_builds(inventory: Inventory, folder: Path, named: Mapping[str, Build]
 
 def paired_syncs(inventory: Inventory, folder: Path, named: Sequence[Sync]) -> list[tuple[Sync, Workload, Container]]:
     """Each with a container that gets its files. ``named`` are the project's; Compose has the rest. Raises BadInput."""
-    composed = dict(_compose_services(Repository.around(folder.resolve()), folder))
+    composed = dict(_compose_services(folder))
     paired = []
     for workload in inventory.workloads:
         for container in workload.containers:
@@ -167,9 +167,13 @@ def _compose_names(workload: Workload, container: Container) -> list[str]:
     return [image.repository, image.name, workload.name] if is_main else [image.repository, image.name]
 
 
-def _compose_services(repository: Repository, folder: Path) -> Iterator[tuple[str, Part]]:
+def compose_files_near(folder: Path) -> list[Path]:
+    return compose_files(folder) or compose_files(Repository.around(folder.resolve()).root)
+
+
+def _compose_services(folder: Path) -> Iterator[tuple[str, Part]]:
     """The services that Compose builds, each by its name, by its image, and by the image's last part."""
-    files = compose_files(folder) or compose_files(repository.root)
+    files, repository = compose_files_near(folder), Repository.around(folder.resolve())
     for service in read_compose(files) if files else ():
         image = parse_image(service.image)
         if service.build and _is_usable(service.build, repository):

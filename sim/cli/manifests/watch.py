@@ -27,8 +27,12 @@ from sim.manifest_stack.watch.routes import Route, Watched, Work
 from sim.manifests.read.streams import is_pipe
 from sim.report.printable import one_line, printable
 from sim.support.file_watcher import FileWatcher, with_content
+from sim.support.waiting import poll
 from sim.support.wording import counted, some
-from sim.verify.images import images_of, paired_builds, paired_syncs
+from sim.verify.images import compose_files_near, images_of, paired_builds, paired_syncs
+
+_STEADY_S = 10.0
+"""A program that the first copy has saved counts as ready only once it has run for a moment."""
 
 
 def watch_manifests(manifests: Mapping[str, Any], name: str, ports: Sequence[str], *, yes: bool) -> NoReturn:
@@ -58,6 +62,10 @@ class _Watch:
             stack = self._start(self._plan, None)
             try:
                 self._copy_first()
+                if stack.deployment.failures:
+                    poll(
+                        lambda: all(row.state != "starting" for row in stack.rows()), stack.clock, deadline_s=_STEADY_S
+                    )
             except SimError as error:
                 _print_error("The first copy has failed.", error)
             print_workloads(stack, as_json=False)
@@ -136,7 +144,7 @@ class _Watch:
         if is_new:
             self._lock()
         self._copier = Copier(stack, self._watcher.has_changes)
-        self._failures = stack.deployment.failures
+        self._failures, self._unapplied = stack.deployment.failures, stack.deployment.unapplied
         self._unbuilt.clear()
         return stack
 
@@ -147,6 +155,8 @@ class _Watch:
         copies = self._watched.work_for(with_content(route.sync.path for route in routes)).copies
         if routes:
             self._copier.copy({route: copies.get(route, ()) for route in routes})
+            saved = {str(route.workload.id) for route in routes} - self._unapplied
+            self._failures = {subject: why for subject, why in self._failures.items() if subject not in saved}
 
 
 def _print_error(head: str, error: Exception) -> None:
@@ -159,7 +169,7 @@ def _watched(plan: Plan) -> Watched:
     paired = paired_syncs(inventory, sources.folder, project.sync)
     return Watched(
         unit=plan.units[0],
-        named=[*sources.files, *sources.values, *filter(None, [project.file])],
+        named=[*sources.files, *sources.values, *filter(None, [project.file]), *compose_files_near(sources.folder)],
         builds=paired_builds(inventory, sources.folder, project.build),
         routes=[Route(sync, workload, container.name, container.image) for sync, workload, container in paired],
     )

@@ -65,7 +65,7 @@ class Copier:
             layers.setdefault(destination, {}).update(sources)
         self._files.copy(layers)
         restarted = {}
-        self._reloading, self._copied_s = [], time.monotonic()
+        self._reloading = []
         pods = self._api.items(PODS)
         for route in (route for route in changes if route.image not in replaced_images and not self._is_local(route)):
             for pod in (pod for pod in pods if _is_of(pod, route)):
@@ -76,6 +76,9 @@ class Copier:
                     self._reloading.append((pod, route.container))
                     self._run(pod, route)
         self.restart(list(restarted.values()))
+        if restarted and not self._is_outdated():  # without a probe, it is Ready until it crashes
+            self._reloading += ((now, name) for pod, name in restarted.values() if (now := self._successor(pod)))
+        self._copied_s = time.monotonic()
 
     def _is_local(self, route: Route) -> bool:
         """Whether ``sim dev`` stands in for it: its pods then run a relay."""
@@ -84,7 +87,7 @@ class Copier:
         return is_applied and active_faults.is_replaced(self._stack.id, workloads.pod_names(route.workload)[0])
 
     def require_no_crash(self) -> None:
-        """Raises Unreachable, once, if a program that reloads by itself has ended soon after the last copy."""
+        """Raises Unreachable, once, if a program has ended soon after the last copy."""
         for before, name in self._reloading if time.monotonic() - self._copied_s < _RELOAD_S else ():
             pod = self._successor(before)
             if pod and status_of(pod, name)["state"] != status_of(before, name)["state"]:

@@ -135,7 +135,8 @@ def _errors_are_shown_and_the_watch_goes_on(watch):
     write({"web.yaml": _WEB + service("web") + service("other", app="web")})
     watch.says("applied in")
     write({"app/Dockerfile": _DOCKERFILE + "RUN false"})
-    watch.says("failed after")
+    assert "failed after" in watch.says("returned a non-zero code")
+    _serves("copied")
     write({"app/Dockerfile": _DOCKERFILE + "ENV BUILD=second"})
     watch.says("built and rolled out")
     assert _in_each_pod("echo $BUILD") == {"second"}
