@@ -31,7 +31,7 @@ DEPLOYMENT_KEYS: Mapping[str, Key] = {
     "releases": Key(
         {"type": "array", "items": {**table_of(RELEASE_KEYS), "required": ["chart", "name"]}},
         '[{chart = "charts/web", name = "web"}]',
-        "Its Helm releases.",
+        "Its Helm releases, one for each `helm upgrade --install`.",
     ),
     "namespace": Key(_NAME, '"shop"', "The namespace for objects that have none, like `kubectl --namespace`."),
     "set": Key({"type": "object"}, '{IMAGE_TAG = "1.4"}', "The values of `${NAME}` in `paths`, as for `envsubst`."),

@@ -81,7 +81,7 @@ def test_the_record_keeps_traefiks_provider_apart_from_its_server_and_names_inst
 
 def test_a_pod_that_never_becomes_ready_is_reported_at_the_deadline_despite_old_restarts() -> None:
     deployment = traefik_objects("traefik", "traefik", {}, "")[-1]
-    status = {"phase": "Running", "containerStatuses": [{"restartCount": 9, "ready": False}]}
+    status = {"phase": "Running", "containerStatuses": [{"name": "main", "restartCount": 9, "ready": False}]}
     pod = {**deployment["spec"]["template"], "metadata": {"name": "traefik-1", "uid": "1"}, "status": status}
     api = Mock(get=lambda *_: None, items=lambda resource, *_, **__: [pod] if resource == PODS else [])
     api.request.return_value.text = "waiting for the caches"
@@ -96,7 +96,11 @@ def test_crashes_count_only_once_the_earlier_deployments_are_available(order: tu
     clock = SteppedClock()
 
     def items(resource: Any, namespace: str, **_: str) -> list[Object]:
-        container = {"restartCount": int(clock.now_s()) if namespace == "crashing" else 0, "ready": False}
+        container = {
+            "name": "main",
+            "restartCount": int(clock.now_s()) if namespace == "crashing" else 0,
+            "ready": False,
+        }
         pod = {"metadata": {"name": "pod", "uid": namespace}, "spec": {"containers": [{"name": "main"}]}}
         return [{**pod, "status": {"containerStatuses": [container]}}] if resource == PODS else []
 
@@ -110,7 +114,10 @@ def test_a_crash_is_reported_once_the_container_has_ended_and_left_its_log() -> 
     pod = {**deployment["spec"]["template"], "metadata": {"name": "traefik-1", "uid": "1"}}
     states = [(0, {"running": {}}), (5, {"running": {}}), (5, {"waiting": {"reason": "CrashLoopBackOff"}})]
     pods = (
-        {**pod, "status": {"containerStatuses": [{"restartCount": count, "ready": False, "state": state}]}}
+        {
+            **pod,
+            "status": {"containerStatuses": [{"name": "main", "restartCount": count, "ready": False, "state": state}]},
+        }
         for count, state in states
     )
     api = Mock(get=lambda *_: None, items=lambda resource, *_, **__: [next(pods)] if resource == PODS else [])
