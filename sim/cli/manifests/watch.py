@@ -6,7 +6,7 @@ import fcntl
 import os
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, NoReturn
@@ -19,7 +19,7 @@ from sim.cli.manifests.status import print_workloads
 from sim.cli.manifests.up import plan_for, stack_name, start_plan
 from sim.cli.terminal.spinner import note_output, say, spinner
 from sim.cli.verify.plan import Plan
-from sim.errors import BadInput, RigError, SimError
+from sim.errors import BadInput, RigError, SimError, Unreachable
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.starting import refuse_unreadable
 from sim.manifest_stack.watch.copying import Copier
@@ -51,6 +51,9 @@ class _Watch:
         self._watched = _watched(self._plan)
         self._unbuilt = set(self._watched.builds)
         self._failures: Mapping[str, str] = {}
+        self._unapplied = frozenset[str]()
+        self._never_up: set[str] = set()
+        """What has failed since the first start is not explained again with each change."""
         self._notes: set[str] = set()
         self._held = ExitStack()
         self._watcher = FileWatcher(self._watched.roots, self._is_ignored)
@@ -68,6 +71,7 @@ class _Watch:
                     )
             except SimError as error:
                 _print_error("The first copy has failed.", error)
+            self._never_up = set(self._failures)
             print_workloads(stack, as_json=False)
             say("Watching for changes. Ctrl-C ends that, and leaves the stack up.")
             while True:
@@ -104,12 +108,16 @@ class _Watch:
     def _update(self, work: Work, progress: Callable[[str], None]) -> Iterator[str]:
         """Yields what it has done. What a failed update has not built waits for the next."""
         self._unbuilt |= work.images
-        is_rolled_out = bool(work.images or work.has_manifests)
+        needs_a_rollout = bool(work.images or work.has_manifests)
         if work.copies:
-            self._copier.copy(work.copies, replaced_images=work.images)
-            yield f"copied to {some(sorted({route.workload.name for route in work.copies}))}"
-        if not is_rolled_out:
-            return
+            # A program that now crashes may need just what that rollout brings, which then judges it.
+            with suppress(Unreachable) if needs_a_rollout else nullcontext():
+                self._copier.copy(work.copies, replaced_images=work.images)
+                yield f"copied to {some(sorted({route.workload.name for route in work.copies}))}"
+        if needs_a_rollout:
+            yield from self._roll_out(progress)
+
+    def _roll_out(self, progress: Callable[[str], None]) -> Iterator[str]:
         plan = plan_for(self._manifests, as_json=True)
         refuse_unreadable(plan.units[0], plan.sources)
         before, self._watched = self._watched, _watched(plan)
@@ -121,14 +129,15 @@ class _Watch:
             for image, build in self._watched.builds.items()
             if has_other_routes or before.builds.get(image) != build
         }
-        built, failed_before = set(self._unbuilt), self._failures
+        built = set(self._unbuilt)
         self._start(plan, progress, drops_copies=has_other_routes)
         if has_other_routes:
             self._copy_first()
         rebuilt = {
             str(user.id) for image, users in images_of(plan.inventory, {}).items() if image in built for user in users
         }
-        if news := [subject for subject in self._failures if subject in rebuilt or subject not in failed_before]:
+        self._never_up &= self._failures.keys() - rebuilt
+        if news := [subject for subject in self._failures if subject not in self._never_up]:
             raise RigError("\n".join(f"{subject}: {self._failures[subject]}" for subject in news))
         yield "built and rolled out" if built else "applied"
         if self._failures:
