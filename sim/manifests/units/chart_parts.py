@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -14,11 +13,11 @@ from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.recognising import environment_in, environment_named
 from sim.manifests.read.repository import Repository
 from sim.manifests.units.part import VALUES_FILE, Guess, Part, variant_of
+from sim.manifests.units.release_names import release_name_for
 from sim.manifests.units.target import Scope
 from sim.support.settings.deployments import HelmRelease
 
 _VALUES_FOLDERS = ("values", "envs", "environments")
-_LONGEST_RELEASE_NAME = 53
 
 
 def chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) -> list[Part]:
@@ -64,13 +63,10 @@ def _needs_its_own_rendering(installation: Installation, usual_files: Sequence[P
     return len(installation.values) > 1 or any(file not in usual_files for file in installation.values)
 
 
-def release_name_for(chart: Path) -> str:
-    return re.sub(r"[^a-z0-9]+", "-", chart.name.lower())[:_LONGEST_RELEASE_NAME].strip("-") or DEFAULT_RELEASE
-
-
 def chart_as_given(folder: Path, scope: Scope, namespace: str, *, is_named: bool) -> Part:
     """Renders it once, with the user's options alone."""
-    return _Chart(folder, scope, namespace).rendered(scope.charts, namespace, is_named=is_named)
+    options = replace(scope.charts, release=release_name_for(folder)) if folder in scope.named_apart else scope.charts
+    return _Chart(folder, scope, namespace).rendered(options, namespace, is_named=is_named)
 
 
 class _Chart:
@@ -79,6 +75,7 @@ class _Chart:
     def __init__(self, folder: Path, scope: Scope, namespace: str) -> None:
         self._folder = folder
         self._given = scope.charts
+        self._release = release_name_for(folder) if folder in scope.named_apart else scope.charts.release
         self._namespace = namespace
         known = installations_of(folder, scope.repository)
         self._helmfile = next((installation for installation in known if installation.is_helmfile), None)
@@ -86,9 +83,9 @@ class _Chart:
 
     def variant(self, values: Path | None = None, *, is_named: bool = False) -> Part:
         """With one of its values files, or with the user's."""
-        options = replace(self._given, values=[values]) if values else self._given
+        options = replace(self._given, values=[values] if values else self._given.values, release=self._release)
         namespace = self._namespace
-        if options.release == DEFAULT_RELEASE and self._helmfile:
+        if self._given.release == DEFAULT_RELEASE and self._helmfile:
             options = replace(options, release=self._helmfile.release or options.release)
             namespace = namespace or self._helmfile.namespace
         part = self.rendered(options, namespace, is_named=is_named)
@@ -99,7 +96,7 @@ class _Chart:
 
     def as_installed(self, installation: Installation) -> Part:
         release = installation.release if self._given.release == DEFAULT_RELEASE else ""
-        options = replace(self._given, values=installation.values, release=release or self._given.release)
+        options = replace(self._given, values=installation.values, release=release or self._release)
         part = self.rendered(options, self._namespace or installation.namespace)
         last = installation.values[-1]
         environment = environment_in(f"{last.stem} {last.parent.name}")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
@@ -11,20 +10,20 @@ from functools import partial
 from pathlib import Path
 
 from sim.manifests.read.builds import AT_ONCE
-from sim.manifests.read.charts import DEFAULT_RELEASE, read_chart
-from sim.manifests.read.manifest_set import ManifestSet, in_cluster, join_sets
+from sim.manifests.read.charts import CHART_FILE, read_chart
+from sim.manifests.read.manifest_set import ManifestSet, join_sets
 from sim.manifests.read.paths import find_sources, in_namespace, read_found
 from sim.manifests.read.placeholders import substituted
 from sim.manifests.read.streams import read_stream
-from sim.manifests.units.chart_parts import chart_as_given, release_name_for
+from sim.manifests.units.chart_parts import chart_as_given
 from sim.manifests.units.flux import without_flux_itself
 from sim.manifests.units.following import follow
 from sim.manifests.units.grouping import group_of, is_workload
 from sim.manifests.units.part import Part
+from sim.manifests.units.release_names import sharing_names, sharing_pods
 from sim.manifests.units.target import Scope
 from sim.support.settings.deployments import HelmRelease
 from sim.support.wording import some
-from sim.topology.plain import at
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -83,21 +82,13 @@ def _read_release(release: HelmRelease, scope: Scope, namespace: str) -> Manifes
 def _read_charts(folders: Sequence[Path], roots: Sequence[Path], scope: Scope, namespace: str) -> list[Part]:
     """Helm gives no two charts one release name. They keep sim's default, as reports have it, unless they collide."""
 
-    def read(folder: Path, release: str) -> Part:
-        own = replace(scope, charts=replace(scope.charts, release=release))
-        return chart_as_given(folder, own, namespace, is_named=folder in roots or folder / "Chart.yaml" in roots)
+    def read(own: Scope) -> list[Part]:
+        named = {root.parent if root.name == CHART_FILE else root for root in roots}
+        return [chart_as_given(folder, own, namespace, is_named=folder in named) for folder in folders]
 
-    charts = [read(folder, scope.charts.release) for folder in folders]
-    claimed = Counter(name for chart in charts for name in _names_and_selectors(chart.manifests))
-    if scope.charts.release != DEFAULT_RELEASE or all(count == 1 for count in claimed.values()):
-        return charts
-    return [read(folder, release_name_for(folder)) for folder in folders]
-
-
-def _names_and_selectors(chart: ManifestSet) -> set[object]:
-    workloads = filter(is_workload, chart.read)
-    selectors = filter(None, (at(workload.data, "spec", "selector") for workload in workloads))
-    return {*map(in_cluster, chart.objects), *(json.dumps(selector, sort_keys=True) for selector in selectors)}
+    charts = read(scope)
+    colliding = sharing_names(charts) | sharing_pods(charts)
+    return read(replace(scope, named_apart=colliding)) if colliding else charts
 
 
 def _without_repeats(

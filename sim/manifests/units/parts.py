@@ -19,6 +19,7 @@ from sim.manifests.units.chart_parts import chart_parts
 from sim.manifests.units.deployed_parts import deployed_by_chart, followed_parts, renders_applications
 from sim.manifests.units.flux import without_flux_itself
 from sim.manifests.units.part import Part
+from sim.manifests.units.release_names import sharing_names, sharing_pods
 from sim.manifests.units.target import Scope
 
 
@@ -38,11 +39,19 @@ def read_parts(found: Found, scope: Scope, namespace: str) -> tuple[list[Part], 
     is_alone = not (parts or found.charts) and all(manifests.paths[0].parent == found.root for manifests in left)
     parts += _plain_parts(left, found.root, is_named=is_alone)
     is_named = bool(scope.charts.values) or found.charts == [found.root] or found.root.name == CHART_FILE
-    with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="helm") as pool:
-        charts = (chart for chart in found.charts if chart / CHART_FILE not in covered)
-        variants = pool.map(lambda chart: chart_parts(chart, scope, namespace, is_named=is_named), charts)
-        parts += (part for variant in variants for part in variant)
+    charts = [chart for chart in found.charts if chart / CHART_FILE not in covered]
+    variants = _variants(charts, scope, namespace, is_named=is_named)
+    # Charts that share names are alternatives, and never in one unit.
+    if colliding := sharing_pods(variants) - sharing_names(variants):
+        variants = _variants(charts, replace(scope, named_apart=colliding), namespace, is_named=is_named)
+    parts += variants
     return parts, notes
+
+
+def _variants(charts: Sequence[Path], scope: Scope, namespace: str, *, is_named: bool) -> list[Part]:
+    with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="helm") as pool:
+        variants = pool.map(lambda chart: chart_parts(chart, scope, namespace, is_named=is_named), charts)
+        return [part for variant in variants for part in variant]
 
 
 def _by_folder(files: Sequence[ManifestSet]) -> list[ManifestSet]:

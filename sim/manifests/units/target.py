@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -37,6 +37,8 @@ class Scope:
     objects: dict[tuple[str, str, str], Manifest] = field(default_factory=dict)
     as_released: bool = False
     """Whether to form the units of releases up to 0.5, whose names users have in their scripts and settings."""
+    named_apart: Collection[Path] = ()
+    """The charts that get their folder's name as the release name, in place of the default."""
 
     def find(self, kind: object, namespace: object, name: object) -> Manifest | None:
         """Finds an object, also one without a namespace, which goes where its neighbours go."""

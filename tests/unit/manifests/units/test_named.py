@@ -184,6 +184,15 @@ def test_two_charts_do_not_collide_because_of_sims_release_name(name, options, e
     assert [rule for rule, _ in verified(files, "web", "api", *options).errors] == errors
 
 
+@pytest.mark.parametrize("paths", [("web", "api"), (".",)])
+@pytest.mark.parametrize(("label", "is_shared"), [("'{{ .Release.Name }}'", False), ("same", True)])
+def test_two_charts_do_not_share_pods_because_of_it(paths, label, is_shared):
+    files = {}
+    for name in ("web", "api"):
+        files |= chart(name, app(name).replace(f"app: {name}", f"app: {label}"))
+    assert ("shared-pods" in verified(files, *paths).warnings) == is_shared
+
+
 def test_charts_that_do_not_collide_keep_the_names_that_reports_have():
     write(chart("web", app("{{ .Release.Name }}-web")) | chart("api", app("{{ .Release.Name }}-api")))
     assert {each.name for each in _read("web", "api")[0].inventory.workloads} == {
