@@ -72,6 +72,8 @@ class FileWatcher:
         changed |= self._wanted(with_content(changed))
         present = set(filter(os.path.lexists, changed))
         deleted = (changed - present) & self._existing  # any other has come and gone, as a temporary file does
+        if deleted:  # nor of what was in one that was moved away
+            deleted |= self._wanted(path for path in self._existing if not deleted.isdisjoint(path.parents))
         self._existing |= present
         self._existing -= deleted
         return present | deleted

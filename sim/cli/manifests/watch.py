@@ -161,7 +161,7 @@ class _Watch:
         """An image that sim has built has the files already, unless it relies on a bind mount and so did not start."""
         built, routes = self._watched.builds, self._watched.routes
         routes = [route for route in routes if route.image not in built or str(route.workload.id) in self._failures]
-        copies = self._watched.work_for(with_content(route.sync.path for route in routes)).copies
+        copies = self._watched.work_for(filter(Path.exists, with_content(route.sync.path for route in routes))).copies
         if routes:
             self._copier.copy({route: copies.get(route, ()) for route in routes})
             saved = {str(route.workload.id) for route in routes} - self._unapplied
@@ -175,6 +175,8 @@ def _print_error(head: str, error: Exception) -> None:
 def _watched(plan: Plan) -> Watched:
     """Raises BadInput."""
     sources, project, inventory = plan.sources, plan.live.project, plan.inventory
+    for sync in (sync for sync in project.sync if not sync.path.exists()):
+        raise BadInput(f"{project.file}: the path {sync.path} of sync does not exist.", next_step="correct it")
     paired = paired_syncs(inventory, sources.folder, project.sync)
     return Watched(
         unit=plan.units[0],

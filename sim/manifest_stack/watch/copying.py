@@ -170,7 +170,8 @@ def _layer(route: Route, files: Collection[Path]) -> tuple[Destination, dict[Pat
     """The runtime knows only a pod's name, which is its workload's and up to two more words."""
     path, target, name = route.sync.path, PurePosixPath(route.sync.target), route.workload.name
     pods = re.escape(name[:_LONGEST_WHOLE_NAME]) + (".*" if name[_LONGEST_WHOLE_NAME:] else r"(-\w+){0,2}")
-    if path.is_file():
+    if not path.is_dir() and set(files) == {path}:
+        target = target / path.name if route.sync.target.endswith("/") else target
         sources, target = {Path(target.name): path}, target.parent
     else:
         sources = {file.relative_to(path): file for file in sorted(files) if file != path}

@@ -31,7 +31,8 @@ CMD ["sh", "/start.sh"]
 _START = "exec busybox httpd -f -p 8080 -h /site\n"
 _WEB = deployment(
     "web",
-    pod={"terminationGracePeriodSeconds": 1},
+    pod={"terminationGracePeriodSeconds": 1, "volumes": [{"name": "scratch", "emptyDir": {}}]},
+    volumeMounts=[{"name": "scratch", "mountPath": "/data"}],
     ports=[{"name": "http", "containerPort": 8080}],
     securityContext={"readOnlyRootFilesystem": True, "runAsUser": 65534},
     readinessProbe={"tcpSocket": {"port": 8080}, "periodSeconds": 1},
@@ -41,6 +42,7 @@ build = {web = "app"}
 deployments.dev.paths = ["web.yaml"]
 sync = [
   {into = "web", path = "app/site", target = "/site"},
+  {into = "web", path = "app/notes", target = "/data"},
   {into = "web", path = "app/start.sh", target = "/start.sh", restart = true},
 ]
 """
@@ -90,7 +92,7 @@ def test_a_session(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     monkeypatch.delenv("SIM_PROJECT", raising=False)
     stack = f"watch-{os.getpid()}"
-    write({"app/Dockerfile": _DOCKERFILE, "app/start.sh": _START, "app/site/index.html": "built"})
+    write({"app/Dockerfile": _DOCKERFILE, "app/start.sh": _START, "app/site/index.html": "built", "app/notes/a": ""})
     write({"web.yaml": _WEB + service("web"), "sim.toml": _SETTINGS})
     with removed_afterwards(stack), Path("log").open("w") as log:
         with subprocess.Popen([*SIM, "up", "--watch", "--stack", stack], stdout=log, stderr=log) as process:
@@ -119,6 +121,13 @@ def _copies_stay_inside_and_outlast_pods(watch, stack):
     assert _in_each_pod(found) == {"copiedtext inside"}
     shutil.rmtree("app/site/odd")
     assert watch.says("copied to web").count("copied to web") == 1
+    _in_each_pod("mkdir /data/uploads; echo kept > /data/uploads/own")
+    write({"app/notes/uploads/mine": ""})
+    watch.says("copied to web")
+    assert _in_each_pod("echo /data/uploads/*") == {"/data/uploads/mine /data/uploads/own"}
+    shutil.rmtree("app/notes/uploads")
+    watch.says("copied to web")
+    assert _in_each_pod("echo /data/uploads/*") == {"/data/uploads/own"}
     _sim("cluster", "kubectl", "--stack", stack, "--", "delete", "pods", "-l", "app=web")
     _sim("cluster", "kubectl", "--stack", stack, "--", "wait", "--for=condition=Ready", "pods", "-l", "app=web")
     assert _in_each_pod("cat /site/index.html; ls /site/odd 2>/dev/null || true") == {"copied"}

@@ -23,6 +23,7 @@ _FILES = chart("chart", deployment("db")) | {
     "Dockerfile": "FROM scratch",
     ".dockerignore": "docs\n**/*.log\n",
     ".git/HEAD": "",
+    "src/app.py": "",
 }
 
 
@@ -87,7 +88,12 @@ def test_the_rules_of_compose():
 
 @pytest.mark.parametrize(
     ("written", "mistake", "said"),
-    [("INTO", "wep", "did you mean 'web'"), ('"/app"', '"app"', "sim.toml:7"), ('path = "src"\n', "", "has no path")],
+    [
+        ('"src"', '"scr"', "does not exist"),
+        ("INTO", "wep", "did you mean 'web'"),
+        ('"/app"', '"app"', "sim.toml:7"),
+        ('path = "src"\n', "", "has no path"),
+    ],
 )
 def test_a_mistake_in_the_settings(written, mistake, said):
     with pytest.raises(BadInput, match=said):

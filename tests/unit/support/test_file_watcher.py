@@ -59,6 +59,12 @@ def test_a_folder_that_is_moved_in_has_its_files(source):
         assert _updates(watcher, source) == [{"other", "other/app.py"}]
 
 
+def test_a_folder_that_is_moved_away_takes_its_files(source):
+    with FileWatcher([source]) as watcher:
+        (source / "inner").rename(source.parent / "away")
+        assert _updates(watcher, source) == [{"inner", "inner/app.py"}]
+
+
 def test_a_single_file_and_a_root_that_is_added(source):
     settings = source / "sim.toml"
     with FileWatcher([settings]) as watcher:

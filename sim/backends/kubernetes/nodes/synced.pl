@@ -13,13 +13,8 @@ sub content { open my $file, '<:raw', $_[0] or return ''; local $/; <$file> // '
 
 sub names { opendir my $folder, $_[0] or return; grep { !/\A\.\.?\z/ } readdir $folder }
 
-sub remove {
-  my ($path) = @_;
-  return unless lstat $path;
-  return unlink($path) || die "$path: $!\n" unless -d _;
-  remove("$path/$_") for names($path);
-  rmdir $path;
-}
+# A folder stays if the container has files of its own in it: they may be data.
+sub remove { unlink $_[0] or rmdir $_[0] }
 
 # No link below the target is followed: it may lead out of it.
 sub is_plain_folder { lstat($_[0]) && -d _ }
@@ -44,13 +39,16 @@ sub place {
     chown @owner, $draft;
     chmod $mode | 0444, $draft;  # the container's user is seldom the developer
   }
-  remove($to) if is_plain_folder($to);
-  rename $draft, $to or die "$to: $!\n";
+  rmdir $to;
+  return if rename $draft, $to;
+  my $why = $!;
+  remove($draft);
+  die "$to: $why\n";
 }
 
 sub apply {
   my ($layer, $target) = @_;
-  for my $deleted (split /\0/, content("$layer/deleted")) {
+  for my $deleted (reverse sort split /\0/, content("$layer/deleted")) {
     my ($path, @names) = ($target, split m{/}, $deleted);
     $path .= '/' . shift @names while @names && ($path eq $target || is_plain_folder($path));
     remove($path) unless @names;
