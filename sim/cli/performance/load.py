@@ -273,9 +273,10 @@ def _rate(value: float) -> float:
 
 def _duration_s(text: str) -> float:
     """Parses ``90``, ``90s``, ``5m`` or ``1h``. Raises BadInput for anything else, and for more than four hours."""
-    written = text.strip()
+    number = text.strip().rstrip("smh")
+    unit = text.strip()[-1:]
     try:
-        seconds = parse_duration_s(f"{written}s" if written[-1:].isdigit() else written)
+        seconds = float(number) * {"m": 60.0, "h": 3600.0}.get(unit, 1.0)
     except ValueError:
         seconds = 0.0
     if not 1.0 <= seconds <= _LONGEST_S:

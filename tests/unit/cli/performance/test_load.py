@@ -14,6 +14,7 @@ import pytest
 from click.testing import CliRunner
 
 from sim.cli.app import cli
+from sim.cli.performance.load import _duration_s
 from sim.cli.performance.load_summary import _ms
 from sim.errors import BadInput
 from tests.unit.samples.reserved_ports import reserved_port
@@ -127,3 +128,8 @@ def test_ambiguous_or_impossible_limit_is_bad_input(limit: str) -> None:
     done = CliRunner().invoke(cli, ["load", f"--max-{limit}"])
     assert isinstance(done.exception, BadInput)
     assert done.exception.what.startswith("--max-")
+
+
+@pytest.mark.parametrize(("text", "seconds"), [("90", 90), ("1e2", 100), ("30.", 30), ("1.5m", 90), ("1h", 3600)])
+def test_a_duration_is_any_number_with_an_optional_unit(text: str, seconds: float) -> None:
+    assert _duration_s(text) == seconds
