@@ -31,6 +31,8 @@ _RELOAD_S = 15.0
 _QUOTED_LINES = 12
 _LONGEST_WHOLE_NAME = 45
 """The names of a longer one's pods are cut."""
+_GENERATED = "[bcdfghjklmnpqrstvwxz2456789]"
+"""Kubernetes writes hashes and random suffixes with these characters."""
 _Container = tuple[Object, str]
 """A pod, and the name of one of its containers."""
 
@@ -166,10 +168,21 @@ def _is_of(pod: Object, route: Route) -> bool:
     return is_own and has_started and not (is_ending(pod) or has_ended(pod))
 
 
+def pod_name_pattern(kind: str, name: str) -> str:
+    """The runtime knows only a pod's name. The pattern of ``web`` must not match the pods of ``web-db``."""
+    if kind == "Pod":
+        return re.escape(name)
+    if kind == "StatefulSet":
+        return rf"{re.escape(name)}-\d+"
+    if len(name) > _LONGEST_WHOLE_NAME:
+        return f"{re.escape(name[:_LONGEST_WHOLE_NAME])}.*"
+    index_or_hash = rf"\d+|{_GENERATED}{{5,10}}"
+    return f"{re.escape(name)}(-({index_or_hash}))?-{_GENERATED}{{5}}"
+
+
 def _layer(route: Route, files: Collection[Path]) -> tuple[Destination, dict[Path, Path]]:
-    """The runtime knows only a pod's name, which is its workload's and up to two more words."""
-    path, target, name = route.sync.path, PurePosixPath(route.sync.target), route.workload.name
-    pods = re.escape(name[:_LONGEST_WHOLE_NAME]) + (".*" if name[_LONGEST_WHOLE_NAME:] else r"(-\w+){0,2}")
+    path, target = route.sync.path, PurePosixPath(route.sync.target)
+    pods = pod_name_pattern(*controller_of(route.workload))
     if not path.is_dir() and set(files) == {path}:
         target = target / path.name if route.sync.target.endswith("/") else target
         sources, target = {Path(target.name): path}, target.parent
