@@ -60,7 +60,8 @@ def machine():
 
 
 def test_the_doctor_is_content_and_a_test_gets_its_server(machine):
-    checks = {check["name"]: check for check in json.loads(machine.run("sim doctor --json"))["checks"]}
+    machine.run("sim doctor --json > doctor.json")
+    checks = {check["name"]: check for check in json.loads((machine.home / "doctor.json").read_text())["checks"]}
     assert "in a VM" in checks["place"]["found"]
     assert "GiB free" in checks["disk"]["found"]
     assert (checks["containers"]["level"], "Kubernetes nodes" in checks) == ("ok", False)

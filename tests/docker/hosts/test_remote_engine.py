@@ -54,7 +54,8 @@ def _stacks(remote):
 
 
 def _route(remote, **variables):
-    checks = json.loads(remote.run("sim doctor --json", **variables))["checks"]
+    remote.run("sim doctor --json > doctor.json", **variables)
+    checks = json.loads((remote.home / "doctor.json").read_text())["checks"]
     return next(check["found"] for check in checks if check["name"] == "published ports")
 
 
