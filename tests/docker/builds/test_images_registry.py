@@ -22,7 +22,7 @@ from sim.backends.images.building import Builder
 from sim.backends.images.custom import resolve_custom
 from sim.backends.images.ensure import ensure_images, resolve_present
 from sim.backends.images.leftovers import task_labels
-from sim.backends.images.lock import LOCK_FILE, Lock, load_lock, parse_lock, with_digests
+from sim.backends.images.lock import LOCK_FILE, Lock, load_lock, parse_lock
 from sim.backends.images.recipe import context_tar
 from sim.backends.images.registry import ASK_TIMEOUT_S, Registries
 from sim.cli.images import images
@@ -282,13 +282,6 @@ def test_nothing_to_be_had_is_one_error_with_every_reason(registry: Registry) ->
         )
     tags = [tag for image in registry.client.api.images() for tag in image["RepoTags"] or ()]
     assert not [tag for tag in tags if tag.startswith("sim/thing:")]
-
-
-def test_packaged_lock_can_be_locked_from_text() -> None:
-    """Every component with an image has a line for its digest."""
-    text = LOCK_FILE.read_text()
-    names = [name for name, entry in load_lock().components.items() if entry.image]
-    assert with_digests(text, dict.fromkeys(["base", *names], ABSENT_DIGEST)).count(ABSENT_DIGEST) == len(names) + 1
 
 
 @contextmanager

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.images.lock import LOCK_FILE, load_lock, parse_lock, with_digests
+from sim.backends.images.lock import LOCK_FILE, digests_by_file, load_lock, parse_lock, with_digests
 from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
 from sim.errors import BadInput
 from sim.topology.load import parse_topology, topology_text
@@ -120,6 +120,13 @@ def test_writing_digests_changes_only_their_lines() -> None:
         DIGEST,
         parse_lock(text, "as it is").component("redis").digest,
     )
+
+
+def test_every_image_has_a_line_for_its_digest_in_its_own_file() -> None:
+    names = ["base", *(name for name, entry in load_lock().components.items() if entry.image)]
+    by_file = digests_by_file(LOCK_FILE, dict.fromkeys(names, DIGEST))
+    written = [with_digests(path.read_text(), digests) for path, digests in by_file.items()]
+    assert sum(text.count(DIGEST) for text in written) == len(names)
 
 
 def test_writing_a_digest_without_a_line_for_it_is_refused() -> None:
