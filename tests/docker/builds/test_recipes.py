@@ -24,6 +24,7 @@ from tests.docker.builds.recipes import distinct_builds
 
 _LOCK = load_lock()
 _BUILDS = distinct_builds(_LOCK)
+_APACHES_OF_CONFLUENTS_SERIES = {(7, 9): (3, 9), (8, 1): (4, 1)}
 
 
 def _parameter(name: str):
@@ -46,11 +47,16 @@ def test_a_recipe_builds(name: str) -> None:
     image = built[way.component]
     with ExitStack() as cleanup:
         cleanup.callback(client.api.remove_image, way.name, noprune=True)
-        series = list(map(str, way.build.series))
+        is_confluents = way.component == "cp-kafka"
+        series = list(map(str, _APACHES_OF_CONFLUENTS_SERIES[way.build.series] if is_confluents else way.build.series))
         assert (image.reference, image.version.split(".")[: len(series)]) == (way.name, series)
         if image.software in LAYOUTS and (official := _LOCK.components[way.component].image):
             laid_out = like_official(client, image, official, print)
-            assert client.api.inspect_image(laid_out.reference)["Config"]["Entrypoint"]
+            config = client.api.inspect_image(laid_out.reference)["Config"]
+            if image.software == "kafka":  # its images start with a command alone
+                assert config["Cmd"] == ["/etc/kafka/docker/run"]
+            else:
+                assert config["Entrypoint"]
 
 
 def test_the_base_recipe_builds() -> None:
