@@ -8,6 +8,7 @@ import secrets
 from pathlib import Path
 
 import docker
+import pytest
 
 from sim.backends.containers.engine import connect
 from sim.backends.containers.host_helper import is_helper
@@ -38,6 +39,7 @@ def _assert_no_container_stays(api: docker.APIClient) -> None:
 
 
 @needs_a_second_engine
+@pytest.mark.alone
 def test_the_main_job_passes_on_pulled_images(tmp_path: Path) -> None:
     password = secrets.token_hex(12)
     login = base64.b64encode(f"puller:{password}".encode()).decode()
