@@ -20,6 +20,7 @@ from sim.topology.model import Topology
 from sim.topology.plan.model import ServerSpec
 
 _CLUSTER_DEADLINE_S = 120.0
+_NO_QUORUM = ("SlowDownRead", "SlowDownWrite")
 
 
 def client(stack: Connector, server: ServerSpec) -> MinioNode:
@@ -30,9 +31,22 @@ def client(stack: Connector, server: ServerSpec) -> MinioNode:
 def set_up(stack: Connector, server: ServerSpec, topology: Topology) -> None:
     """Through the first node only, and once all drives are online, so that each of them has the buckets."""
     nodes = stack.plan.of_kind(KIND)
-    if server.name == nodes[0].name:
-        wait_for_cluster(client(stack, server), nodes, stack.clock)
-        single_store.set_up(stack, server, topology)
+    if server.name != nodes[0].name:
+        return
+    wait_for_cluster(client(stack, server), nodes, stack.clock)
+
+    def lacks_quorum() -> str | None:
+        """Just after its start, a node may leave out drives that it reports as online."""
+        try:
+            single_store.set_up(stack, server, topology)
+        except Refused as refusal:
+            if refusal.code not in _NO_QUORUM:
+                raise
+            return reason_of(refusal)
+        return None
+
+    what = "the object store has the quorum to set up its buckets"
+    wait_until(lacks_quorum, what, stack.clock, deadline_s=_CLUSTER_DEADLINE_S, poll_s=0.25)
 
 
 def wait_for_cluster(node: StoreNode, nodes: Sequence[ServerSpec], clock: Clock) -> None:

@@ -14,10 +14,11 @@ from scenarios import SCENARIOS
 from sim.backends.images.lock import load_lock
 from sim.backends.preparing import StackOptions, available_kinds
 from sim.clock import SteppedClock
-from sim.errors import RigError, Unreachable
+from sim.errors import Refused, RigError, Unreachable
 from sim.run import pipeline
 from sim.run.execution import Output
 from sim.run.selection import select
+from sim.servers.object_store_cluster import connect
 from sim.servers.object_store_cluster.failover import FailoverClient
 from sim.servers.object_store_cluster.plan import KIND
 from sim.servers.planning.connections import stack_variables
@@ -36,6 +37,26 @@ def test_it_runs_on_request_only_and_changes_no_other_server() -> None:
 @pytest.mark.parametrize("change", [{"planned_replicas": 3}, {"planned_replicas": 17}, {"image": "seaweedfs:4"}])
 def test_topology_that_plans_no_erasure_set_of_minio_has_no_cluster(change: dict[str, object]) -> None:
     assert KIND not in available_kinds(edited(object_store=change), "development")
+
+
+def _set_up(monkeypatch: pytest.MonkeyPatch, answers: object) -> Mock:
+    stack, job = Mock(plan=plan(only=(KIND,)), clock=SteppedClock()), Mock(side_effect=answers)
+    monkeypatch.setattr(connect, "client", lambda *_: Mock(unusable_drives=tuple))
+    monkeypatch.setattr(connect.single_store, "set_up", job)
+    connect.set_up(stack, stack.plan.server("minio-cluster-0"), edited())
+    return job
+
+
+@pytest.mark.parametrize("refusals", [0, 2])
+def test_set_up_is_repeated_until_the_node_has_its_quorum(monkeypatch: pytest.MonkeyPatch, refusals: int) -> None:
+    no_quorum = Refused("Refused.", "SlowDownWrite")
+    assert _set_up(monkeypatch, [*[no_quorum] * refusals, None]).call_count == refusals + 1
+
+
+@pytest.mark.parametrize(("code", "raised"), [("SlowDownWrite", RigError), ("AccessDenied", Refused)])
+def test_set_up_that_stays_refused_says_why(monkeypatch: pytest.MonkeyPatch, code: str, raised: type) -> None:
+    with pytest.raises(raised, match=code):
+        _set_up(monkeypatch, Refused(f"Refused ({code}).", code))
 
 
 def test_its_address_does_not_replace_that_of_the_single_store() -> None:
