@@ -114,7 +114,7 @@ def test_two_drills_at_once_in_one_record(rig: Rig, engine: docker.DockerClient)
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
 def test_half_way_through_nothing_is_left(rig: Rig, engine: docker.DockerClient, number: signal.Signals) -> None:
     """Interrupted, it reports what was seen, unknown; killed outright, its workers and their watchdogs clean up."""
-    with rig.start("conformance/cache-*", "failover/cache-entries") as process:
+    with rig.start("conformance/cache-*", "failover/cache-entries", "--verbose") as process:
         rig.until(rig.both_play, "scenarios on both stacks")
         process.send_signal(number)
         code = process.wait(timeout=DEADLINE_S)

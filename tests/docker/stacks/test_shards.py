@@ -28,7 +28,8 @@ def _sim(folder: Path, *words: str, exit_code: int = EXIT_PASS) -> str:
 def test_two_shards_run_each_scenario_once_and_pass_only_together(tmp_path: Path) -> None:
     folders, ran = [], []
     for number in "12":
-        progress = _sim(tmp_path, "run", *_NAMES, "--shard", f"{number}/2", "--report", str(tmp_path / number))
+        options = ("--shard", f"{number}/2", "--report", str(tmp_path / number), "--verbose")
+        progress = _sim(tmp_path, "run", *_NAMES, *options)
         folder = tmp_path / number / "latest"
         names = sorted(result.name for result in read_record(folder / RECORD_FILE).scenarios)
         assert names
