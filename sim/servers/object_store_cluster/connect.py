@@ -35,7 +35,7 @@ def set_up(stack: Connector, server: ServerSpec, topology: Topology) -> None:
         return
     wait_for_cluster(client(stack, server), nodes, stack.clock)
 
-    def lacks_quorum() -> str | None:
+    def try_set_up() -> str | None:
         """Just after its start, a node may leave out drives that it reports as online."""
         try:
             single_store.set_up(stack, server, topology)
@@ -46,7 +46,7 @@ def set_up(stack: Connector, server: ServerSpec, topology: Topology) -> None:
         return None
 
     what = "the object store has the quorum to set up its buckets"
-    wait_until(lacks_quorum, what, stack.clock, deadline_s=_CLUSTER_DEADLINE_S, poll_s=0.25)
+    wait_until(try_set_up, what, stack.clock, deadline_s=_CLUSTER_DEADLINE_S, poll_s=0.25)
 
 
 def wait_for_cluster(node: StoreNode, nodes: Sequence[ServerSpec], clock: Clock) -> None:

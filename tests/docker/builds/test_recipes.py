@@ -24,7 +24,7 @@ from tests.docker.builds.recipes import distinct_builds
 
 _LOCK = load_lock()
 _BUILDS = distinct_builds(_LOCK)
-_APACHES_OF_CONFLUENTS_SERIES = {(7, 9): (3, 9), (8, 1): (4, 1)}
+_APACHE_SERIES_BY_CONFLUENT = {(7, 9): (3, 9), (8, 1): (4, 1)}
 
 
 def _parameter(name: str):
@@ -47,8 +47,8 @@ def test_a_recipe_builds(name: str) -> None:
     image = built[way.component]
     with ExitStack() as cleanup:
         cleanup.callback(client.api.remove_image, way.name, noprune=True)
-        is_confluents = way.component == "cp-kafka"
-        series = list(map(str, _APACHES_OF_CONFLUENTS_SERIES[way.build.series] if is_confluents else way.build.series))
+        is_confluent = way.component == "cp-kafka"
+        series = list(map(str, _APACHE_SERIES_BY_CONFLUENT[way.build.series] if is_confluent else way.build.series))
         assert (image.reference, image.version.split(".")[: len(series)]) == (way.name, series)
         if image.software in LAYOUTS and (official := _LOCK.components[way.component].image):
             laid_out = like_official(client, image, official, print)
