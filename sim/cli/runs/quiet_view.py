@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 
 from sim.checks.operations import WAITING
 from sim.cli.runs.verdict_lines import attempt_line, progress_of, verdict_lines
@@ -27,17 +28,17 @@ class _QuietView:
         self._groups: set[str] = set()
         self._running: dict[str, str] = {}
         """Each scenario without a verdict → how the sign of life names it."""
-        self._progress = ""
+        self._latest: VerdictUpdate | None = None
 
     @contextmanager
     def startup(self, names: tuple[str, ...]) -> Iterator[PlainProgress]:
         self._say(f"starting {counted(len(names), 'server')}")
         yield PlainProgress(names, console(), self._waiting.show, names_the_ready=False)
 
-    def announce(self, scenario: Scenario, number: int, total: int, _stack: str = "", /) -> None:
+    def announce(self, scenario: Scenario, _number: int, total: int, _stack: str = "", /) -> None:
         if scenario.group not in self._groups:
             self._groups.add(scenario.group)
-            self._say(f"{scenario.group}  ({number}/{total})")
+            self._say(f"{scenario.group}  ({self._latest.done if self._latest else 0}/{total})")
         self._running[scenario.name] = scenario.name
         self._show_running()
 
@@ -47,19 +48,23 @@ class _QuietView:
         if update.corrects or not (verdict.status is Status.PASS or verdict.known_contradiction):
             say("\n".join(verdict_lines(update, coloured=False)))
         if not update.corrects:
-            self._progress = f"  ({progress_of(update).strip()})"
+            self._latest = update
         self._show_running()
 
     def see(self, observation: Observation) -> None:
         if observation.op == ATTEMPT_MARK:
             say(attempt_line(observation))
+            if self._latest:  # the estimate was for one attempt
+                self._latest = replace(self._latest, remaining_s=None)
+            self._show_running()
         elif observation.op == WAITING and observation.scenario in self._running:
             self._running[observation.scenario] = f"{observation.scenario}, until {observation.detail['until']}"
             self._show_running()
 
     def _show_running(self) -> None:
         running = list(self._running.values())
-        self._waiting.show(f"running {some(running, 1)}{self._progress}" if running else "cleaning up")
+        progress = f"  ({progress_of(self._latest).strip()})" if self._latest else ""
+        self._waiting.show(f"running {some(running, 1)}{progress}" if running else "cleaning up")
 
     def _say(self, phase: str) -> None:
         say(f"{time.monotonic() - self._began_s:6.1f} s  {phase}")

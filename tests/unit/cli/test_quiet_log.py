@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from unittest.mock import Mock
+
 import pytest
 from click.testing import CliRunner
 
@@ -10,6 +12,7 @@ from sim.cli.app import cli
 from sim.cli.runs import quiet_view
 from sim.cli.terminal.spinner import heartbeat
 from sim.clock import SystemClock
+from sim.history import ATTEMPT_MARK, Observation, Outcome
 from sim.run.live_verdict import LiveVerdict, VerdictUpdate
 from sim.support.waiting import poll
 from sim.verdict import Status
@@ -60,3 +63,28 @@ def test_the_sign_of_life_says_what_is_running(capsys, monkeypatch):
         output.announce(second, 2, 2)
         output.verdict(VerdictUpdate(LiveVerdict(first.name, Status.PASS), 1, 2, 20.0))
         assert poll(has_said_it, SystemClock(), deadline_s=60.0)
+
+
+def test_a_phase_counts_the_verdicts_as_the_sign_of_life_does(capsys):
+    first = next(iter(SCENARIOS.values()))
+    other = next(scenario for scenario in SCENARIOS.values() if scenario.group != first.group)
+
+    with quiet_view.quiet_output() as output:
+        output.announce(first, 1, 2)
+        output.verdict(VerdictUpdate(LiveVerdict(first.name, Status.PASS), 1, 2))
+        output.announce(other, 2, 2)
+
+    assert f"{other.group}  (1/2)" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("op", "progress"), [("login", "(1/2, ~10 s left)"), (ATTEMPT_MARK, "(1/2)")])
+def test_a_repeated_scenario_ends_the_estimate(op, progress):
+    first, second, *_ = SCENARIOS.values()
+    waiting = Mock()
+    view = quiet_view._QuietView(waiting)
+    view.announce(second, 2, 2)
+    view.verdict(VerdictUpdate(LiveVerdict(first.name, Status.PASS), 1, 2, 10.0))
+
+    view.see(Observation(0.0, second.name, "rig", op, "", Outcome.OK, {"number": 2, "why": "the machine was busy"}))
+
+    waiting.show.assert_called_with(f"running {second.name}  {progress}")
