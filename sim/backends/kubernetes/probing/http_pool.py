@@ -6,6 +6,7 @@ import select
 import threading
 import time
 from collections import defaultdict, deque
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import fields
 from http.client import HTTPConnection
 
@@ -29,16 +30,24 @@ class HttpPool:
         self._cluster = cluster
         self._relay = relay
         self._lock = threading.Lock()
-        self._endpoints: dict[tuple[str, int], Endpoint] = {}
+        self._publisher = ThreadPoolExecutor(1, thread_name_prefix="publish")
+        self._direct: dict[tuple[str, int], Future[Endpoint | None]] = {}
         self._idle: dict[Endpoint, deque[tuple[float, HTTPConnection]]] = defaultdict(deque)
 
     def endpoint(self, address: str, port: int) -> Endpoint:
-        """The first call for a pod takes a moment. Raises RigError."""
+        """The relay's, until the pod's port is published.
+
+        Publishing may start a container. A request that waited for that would count as the application's delay, and
+        those that piled up behind it as an overload. Raises RigError.
+        """
         with self._lock:
-            if (address, port) not in self._endpoints:
-                direct = self._cluster.endpoint(address, port)
-                self._endpoints[address, port] = direct or self._relay.endpoint(address, port)
-            return self._endpoints[address, port]
+            if (address, port) not in self._direct:
+                self._direct[address, port] = self._publisher.submit(self._cluster.endpoint, address, port)
+            direct = self._direct[address, port]
+            is_known = direct.done()
+            if is_known and direct.exception():
+                del self._direct[address, port]  # the next request tries again
+        return (direct.result() if is_known else None) or self._relay.endpoint(address, port)
 
     def send(self, request: HttpRequest) -> HttpResponse:
         """Sends the request. Raises RigError.
@@ -84,3 +93,4 @@ class HttpPool:
     def close(self) -> None:
         """Closes all idle connections. It can be used again."""
         self.close_unneeded(idle_s=0.0)
+        wait(list(self._direct.values()))  # a container that starts later would outlive its cluster

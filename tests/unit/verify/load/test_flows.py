@@ -4,13 +4,16 @@ import threading
 from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from sim.backends.kubernetes.probing.http_pool import HttpPool
 from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse
+from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.servers.endpoint import Endpoint
+from sim.support.waiting import poll
 from sim.verify.observers.load.flows import FailedRequestError, TurnedAwayError, error_of
 
 
@@ -50,7 +53,7 @@ class _AnswersOnce(BaseHTTPRequestHandler):
     ("method", "target", "failure"), [("GET", "/", ""), ("GET", "/never", "cut"), ("POST", "/", "cut")]
 )
 def test_only_a_read_is_repeated_when_a_kept_connection_closes(monkeypatch, method, target, failure):
-    pool = HttpPool(SimpleNamespace(endpoint=Endpoint), relay=None)
+    pool = HttpPool(SimpleNamespace(endpoint=Endpoint), SimpleNamespace(endpoint=Endpoint))
     close_unneeded = pool.close_unneeded
     monkeypatch.setattr(pool, "close_unneeded", lambda idle_s=600: close_unneeded(idle_s))  # also on a busy machine
     with ThreadingHTTPServer(("127.0.0.1", 0), _AnswersOnce) as server, closing(pool):
@@ -61,3 +64,32 @@ def test_only_a_read_is_repeated_when_a_kept_connection_closes(monkeypatch, meth
         server.shutdown()
 
     assert (first.status, second.failure) == (204, failure)
+
+
+_POD = ("10.0.0.7", 8080)
+_RELAYED, _PUBLISHED = Endpoint("127.0.0.1", 1), Endpoint("127.0.0.1", 2)
+
+
+def _pool(publish):
+    return HttpPool(SimpleNamespace(endpoint=publish), SimpleNamespace(endpoint=lambda *_: _RELAYED))
+
+
+def _leaves_the_relay(pool):
+    return poll(lambda: pool.endpoint(*_POD) == _PUBLISHED, SystemClock(), deadline_s=60.0)
+
+
+def test_no_request_waits_for_a_new_pods_port():
+    is_published = threading.Event()
+    pool = _pool(lambda *_: is_published.wait(60) and _PUBLISHED)
+
+    assert [pool.endpoint(*_POD), pool.endpoint(*_POD)] == [_RELAYED, _RELAYED]
+    is_published.set()
+    assert _leaves_the_relay(pool)
+
+
+def test_a_port_that_could_not_be_published_is_reported_and_tried_again():
+    pool = _pool(Mock(side_effect=[RigError("no port"), _PUBLISHED]))
+
+    with pytest.raises(RigError, match="no port"):
+        _leaves_the_relay(pool)
+    assert _leaves_the_relay(pool)
