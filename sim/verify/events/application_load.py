@@ -138,6 +138,8 @@ class DrillAtRate(Event):
     objective: Objective | None = None
     held_per_s: float = 0.0
     """Without a fault."""
+    usual_error_share: float = 0.0
+    """Of its requests at the rates that held without a fault."""
     stage: Stage | None = None
     pods: tuple[Pods, ...] = ()
     has_evicted_several: bool = False

@@ -16,7 +16,7 @@ from sim.topology.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.load.bottleneck import Limit, bottleneck_of
 from sim.verify.checks.load.drills_at_rate import is_missed, shortage_behind_miss
-from sim.verify.checks.load.stages import has_killed, held_rate_per_s, meets, overloads, rounded
+from sim.verify.checks.load.stages import has_killed, held_rate_per_s, meets, overloads, rounded, usual_error_share
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.context import Verification
 from sim.verify.drills.at_rate import LoadedDrill
@@ -98,6 +98,7 @@ class DrillsAtRate:
             option=drill.option,
             objective=flow.objective if flow.objective and flow.objective.rate_per_s else None,
             held_per_s=held_rate_per_s(climb.stages),
+            usual_error_share=usual_error_share(climb.stages),
         )
         return LoadedDrill(self.runner.platform, self.recorder, self.runner, flow, rate_per_s, drill, event)
 

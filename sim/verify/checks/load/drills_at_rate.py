@@ -36,6 +36,7 @@ _SPREAD = "Add a PodDisruptionBudget with maxUnavailable: 1, and replicas until 
 _FAILS_PROBES_S = 3
 """With no core free for so long, requests and probes may time out."""
 _CLEARLY_LESS = 0.9
+_CLEARLY_MORE = 2.0
 
 
 def judge_drills_at_rate(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -116,6 +117,9 @@ def _judge(drill: DrillAtRate, stage: Stage, subjects: Subjects, details: Detail
 def _excuse(drill: DrillAtRate, stage: Stage) -> str:
     if 2 * stage.turned_away > stage.failed and _has_failures(drill, stage):
         return "it turned sim's one user away"
+    is_usual = not has_errors(stage, _CLEARLY_MORE * drill.usual_error_share)
+    if is_usual and not (drill.objective or drill.restarts or drill.evidence):
+        return "about as many fail without a fault"
     return "this machine had no CPU left" if _is_of_the_machine(drill, stage) else shortage_behind_miss(drill)
 
 

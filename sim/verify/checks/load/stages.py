@@ -56,6 +56,13 @@ def held_rate_per_s(stages: Sequence[Stage]) -> float:
     return held.rate_per_s if (held := highest_held(stages)) else 0.0
 
 
+def usual_error_share(stages: Sequence[Stage]) -> float:
+    """Of all requests at the rates that held."""
+    held = list(filter(has_held, stages))
+    failed = sum(stage.failed for stage in held)
+    return failed / (failed + sum(stage.acknowledged for stage in held)) if held else 0.0
+
+
 def overloads(stages: Sequence[Stage]) -> list[Stage]:
     """Returns those above the highest rate that held, the lowest first."""
     held_per_s = held_rate_per_s(stages)

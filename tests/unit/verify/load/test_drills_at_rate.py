@@ -6,6 +6,7 @@ from sim.history import Outcome
 from sim.support.settings.objectives import Objective
 from sim.verdict import Status
 from sim.verify.checks.load.drills_at_rate import judge_drills_at_rate
+from sim.verify.checks.load.stages import usual_error_share
 from sim.verify.events.application_load import DrillAtRate, Pods, Restart
 from tests.unit.verify.load.histories import WEB, judged, stage
 
@@ -57,6 +58,25 @@ def test_a_miss_is_an_error_only_with_an_objective_and_a_free_core(shown, with_o
 )
 def test_a_restart_and_a_lasting_failure_miss_any_objective(harm):
     assert outcome(drill(objective=OBJECTIVE, **harm)) == "error"
+
+
+@pytest.mark.parametrize(
+    ("failed", "more", "expected"),
+    [
+        (0, {}, "PASS"),
+        (4, {}, "not checked"),
+        (12, {}, "warning"),
+        (4, {"evidence": "it still failed"}, "warning"),
+        (4, {"objective": Objective(p99_ms=200, rate_per_s=50, error_share=0.001)}, "error"),
+    ],
+)
+def test_a_rollout_is_not_blamed_for_what_fails_without_it(failed, more, expected):
+    assert outcome(drill({"acknowledged": 1000, "failed": failed}, usual_error_share=0.005, **more)) == expected
+
+
+def test_the_usual_failures_are_those_at_the_rates_that_held():
+    stages = [stage(50, acknowledged=500), stage(100, acknowledged=497, failed=3), stage(200, failed=300)]
+    assert (usual_error_share(stages), usual_error_share([])) == (0.003, 0.0)
 
 
 def test_a_drain_of_pods_that_need_not_share_a_node_is_only_a_warning():
