@@ -32,8 +32,8 @@ START_NOTICES: Final = (
     r"\[MY-0100(?:75|68)\]|\[MY-010918\] \[Server\] .default_authentication_plugin"
     # RabbitMQ: the cookie's source, an empty store, and the first node of a new cluster, which has none to join.
     r"|Overriding Erlang cookie|: rebuilding indices from scratch"
-    r"|Could not auto-cluster with node \S+ \{error,\s*$|\btables_not_present\}"
-    r"| {20}mnesia_not_running\}\s*$"  # the same notice's second line, for a peer that is earlier in its start
+    r"|Could not auto-cluster with node \S+ \{(?:error|badrpc),\s*$|\btables_not_present\}"
+    r"| {20}(?:mnesia_not_running|nodedown)\}\s*$"  # the same notice's second line, for a peer that starts later
     # Redis before 7.2 marks its banner as a warning; the memory setting is the machine's.
     r"| # (?:oO0OoO0OoO0Oo|Redis version=|Configuration loaded|Server initialized|WARNING Memory overcommit)"
     r"|Traefik can reject some encoded characters"
