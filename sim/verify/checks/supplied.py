@@ -14,6 +14,7 @@ from sim.verdict import Status
 from sim.verify.checks.doubts.on_own_cluster import failed_on_guesses
 from sim.verify.checks.predicted.queues import NOT_DURABLE
 from sim.verify.checks.subjects import Subjects
+from sim.verify.checks.survives import recovery
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.availability import INTERRUPTED, SINGLE_POINT
 from sim.verify.checks.survives.journeys.rules import IN_DRILLS
@@ -57,11 +58,16 @@ def _of_supplied_server(result: Result, observations: Sequence[Observation], inv
         client = _first_client(result.subject, observations, subjects) or result.subject
         aspect = f"{result.aspect} {subjects.name(result.subject)}".strip()
         yield replace(result, subject=client, aspect=aspect, place=subjects.place(client), origin=Origin.IMAGES)
-    elif name in _OF_JOURNEYS:
+    elif name in _OF_JOURNEYS or _is_a_drill_left_out(result):
         yield result
     elif result.status is not Status.PASS and not result.beyond_fidelity and name not in _OF_SIMS_SETUP:
         message = f"sim has supplied this server, so this is no finding about your manifests: {result.message}"
         yield replace(result, status=Status.UNKNOWN, message=message, origin=Origin.SIM, mend=_CHECK_THE_SETTINGS)
+
+
+def _is_a_drill_left_out(result: Result) -> bool:
+    """Its clients have not had that fault, and their PASS in the other drills does not say so."""
+    return result.rule is recovery.NO_RETURN and result.beyond_fidelity and bool(result.facts.drills)
 
 
 def _first_client(server: str, observations: Sequence[Observation], subjects: Subjects) -> str:

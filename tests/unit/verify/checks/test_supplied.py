@@ -6,15 +6,18 @@ import tomllib
 
 import pytest
 
+from sim.facts import Facts
 from sim.result import Origin, Step
 from sim.verdict import Status
 from sim.verify.checks.coverage import coverage_of
 from sim.verify.checks.judge import Evidence, judge_step
 from sim.verify.checks.outcome import step_status
+from sim.verify.checks.subjects import NOT_CHECKED
 from sim.verify.checks.supplied import about_applications
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.journeys.rules import LOSES_WRITES
+from sim.verify.checks.survives.recovery import NO_RETURN
 from sim.verify.events import operations as ops
 from sim.verify.report.supplied import SuppliedRow, settling_lines, supplied_sentence, with_users
 from tests.unit.samples.verifications.verify_live_sample import (
@@ -130,3 +133,11 @@ def journey_into(store):
 def test_a_server_counts_as_used_only_if_an_application_was_seen_there(observations, sentence):
     row = SuppliedRow("server", "supplied-mysql", "", subject(SERVER))
     assert supplied_sentence(with_users([row], observations, INVENTORY)) == sentence
+
+
+def test_a_drill_that_its_clients_did_not_get_is_listed_and_one_that_they_got_is_not():
+    facts = Facts(drills=("read-only failover",))
+    left_out = NO_RETURN.unknown(subject(SERVER), "Not drilled.", facts=facts, **NOT_CHECKED)
+    recovered = NO_RETURN.passed(subject(SERVER), "It had all its pods again.", facts=facts)
+
+    assert list(about_applications([left_out, recovered], history(), INVENTORY)) == [left_out]
