@@ -16,6 +16,7 @@ from sim.backends.kubernetes.probing.in_pod.relay import connection_to, exchange
 from sim.backends.kubernetes.probing.relay import Relay
 from sim.servers.endpoint import Endpoint
 
+_PUBLISH_TIMEOUT_S = 60.0
 _MAX_IDLE_S = 0.5
 """Less than any usual server waits before it closes a connection, so that no request crosses that."""
 
@@ -35,7 +36,7 @@ class HttpPool:
         self._idle: dict[Endpoint, deque[tuple[float, HTTPConnection]]] = defaultdict(deque)
 
     def endpoint(self, address: str, port: int) -> Endpoint:
-        """The relay's, until the pod's port is published.
+        """Returns the pod's published port, or the relay's until that is published.
 
         Publishing may start a container. A request that waited for that would count as the application's delay, and
         those that piled up behind it as an overload. Raises RigError.
@@ -93,4 +94,5 @@ class HttpPool:
     def close(self) -> None:
         """Closes all idle connections. It can be used again."""
         self.close_unneeded(idle_s=0.0)
-        wait(list(self._direct.values()))  # a container that starts later would outlive its cluster
+        # A container that starts later would outlive its cluster.
+        wait(list(self._direct.values()), timeout=_PUBLISH_TIMEOUT_S)
