@@ -71,10 +71,12 @@ def conclude_attempt(scenario: Scenario, context: ScenarioContext, began_s: floa
     if not has_passed:  # most scenarios take less time than this wait
         context.meter.catch_up()
     ended_s = context.clock.now_s() - context.origin_s
-    detail = {"periods": context.meter.since(began_s).rows()}
+    contention = context.meter.since(began_s)
+    detail = {"periods": contention.rows()}
     recorded = Observation(ended_s, scenario.name, "rig", ops.CONTENTION, "", Outcome.OK, detail)
     context.history.append(recorded)
-    if has_passed:
+    # Contention can also undo a PASS: a knee and a control rest on a limit that was missed.
+    if has_passed and not contention.lost_s():
         return verdict, ""
     (attempt,) = attempts_of(replace(evidence, observations=(*seen, recorded)))
     verdict, _ = judge_attempt(scenario, attempt)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 import pytest
 
 from scenarios import SCENARIOS
+from scenarios.kubernetes.checks.controls import note_control
 from sim.checks import operations as ops
 from sim.checks.facts import Fact, ask, equals, until
 from sim.checks.findings import Findings
@@ -100,6 +101,20 @@ def test_attempts_go_on_until_one_decides_or_three_are_made(attempts: list[tuple
     assert server.behaviours == [_FAST]
     listed = [line for line in result.evidence if line.startswith("attempt ")]
     assert len(listed) == (len(attempts) if len(attempts) > 1 else 0)
+
+
+@pytest.mark.parametrize(
+    ("shares", "status"), [([_QUIET], Status.PASS), ([_BUSY, _QUIET], Status.PASS), ([_BUSY] * 3, Status.UNKNOWN)]
+)
+def test_a_pass_that_rests_on_a_missed_limit_is_repeated_on_a_busy_machine(shares: list[float], status: Status) -> None:
+    def judge_control(evidence: Evidence) -> Verdict:
+        findings = Findings()
+        note_control(findings, "a slow server", ["it was slow"] if _judge(evidence).status is Status.FAIL else [])
+        return findings.verdict(lambda _: "the control was slow")
+
+    scenario = replace(_Server([_SLOW] * 3).scenario(), judge=judge_control)
+    result = _result(FakePlatformRun(scenario, only=("redis",)), shares)
+    assert (result.verdict, result.attempts) == (status, len(shares))
 
 
 def test_three_undecided_attempts_say_what_was_short_and_each_began_alike() -> None:
