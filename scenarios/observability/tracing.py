@@ -34,7 +34,8 @@ _ARRIVAL_S: Final = 20.0
 _SETTLED_S: Final = 30.0
 _POLL_S: Final = 0.1
 _TIMED: Final = 5
-_PAIRS: Final = 6
+_PAIRS: Final = 20
+"""One window of six that is a third faster than its twin would leave the result open."""
 _REQUESTS: Final = 60
 _ACCEPTED: Final = 200
 _FAILED: Final = 500

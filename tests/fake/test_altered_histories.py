@@ -66,9 +66,9 @@ def _banned_after_three_failures(history: Sequence[Observation]) -> list[Observa
     return [*history[:fourth], *_with("ingress-request", "failing", by="nobody", status=0)(history[fourth:])]
 
 
-def _every_second_silent_window_is_slow(history: Sequence[Observation]) -> list[Observation]:
+def _slow_silent_windows(*, one_in: int) -> Alteration:
     slow = _in_window("silent", taken_s=lambda taken_s: [3 * latency_s for latency_s in taken_s])
-    return [slow([seen])[0] if seen.detail.get("pair", 0) % 2 else seen for seen in history]
+    return lambda history: [slow([seen])[0] if seen.detail.get("pair", 0) % one_in == 1 else seen for seen in history]
 
 
 def _no_write_after_the_kill(tried_for_s: float) -> Alteration:
@@ -168,7 +168,8 @@ _ALTERATIONS: dict[str, list[tuple[Alteration, Status, str]]] = {
     "observability/tracing-silent-collector": [
         (_in_window("silent", refused=1), FAIL, "not answered while the collector was silent"),
         (_in_window("answering", refused=1), UNKNOWN, "although the collector was there"),
-        (_every_second_silent_window_is_slow, UNKNOWN, "the noise hides"),
+        (_slow_silent_windows(one_in=4), UNKNOWN, "the noise hides"),
+        (_slow_silent_windows(one_in=2), FAIL, "without an answering collector a request takes"),
     ],
     "observability/state-restart": [
         (_with("pod-state", "during", Outcome.INDETERMINATE, message="timed out"), UNKNOWN, "did not answer during"),
