@@ -164,6 +164,7 @@ class Scenario:
     a parallel run may give it a small stack. ``own_stack``: its servers and the platform's would disturb each other, so
     in a run with other scenarios it gets a separate stack, which is not up while theirs is. ``runs_first``: a
     fault before it would leave traces that no reset removes, such as those in Prometheus, and spoil its evidence.
+    ``load_test``: it measures what its servers carry, so in a long run it gets a fresh stack with only those.
 
     ``cluster``: it needs a Kubernetes cluster, ``bare`` or with the ``platform`` on it. ``stand_ins`` are the parts of
     that cluster, beside the control plane, on which the claim rests; they count for its fidelity.
@@ -234,6 +235,7 @@ class Scenario:
     effect: Effect = Effect.CHANGES_USER_DATA
     keeps_to_one_service: bool = False
     corrections: tuple[str, ...] = ()
+    load_test: bool = False
 
     @property
     def all_capabilities(self) -> tuple[Capability, ...]:

@@ -23,7 +23,7 @@ from .requests import REQUESTS
 # Single servers first, then the whole platform, and the test with a fault last. The results depend on the machine as
 # well, so no other scenario may run at the same time.
 SCENARIOS: tuple[Scenario, ...] = tuple(
-    replace(scenario, exclusive=True, capabilities=(Capability.USAGE, *scenario.capabilities))
+    replace(scenario, exclusive=True, load_test=True, capabilities=(Capability.USAGE, *scenario.capabilities))
     for scenario in (
         *needing((BROKER, BROKER_DELIVERY, MYSQL, OBJECT_STORE, REDIS), Capability.FAULTS),  # their controls pause them
         REQUESTS,

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from sim.backends.preparing import StackOptions, complete_plan
 from sim.errors import BadInput, RigError
 from sim.record import LeftOut
-from sim.run.durations import expected_s
+from sim.run.durations import START_S, cost_s, expected_s
 from sim.run.execution import Keep
 from sim.run.lanes import Step, steps_of
 from sim.run.placement import Assigned, Place
@@ -19,6 +19,9 @@ from sim.scenario import Scenario
 from sim.topology.plan.model import Plan, ServerKind
 
 Say = Callable[[str], None]
+
+_LONG_RUN_S = 10 * START_S[""]
+"""From here on, the start of one more stack adds at most a tenth."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +85,7 @@ def divide(assigned: Assigned, division: Division, say: Say) -> tuple[tuple[Batc
     whole = _whole_stack(place, main, division)
     if place.options.policies is not None:
         check_policies(place.options.policies, whole.plan, complete_plan(place.file, place.options.environment), say)
-    kinds = {server.kind for server in whole.plan.servers} | needed_kinds(apart, watched=False)
+    kinds = {server.kind for server in whole.plan.servers}.union(*(needed_kinds(each, watched=False) for each in apart))
     if division.share_of(scenarios) and (missing := place.backend.missing_images(place.file.topology, kinds, say)):
         scenarios, lacking = _without_kinds(scenarios, missing, say)
         left_out += lacking
@@ -91,7 +94,7 @@ def divide(assigned: Assigned, division: Division, say: Say) -> tuple[tuple[Batc
     wishes = replace(division, jobs=division.jobs or (1 if single else None))
     first = [_main_batch(place, share, whole, wishes, say)] if (share := division.share_of(main)) else []
     batches = []
-    for other, selected in ((place, division.share_of(apart)), *further):
+    for other, selected in (*((place, division.share_of(each)) for each in apart), *further):
         if not (some := division.share_of(selected)):
             continue
         # --keep and --only describe one stack. On Kubernetes, that is the cluster with the platform.
@@ -111,15 +114,28 @@ def divide(assigned: Assigned, division: Division, say: Say) -> tuple[tuple[Batc
 
 def _set_apart(
     place: Place, scenarios: Sequence[Scenario], *, single: bool
-) -> tuple[Sequence[Scenario], Sequence[Scenario]]:
-    """The others, and those that want a stack of their own, unless all do.
+) -> tuple[Sequence[Scenario], Sequence[Sequence[Scenario]]]:
+    """The scenarios for the main stack, and those for each separate one.
 
     A replicated database takes CPU time even when it is idle, and loses members when a load test starves it.
     """
-    apart = [scenario for scenario in scenarios if scenario.own_stack]
-    if single or not place.backend.concurrent or len(apart) == len(scenarios):
+    main = [scenario for scenario in scenarios if not scenario.own_stack]
+    if single or not place.backend.concurrent or not main:
         return scenarios, ()
-    return [scenario for scenario in scenarios if not scenario.own_stack], apart
+    load_tests = _load_tests_of_a_long_run(place, main)
+    with_own_stack = [scenario for scenario in scenarios if scenario.own_stack]
+    return [scenario for scenario in main if scenario not in load_tests], (load_tests, with_own_stack)
+
+
+def _load_tests_of_a_long_run(place: Place, scenarios: Sequence[Scenario]) -> list[Scenario]:
+    """On the main stack they would also measure what its faults have left behind, and the cost of its monitoring.
+
+    They stay there under a user's policies, which are written for that stack's pods.
+    """
+    others_s = sum(cost_s(one, concurrent=bool(one.lane)) for one in scenarios if not one.load_test)
+    if others_s < _LONG_RUN_S or place.options.policies is not None:
+        return []
+    return [scenario for scenario in scenarios if scenario.load_test]
 
 
 def _whole_stack(place: Place, scenarios: Sequence[Scenario], division: Division) -> PlannedStack:

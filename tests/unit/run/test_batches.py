@@ -75,17 +75,47 @@ def test_whole_run_tries_every_claim_once() -> None:
     assert [(type(b.place.backend).__name__, b.place.options.environment, b.main) for b in batches] == [
         ("_WithoutEngine", "development", True),
         ("_WithoutEngine", "development", False),
+        ("_WithoutEngine", "development", False),
         ("_WithoutEngine", "staging", False),
         ("_WithoutEngine", "production", False),
         ("Kubernetes", "development", False),
         ("Kubernetes", "staging", False),
         ("EmptyCluster", "development", False),
     ]
-    main, clusters, with_volumes, with_binary_log, *_ = batches
+    main, _, clusters, with_volumes, with_binary_log, *_ = batches
     assert _kinds(with_volumes.stacks[0].plan) == {"mysql", "rabbitmq"}
     assert not [kind for kind in _kinds(main.stacks[-1].plan) if kind.endswith(("-cluster", "-router"))]
     assert all(scenario.own_stack for scenario in clusters.scenarios)
     assert _kinds(with_binary_log.stacks[0].plan) == {"mysql", "object-store"}
+
+
+_LONG_RUN = ("isolation", "observability", "throughput")
+
+
+def test_load_tests_of_a_long_run_get_the_stack_that_they_have_alone() -> None:
+    (main, loaded), left_out = _divided(*_LONG_RUN, images={"orders-service": "shop/orders:1"})
+    (alone,), _ = _divided("throughput", images={"orders-service": "shop/orders:1"})
+    assert left_out == ()
+    assert not any(scenario.load_test for scenario in main.scenarios)
+    assert (loaded.steps, loaded.stacks[0].options) == (alone.steps, alone.stacks[0].options)
+    assert "jaeger" in _kinds(main.stacks[-1].plan) - _kinds(loaded.stacks[0].plan)
+
+
+def test_load_tests_cost_the_essential_run_no_further_start() -> None:
+    essential = [scenario.name for scenario in select(SCENARIOS, (), essential_only=True)]
+    (batch,), _ = _divided(*essential)
+    assert any(scenario.load_test for scenario in batch.scenarios)
+
+
+def test_load_tests_stay_on_the_stack_that_is_kept() -> None:
+    (batch,), left_out = _divided(*_LONG_RUN, division=Division(None, Keep("always")))
+    assert (left_out, len(batch.scenarios)) == ((), len(select(SCENARIOS, _LONG_RUN)))
+
+
+def test_load_tests_stay_under_the_policies_of_the_user() -> None:
+    (main, _), _ = _divided(*_LONG_RUN)
+    (batch,), left_out = _divided(*_LONG_RUN, policies=main.stacks[-1].plan.policies)
+    assert (left_out, len(batch.scenarios)) == ((), len(select(SCENARIOS, _LONG_RUN)))
 
 
 @pytest.mark.parametrize("division", [Division(None), Division(1, serial=True), Division(4)])
