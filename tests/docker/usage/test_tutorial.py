@@ -120,3 +120,13 @@ def test_the_tutorial_ends_in_a_pass(terminal):
     passed = {(each["rule"], each["subject"]) for each in fixed["results"] if each["status"] == "PASS"}
     assert passed >= {*_DEFECTS, _OF_THE_WORKER}
     assert [fixed["coverage"][key] for key in ("own_programs", "drilled_servers")] == [5, 3]
+
+
+def test_the_optional_part_runs_the_platform_after_the_shop(terminal):
+    shop, _, platform = (_DOCS / "tutorial.md").read_text(encoding="utf-8").partition("\n## Optional")
+    enter_the_shop = _commands(shop)[0]
+
+    output = terminal.machine.run("\n".join([enter_the_shop, *_commands(platform)]))
+
+    assert "stack tutorial: ready (development" in output
+    assert re.search(r"^PASS", output, re.MULTILINE), output
