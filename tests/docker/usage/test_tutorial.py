@@ -129,4 +129,7 @@ def test_the_optional_part_runs_the_platform_after_the_shop(terminal):
     output = terminal.machine.run("\n".join([enter_the_shop, *_commands(platform)]))
 
     assert "stack tutorial: ready (development" in output
+    before_the_kill, after_the_kill = output.split("Heal it: ")
+    assert '{"items":[{"sku":' in before_the_kill
+    assert '"status":503' in after_the_kill
     assert re.search(r"^PASS", output, re.MULTILINE), output
