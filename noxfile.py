@@ -271,6 +271,7 @@ def _run_long_tests(session: nox.Session, selection: Sequence[str], passes: Mapp
     """Runs pytest once for each pass, and returns the number of skipped tests. Fails unless some test has run."""
     failed = []
     for name, options in passes.items():
+        Path(_junit_file(name)).unlink(missing_ok=True)  # with an option such as --help, pytest writes no new one
         try:
             # Exit code 5: the selection has no test for this pass.
             session.run("pytest", *selection, *options, _junit(name), success_codes=(0, 5))
@@ -278,7 +279,7 @@ def _run_long_tests(session: nox.Session, selection: Sequence[str], passes: Mapp
             failed.append(name)
     if failed:
         session.error(f"pytest failed in {' and '.join(failed)}: see its output above")
-    total, skipped = _count_tests(*passes)
+    total, skipped = _count_tests(*(name for name in passes if Path(_junit_file(name)).exists()))
     if skipped == total:
         session.error("No test has run: the selection is empty, or all of it was skipped.")
     return skipped
