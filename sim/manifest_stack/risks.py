@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from sim.actions.faults.table import DRILL_FAULTS
 from sim.backends.kubernetes.resources import Object
@@ -16,6 +16,8 @@ from sim.topology.object_id import ObjectId
 from sim.verify.drills.data_risks import TEMPORARY, predicted_risks
 from sim.verify.drills.table import DRILLS
 
+Consent = Callable[[Sequence[str]], None]
+"""Gets what a change may lose, and raises BadInput unless the user agrees."""
 _ON_THE_NETWORK = {"loss", "latency", "bandwidth", "pause", "cpu"} | {
     drill.option for drill in DRILLS if not drill.restarts_targets
 }

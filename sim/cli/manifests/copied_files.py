@@ -7,8 +7,8 @@ from sim.backends.kubernetes.resources import uid_of
 from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.spinner import say
 from sim.manifest_stack.opening import data_at_risk
+from sim.manifest_stack.resuming import resume
 from sim.manifest_stack.stack import ManifestStack
-from sim.manifest_stack.starting import resume
 from sim.manifest_stack.watch.copying import Copier, has_copied_files
 
 

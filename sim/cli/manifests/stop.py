@@ -12,7 +12,7 @@ from sim.cli.manifests.up import print_note
 from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.spinner import spinner
 from sim.errors import BadInput
-from sim.manifest_stack.starting import stop_keeping_data
+from sim.manifest_stack.resuming import stop_keeping_data
 
 
 def stop_stacks(names: Sequence[str], *, yes: bool) -> None:

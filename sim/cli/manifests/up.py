@@ -29,9 +29,10 @@ from sim.cli.verify.plan import Plan, make_plan, with_project_defaults
 from sim.errors import BadInput
 from sim.manifest_stack.addresses import Ports
 from sim.manifest_stack.attaching import attached
+from sim.manifest_stack.resuming import resume
 from sim.manifest_stack.saved import load_deployment
 from sim.manifest_stack.stack import ManifestStack
-from sim.manifest_stack.starting import resume, started_stack
+from sim.manifest_stack.starting import started_stack
 from sim.report.printable import one_line
 from sim.servers.planning.fixed_ports import requested_ports, with_fixed_ports
 from sim.support.settings.project import find_project
