@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
 from urllib.parse import quote
@@ -29,11 +29,12 @@ _RECORDING_TIMEOUT_S = 15.0
 
 @dataclass(frozen=True, slots=True)
 class ServerData:
-    """``folder`` has one for the rows of each record."""
+    """``folder`` has one for the rows of each record. ``own_ports``: what to dial for a port behind a fence."""
 
     workloads: Workloads
     control: WorkloadControl
     folder: Path
+    own_ports: Mapping[int, int] = field(default_factory=dict)
 
     def primary(self, server: Server) -> str:
         """Returns the pod that takes its writes, by its name in the plan."""
@@ -47,7 +48,7 @@ class ServerData:
     def parts(self, fresh: RecordedContents) -> list[OwnData]:
         """Returns one for each server whose contents were recorded."""
         recorded = fresh.own_servers
-        return [self._part(name, server, fresh) for name, server in self.servers() if name in recorded]
+        return [self.part(name, server, fresh) for name, server in self.servers() if name in recorded]
 
     def record(
         self, fresh: RecordedContents, how: Callable[[OwnData], None], servers: Mapping[str, Server]
@@ -57,7 +58,7 @@ class ServerData:
         def record_one(name: str) -> SimError | None:
             def attempt() -> None:
                 fresh.own_servers[name] = RecordedContents({}, None, None)
-                part = self._part(name, servers[name], fresh)
+                part = self.part(name, servers[name], fresh)
                 part.client.rows.folder.mkdir(parents=True, exist_ok=True)
                 how(part)
 
@@ -87,7 +88,7 @@ class ServerData:
                 for server in (server for server in self.workloads.servers_in(workload) if data_of(server.store)):
                     yield name if server is main else f"{name}:{server.container.name}", server
 
-    def _part(self, name: str, server: Server, fresh: RecordedContents) -> OwnData:
+    def part(self, name: str, server: Server, fresh: RecordedContents) -> OwnData:
         data, pod = data_of(server.store), self.primary(server)
         if data is None:
             raise RigError(f"sim has no client for {server.store.title}.")
@@ -105,5 +106,5 @@ class ServerData:
         return bool(ask and ask(self._login(server, pod)))
 
     def _login(self, server: Server, pod: str) -> Login:
-        route = cache(partial(self.control.endpoint_at, pod, server.port))
+        route = cache(partial(self.control.endpoint_at, pod, self.own_ports.get(server.port, server.port)))
         return Login(pod, route, server.credentials, SystemClock(), queue_type="classic")

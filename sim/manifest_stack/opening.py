@@ -11,9 +11,9 @@ from sim.actions.faults.table import ALL_FAULTS, FaultKind
 from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
 from sim.backends.containers.inventory import meant_manifests, resolve_stack_id
-from sim.backends.containers.saved import active_faults, cluster_state, state
+from sim.backends.containers.saved import active_faults, checkpoints, cluster_state, restarts, state
 from sim.backends.containers.stack import LiveStack, open_stack
-from sim.errors import RigError
+from sim.errors import RigError, SimError
 
 if TYPE_CHECKING:
     from sim.manifest_stack.stack import ManifestStack
@@ -32,7 +32,10 @@ def open_meant(stack: str | None, *, only_started: bool = False) -> LiveStack:
 
 
 def open_manifests(stack_id: str, *, only_started: bool = False) -> ManifestStack:
-    """Heals the faults that a killed process has left. Raises RigError for one that is stopped."""
+    """Finishes the restart and heals the faults that a killed process has left.
+
+    Raises RigError for one that is stopped.
+    """
     from sim.backends.kubernetes.own_cluster import was_left_in_use
     from sim.manifest_stack.attaching import undo_drills
     from sim.manifest_stack.stack import ManifestStack
@@ -40,6 +43,9 @@ def open_manifests(stack_id: str, *, only_started: bool = False) -> ManifestStac
     if has_stopped(stack_id):
         what = f"Stack {stack_id} is stopped. {freshness.unreturned_data_warning(stack_id)}".strip()
         raise RigError(what, next_step=f"sim up --stack {stack_id}, which resumes it")
+    if (restart := restarts.load(stack_id)) and not restart.failure and not state.owner_alive(stack_id):
+        with state.ownership(stack_id):
+            finish_restart(stack_id)
     stack = ManifestStack(stack_id, only_started=only_started)
     if any(map(active_faults.is_orphaned, active_faults.load(stack_id))) and not state.owner_alive(stack_id):
         with state.ownership(stack_id):
@@ -48,6 +54,21 @@ def open_manifests(stack_id: str, *, only_started: bool = False) -> ManifestStac
         with state.ownership(stack_id):
             undo_drills(stack.running, stack.deployment)
     return stack
+
+
+def finish_restart(stack_id: str) -> None:
+    """The caller owns the stack, and goes on with its own work even if this fails: that may be the fix."""
+    from sim.manifest_stack.stack import ManifestStack
+
+    if restarts.load(stack_id) is None:
+        return
+    own = ManifestStack(stack_id, only_started=True).checkpoints
+    try:
+        own.notes.extend(own.finish())
+        own.prune()
+    except SimError as error:
+        own.notes.append(f"{error.what} {error.evidence}".strip())
+    checkpoints.leave_notes(stack_id, own.notes)
 
 
 def has_stopped(stack_id: str) -> bool:

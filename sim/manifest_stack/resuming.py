@@ -6,74 +6,102 @@ from dataclasses import replace
 
 from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import active_faults, checkpoints, state
+from sim.backends.containers.saved import active_faults, checkpoints, cluster_state, restarts, state
 from sim.backends.containers.saved.checkpoints import SET_ASIDE
-from sim.backends.kubernetes.lifecycle import last_start, open_cluster, resume_cluster, stop_cluster
+from sim.backends.containers.saved.restarts import Phase
+from sim.backends.kubernetes.lifecycle import open_cluster, resume_cluster, stop_cluster
+from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.own_cluster import was_left_in_use
 from sim.backends.kubernetes.platform.view import PodView
 from sim.backends.preparing import Say
+from sim.errors import BadInput
 from sim.manifest_stack.attaching import undo_drills
-from sim.manifest_stack.checkpoints.members import data_in_memory
+from sim.manifest_stack.checkpoints.earlier_release import adopt_kept_data
+from sim.manifest_stack.checkpoints.memory import lost_in_a_reboot
 from sim.manifest_stack.checkpoints.resetting import heal
-from sim.manifest_stack.opening import has_stopped
+from sim.manifest_stack.opening import finish_restart, has_stopped
 from sim.manifest_stack.risks import Consent
+from sim.manifest_stack.saved import load_deployment
 from sim.manifest_stack.stack import ManifestStack
+from sim.manifest_stack.workloads import Workloads
 from sim.support.waiting import poll
 
 _KUBELET_TIMEOUT_S = 120.0
 
 
 def resume(stack_id: str, say: Say) -> None:
-    """Starts what has stopped, and ends every fault. Raises SimError."""
+    """Starts what has stopped, finishes what was interrupted, and ends every fault. Raises SimError."""
     with state.ownership(stack_id):
-        was_stopped = has_stopped(stack_id)
-        has_kept_data = _take_stop_mark(stack_id)
-        resume_cluster(connect(), open_cluster(stack_id), say)
-        if not (was_stopped or active_faults.load(stack_id) or was_left_in_use(stack_id)):
-            return
-        stack = ManifestStack(stack_id, only_started=True)
-        if was_stopped:
-            say(f"resuming stack {stack_id}")
-            poll(lambda: _is_reported(stack), stack.clock, deadline_s=_KUBELET_TIMEOUT_S, poll_s=0.5)
-        if was_left_in_use(stack_id):
-            undo_drills(stack.running, stack.deployment)
-        for fault in active_faults.heal(stack_id, stack.engine, lambda _: True):
-            say(f"healed: {fault.fault} of {', '.join(fault.targets)}")
-        if has_kept_data:
-            say("restoring its data")
-            for line in (*stack.checkpoints.give_back(), *stack.checkpoints.notes):
-                say(line)
+        _resume(stack_id, say)
+
+
+def _resume(stack_id: str, say: Say) -> None:
+    have_nodes_stopped = not _has_running_nodes(stack_id)
+    was_stopped = have_nodes_stopped or has_stopped(stack_id)
+    if have_nodes_stopped:
+        adopt_kept_data(stack_id)
+        _name_lost_memory(stack_id)
+    if (restart := restarts.load(stack_id)) and restart.waits_for_up:
+        restarts.save(stack_id, replace(restart, waits_for_up=False))
+    resume_cluster(connect(), open_cluster(stack_id), say)
+    if not (was_stopped or restart or active_faults.load(stack_id) or was_left_in_use(stack_id)):
+        return
+    stack = ManifestStack(stack_id, only_started=True)
+    if was_stopped:
+        say(f"resuming stack {stack_id}")
+        poll(lambda: _is_reported(stack), stack.clock, deadline_s=_KUBELET_TIMEOUT_S, poll_s=0.5)
+    if restart:
+        say("restoring its data")
+        finish_restart(stack_id)
+    if was_stopped:
+        stack.checkpoints.await_files(_KUBELET_TIMEOUT_S)
+    if was_left_in_use(stack_id):
+        undo_drills(stack.running, stack.deployment)
+    for fault in active_faults.heal(stack_id, stack.engine, lambda _: True):
+        say(f"healed: {fault.fault} of {', '.join(fault.targets)}")
+
+
+def settle_files(stack_id: str) -> None:
+    """Call it once the workloads have had their time to become Ready after :func:`resume`."""
+    own = ManifestStack(stack_id, only_started=True).checkpoints
+    own.settle()
+    checkpoints.leave_notes(stack_id, own.notes)
+
+
+def _has_running_nodes(stack_id: str) -> bool:
+    return "running" in Nodes(connect(), open_cluster(stack_id).cluster).states().values()
+
+
+def _name_lost_memory(stack_id: str) -> None:
+    """In these phases, a checkpoint has the servers' memory."""
+    restart = restarts.load(stack_id)
+    if cluster_state.developed_in(stack_id) and not (restart and restart.phase in {Phase.REPLACING, Phase.STARTING}):
+        stopped = f"Stack {stack_id} had stopped without sim down --keep-data, as in a reboot."
+        losses = (f"{loss}." for loss in lost_in_a_reboot(Workloads(load_deployment(stack_id))))
+        checkpoints.leave_notes(
+            stack_id, [f"{stopped} It has its files, and nothing that was only in memory.", *losses]
+        )
 
 
 def stop_keeping_data(stack_id: str, say: Say, consent: Consent) -> None:
-    """Frees its memory. The checkpoint has what a restart would lose: Redis' keys, and files on no volume."""
+    """Frees its memory. The checkpoint has what that would lose: Redis' keys, and files on no lasting volume."""
     client = connect()
     with state.ownership(stack_id):
-        if has_stopped(stack_id) or freshness.unreturned_data(stack_id):
+        if not _has_running_nodes(stack_id):
             stop_cluster(client, stack_id)
-            if freshness.is_half_reset(stack_id):
-                say(f"{freshness.unreturned_data(stack_id)} What was on no volume has not been saved.")
             return
+        if (earlier := checkpoints.load(stack_id, SET_ASIDE)) and not earlier.is_complete:
+            raise BadInput(freshness.unreturned_data(stack_id))
+        if has_stopped(stack_id) or restarts.load(stack_id):
+            _resume(stack_id, lambda _progress: None)
         stack = ManifestStack(stack_id, only_started=True)
-        consent([f"{workload}: {why}" for workload, why in data_in_memory(stack.workloads).items()])
         heal(stack.checkpoints)
-        stack.checkpoints.set_aside("sim down --keep-data", restarts=False)
+        stack.checkpoints.shut_down("sim down --keep-data", consent, for_a_stop=True)
         stop_cluster(client, stack_id)
-        if checkpoint := checkpoints.load(stack_id, SET_ASIDE):
-            checkpoints.save(
-                stack_id, SET_ASIDE, replace(checkpoint, stopped_after=last_start(client, stack.running.cluster))
-            )
-    for note in stack.checkpoints.notes:
+        if restart := restarts.load(stack_id):
+            restarts.save(stack_id, replace(restart, waits_for_up=True))
+    for note in (*checkpoints.take_notes(stack_id), *stack.checkpoints.notes):
         say(note)
-
-
-def _take_stop_mark(stack_id: str) -> bool:
-    """Whether ``--keep-data`` has stopped it, and nothing has run since. Otherwise only its owner can decide."""
-    if (checkpoint := checkpoints.load(stack_id, SET_ASIDE)) is None or not checkpoint.stopped_after:
-        return False
-    stopped_after, checkpoint.stopped_after = checkpoint.stopped_after, ""
-    checkpoints.save(stack_id, SET_ASIDE, checkpoint)
-    return stopped_after == last_start(connect(), open_cluster(stack_id).cluster) and has_stopped(stack_id)
 
 
 def _is_reported(stack: ManifestStack) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from sim.backends.containers.saved import checkpoints, cluster_state
@@ -12,23 +12,6 @@ from sim.backends.kubernetes.resources import PODS, SECRETS, Object, name_of, na
 from sim.backends.kubernetes.running import RunningCluster
 from sim.manifest_stack.generated_values import GENERATED_FILE
 from sim.manifest_stack.saved import SavedDeployment, load_deployment, save_deployment
-
-_OF_THE_CLUSTER = frozenset(
-    {"kubernetes.io/service-account-token", "kubernetes.io/dockerconfigjson", "kubernetes.io/dockercfg"}
-)
-
-
-def read_secrets(running: RunningCluster, namespaces: Collection[str]) -> list[Object]:
-    """Without certificates and their keys, which each cluster has from its own authority, and logins to registries."""
-    secrets = []
-    for secret in running.api.items(SECRETS):
-        values = {key: base64.b64decode(text) for key, text in secret.get("data", {}).items()}
-        if any(b"BEGIN CERTIFICATE" in value for value in values.values()):
-            values = {key: value for key, value in values.items() if b"-----BEGIN" not in value and value.isascii()}
-        if values and namespace_of(secret) in namespaces and secret["type"] not in _OF_THE_CLUSTER:
-            metadata = {"namespace": namespace_of(secret), "name": name_of(secret)}
-            secrets.append({"metadata": metadata, "data": {key: secret["data"][key] for key in values}})
-    return secrets
 
 
 def with_secrets(deployment: SavedDeployment, secrets: Sequence[Object]) -> SavedDeployment:

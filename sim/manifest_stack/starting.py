@@ -18,7 +18,7 @@ from sim.backends.preparing import Say
 from sim.errors import BadInput, SimError
 from sim.history import Outcome
 from sim.manifest_stack.generated_values import load_generated, settle_values
-from sim.manifest_stack.resuming import resume
+from sim.manifest_stack.resuming import resume, settle_files
 from sim.manifest_stack.risks import Consent, risks_of_change
 from sim.manifest_stack.saved import (
     SavedDeployment,
@@ -239,6 +239,7 @@ def _failures(context: Verification, platform: Deployed, redactor: Redactor) -> 
 
 def _checkpoint_what_is_new(stack: ManifestStack) -> None:
     """A stack of release 0.6 keeps the record of its first start. Data that is not its own is no first state."""
+    settle_files(stack.id)
     has_record = freshness.is_recorded(stack.id, "") and FIRST_START not in checkpoints.names(stack.id)
-    if not has_record and not freshness.unreturned_data(stack.id):
+    if not has_record and not (freshness.unreturned_data(stack.id) or freshness.unfinished_restart(stack.id)):
         stack.checkpoints.take_running(FIRST_START, only_what_is_new=True)

@@ -1,8 +1,9 @@
-"""Resets a stack of manifests between two tests: quickly by its rows where that works, and else by its checkpoint."""
+"""Resets a stack of manifests between two tests: quickly where that gives the same data, and else by its checkpoint."""
 
 from __future__ import annotations
 
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field
 from operator import methodcaller
@@ -11,14 +12,16 @@ from typing import TextIO
 from sim.backends.containers.data import freshness
 from sim.backends.containers.saved import checkpoints
 from sim.backends.containers.saved.checkpoints import FIRST_START, SET_ASIDE, Checkpoint
+from sim.backends.kubernetes.nodes.changes import GONE
 from sim.errors import RigError, SimError
 from sim.manifest_stack.checkpoints.resetting import heal
 from sim.manifest_stack.data import ROWS
 from sim.manifest_stack.stack import ManifestStack
-from sim.manifests.discover.connections.dependencies import main_container
 from sim.report.printable import one_line
 from sim.servers.data_parts import RecordedContents
+from sim.support.wording import some
 from sim.testing.locks import lock
+from sim.testing.manifest_files import StackFiles, servers_without_client
 from sim.testing.resetting import release_databases, reset_contents
 
 _WITHOUT_MIGRATION = "rows"
@@ -33,6 +36,8 @@ class Resets:
     stack: ManifestStack
     was_quick: bool = False
     notes: list[str] = field(default_factory=list)
+    _files: dict[str, StackFiles] = field(default_factory=dict)
+    """By baseline, where they were last found."""
 
     def checkpoint(self, baseline: str = "") -> tuple[str, Checkpoint]:
         """Returns that with which each test begins, and its name."""
@@ -42,7 +47,7 @@ class Resets:
         return name, checkpoint
 
     def record_rows(self, baseline: str = "") -> None:
-        """They are read with the applications running, so that they have what those write when they start."""
+        """With the list of files. Both are read with the applications running, and have what those write at first."""
         _, checkpoint = self.checkpoint(baseline)
         fresh = RecordedContents({}, None, None, other={ROWS: f"{checkpoint.id}/.rows"})
         shutil.rmtree(self.stack.data.folder / fresh.other[ROWS], ignore_errors=True)
@@ -51,6 +56,11 @@ class Resets:
         }
         failures = self.stack.data.record(fresh, methodcaller("record"), servers)
         fresh.other[_UNREAD] = [f"{name} could not be read: {error.what}" for name, error in failures.items()]
+        if unknown := servers_without_client(self.stack, checkpoint.left_out):
+            fresh.other[_UNREAD].append(f"sim has no client to reset {some(unknown)}.")
+        if not fresh.other[_UNREAD]:
+            files = self._find_files(baseline)
+            fresh.other[_UNREAD] += map(files.describe, files.record())
         freshness.save(self.stack.id, fresh, baseline or _WITHOUT_MIGRATION)
 
     def adopt(self, baseline: str) -> None:
@@ -64,7 +74,7 @@ class Resets:
     def reset(self, baseline: str, *, restarts: bool) -> None:
         self.was_quick = False
         if not restarts and not freshness.is_half_reset(self.stack.id):
-            if not (why_not := self._unread(baseline) or self._reset_rows(baseline)):
+            if not (why_not := self._unread(baseline) or self._reset_quickly(baseline)):
                 self.was_quick = True
                 return
             self.notes.append(f"A reset returned to the checkpoint, and restarted all pods. {why_not}")
@@ -79,28 +89,36 @@ class Resets:
     def _unread(self, baseline: str) -> str:
         return " ".join(freshness.load(self.stack.id, baseline or _WITHOUT_MIGRATION).other[_UNREAD])
 
-    def _reset_rows(self, baseline: str) -> str:
+    def _reset_quickly(self, baseline: str) -> str:
         """Returns why that has failed."""
         try:
-            reset_contents(self.stack, baseline or _WITHOUT_MIGRATION, _QUICK_DEADLINE_S)
+            with ThreadPoolExecutor(1) as beside:
+                left_in_files = beside.submit(self._reset_files, baseline)
+                reset_contents(self.stack, baseline or _WITHOUT_MIGRATION, _QUICK_DEADLINE_S)
+            return one_line(left_in_files.result())[:200]
         except SimError as error:
             return one_line(error.evidence or error.what)[:200]
-        return ""
 
-    def not_reset(self, *, is_quick: bool) -> list[str]:
-        """Says what that reset leaves out."""
-        stack, left_out = self.stack, self.checkpoint()[1].left_out
-        with_client = {server.workload.id for _, server in stack.data.servers()}
-        lines = []
-        for name, workload in stack.workloads.by_name.items():
-            paths = ", ".join(mount.path for mount in main_container(workload).mounts if mount.claim)
-            if why := left_out.get(str(workload.id)):
-                lines.append(f"Never reset: {name}, since {why}")
-            elif is_quick and workload.id not in with_client and not workload.runs_to_completion:
-                files = paths or ", ".join(server.data_path for server in stack.workloads.servers_in(workload))
-                if files:
-                    lines.append(f"Not reset between tests: {name}: its files in {files}, unless sim_reset = restart")
-        return lines
+    def _reset_files(self, baseline: str) -> str:
+        """Returns a change that remains. A container that has restarted has its files in another place."""
+        files = self._files.get(baseline) or self._find_files(baseline)
+        changes = files.delete_added()
+        if any(change.what == GONE for change in changes):
+            earlier, files = files, self._find_files(baseline)
+            if missing := earlier.places.keys() - files.places.keys():
+                return f"{earlier.places[min(missing)][0]} does not run."
+            changes = files.delete_added()
+        return " ".join(map(files.describe, changes))
+
+    def _find_files(self, baseline: str) -> StackFiles:
+        self._files[baseline] = StackFiles.find(self.stack, baseline, self.checkpoint(baseline)[1].left_out)
+        return self._files[baseline]
+
+    def never_reset(self) -> list[str]:
+        left_out, names = self.checkpoint()[1].left_out, self.stack.workloads.names
+        return [
+            f"Never reset: {name}, since {left_out[str(each)]}" for each, name in names.items() if str(each) in left_out
+        ]
 
     def forget(self) -> None:
         """Deletes what the tests have added to a stack that stays."""

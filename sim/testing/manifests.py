@@ -57,12 +57,12 @@ class ManifestPlatform(Platform):
                 servers.setdefault(server.kind, []).append({"AWS_BUCKET": bucket, **local.of_server(server, workload)})
         return Service(stack.workloads.names[workload.id], environment, (), local.url_of(workload), servers)
 
-    def _caveats(self, how: str) -> list[str]:
+    def _caveats(self, _how: str) -> list[str]:
         stack = self._stack
         lines = [f"{subject} did not start." for subject in stack.deployment.failures]
         if stand_ins := {server.app for server in stack.plan.servers if server.image.fidelity is Fidelity.STAND_IN}:
             lines.append(f"A stand-in runs for {', '.join(sorted(stand_ins))}. Set build or pull, or sim_images.")
-        return lines + self._resets.not_reset(is_quick=how == QUICK)
+        return lines + self._resets.never_reset()
 
     def _last_reset(self) -> tuple[bool, list[str]]:
         notes = [*self._resets.notes, *self._stack.checkpoints.notes]
@@ -139,7 +139,7 @@ def borrowed_stack(stack_id: str) -> Iterator[ManifestPlatform]:
                 raise RigError(warning)
             heal(stack.checkpoints)
             borrowed.callback(_give_back, stack, borrowed.pop_all())
-            require_ready(stack.checkpoints.set_aside("A test run"))
+            require_ready(stack.checkpoints.set_aside(checkpoints.BY_TESTS))
             Resets(stack).record_rows()
         yield ManifestPlatform(stack_id)
 

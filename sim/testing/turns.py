@@ -17,7 +17,7 @@ from sim.testing.link import outside_of_tests
 from sim.testing.platform import NO_RESTART, LinkedPlatform, Platform
 
 _AFTER_A_QUICK_RESET = (
-    "A test failed after a quick reset, which leaves the applications their memory and their files. To restart them,"
+    "A test failed after a quick reset, which leaves the applications their memory. To restart them,"
     ' set sim_reset = restart, or mark the test with reset="restart".'
 )
 

@@ -43,6 +43,7 @@ from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.migration import finish_migration, is_migrating, migrate
 from sim.backends.kubernetes.nodes.power import is_off
 from sim.backends.kubernetes.nodes.readiness import cluster_unready, metrics_unready, not_back, ready_at
+from sim.backends.kubernetes.nodes.scripts import prepare_rescue
 from sim.backends.kubernetes.resources import NODES
 from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
@@ -249,6 +250,7 @@ def _start(
     returning = {
         node: at for node, at in ready_at(running.api).items() if node in powered and states[node] != "running"
     }
+    _rescue_files(client, cluster, [node for node in powered if states[node] != "running"])
     with ThreadPoolExecutor(1) as beside:
         started = beside.submit(nodes.start, powered)
         if returning:
@@ -261,6 +263,12 @@ def _start(
     _wait(cluster, lambda: unless_exited(cluster_unready(running.api, cluster.nodes), CONTROLLERS))
     if cluster.has_metrics:
         _wait(cluster, lambda: unless_exited(metrics_unready(running.api), CONTROLLERS))
+
+
+def _rescue_files(client: docker.DockerClient, cluster: Cluster, stopped_nodes: list[str]) -> None:
+    """A developer may have data on no volume, which a kubelet deletes with the containers that have ended."""
+    for node in stopped_nodes if cluster_state.developed_in(cluster.id) else ():
+        prepare_rescue(client, Nodes(client, cluster).container(node))
 
 
 def _wait(cluster: Cluster, missing: Callable[[], str | None]) -> None:

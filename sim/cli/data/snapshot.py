@@ -19,6 +19,7 @@ from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
 from sim.errors import BadInput
 from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
+from sim.support.wrapping import wrapped
 from sim.topology.load import parse_topology
 
 if TYPE_CHECKING:
@@ -38,10 +39,11 @@ def snapshot() -> None:
 @snapshot.command()
 @click.argument("file", type=click.Path(path_type=Path))
 @options.stack_option
-def save(*, file: Path, stack: str | None) -> None:
+@yes_option
+def save(*, file: Path, stack: str | None, yes: bool) -> None:
     """Save a running stack to FILE. It includes databases, queues, messages, cache, objects and passwords.
 
-    The documented platform is paused while it is copied. The pods of your own manifests are stopped, and restart.
+    The stack is paused while it is copied.
     """
     from sim.backends.containers.data.snapshot import save as save_stack  # noqa: PLC0415
     from sim.backends.containers.engine import connect  # noqa: PLC0415
@@ -53,8 +55,13 @@ def save(*, file: Path, stack: str | None) -> None:
     if own := meant_manifests(stack):
         from sim.cli.manifests.snapshot import save_manifests  # noqa: PLC0415
 
-        save_manifests(own, file)
-        _print_saved(file, f"stack {own}, {file.stat().st_size / _MIB:.0f} MiB")
+        logins = save_manifests(own, file, yes=yes)
+        click.echo(f"{file}: stack {own}, {file.stat().st_size / _MIB:.0f} MiB")
+        click.echo("Only you can read it (mode 0600). It has your data, your manifests, and")
+        click.echo("these values of Secrets, which your workloads read:" if logins else "no value of a Secret.")
+        for login in logins:
+            click.echo(wrapped(login, "  ", "    "))
+        click.echo(f"Restore it   sim snapshot restore {shlex.quote(str(file))}")
         return
     found = open_stack(connect(), resolve_stack_id(stack))
     # The watchdog resumes the stack if this process is killed.

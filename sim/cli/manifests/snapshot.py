@@ -5,7 +5,9 @@ from __future__ import annotations
 import shutil
 import tempfile
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import yaml
@@ -15,6 +17,8 @@ from sim.backends.containers.data.snapshot_file import SnapshotFile
 from sim.backends.containers.engine import connect
 from sim.backends.containers.inventory import developed_here
 from sim.backends.containers.saved import cluster_state, state
+from sim.backends.containers.saved.checkpoints import take_notes
+from sim.backends.kubernetes.resources import name_of, namespace_of
 from sim.cli.manifests.status import print_workloads
 from sim.cli.manifests.up import free_name, print_note, resume_manifests, start_manifests
 from sim.cli.terminal.consent import require_consent
@@ -23,19 +27,23 @@ from sim.errors import BadInput
 from sim.manifest_stack.checkpoints.members import beyond_checkpoints
 from sim.manifest_stack.opening import has_stopped, open_manifests
 from sim.manifest_stack.saved import load_deployment, save_deployment
+from sim.manifest_stack.shared_secrets import with_new_tls_keys
 from sim.manifest_stack.snapshot import SavedStack, StackSnapshot, save_snapshot
 from sim.report.printable import one_line
 from sim.verify.sources import Sources
 
 
-def save_manifests(stack_id: str, file: Path) -> None:
+def save_manifests(stack_id: str, file: Path, *, yes: bool) -> list[str]:
+    """Returns the Secrets whose values the file has, each with its keys."""
     stack = open_manifests(stack_id, only_started=True)
     for line in beyond_checkpoints(stack.workloads):
         print_note(line)
-    with state.ownership(stack_id), spinner(f"saving stack {stack_id}; its pods restart"):
-        problems = save_snapshot(stack, file)
-    for line in (*stack.checkpoints.notes, *problems):
+    consent = partial(require_consent, "This stack has to restart for a whole copy, and that", yes=yes)
+    with state.ownership(stack_id), spinner(f"saving stack {stack_id}"):
+        secrets = save_snapshot(stack, file, consent)
+    for line in dict.fromkeys((*take_notes(stack_id), *stack.checkpoints.notes)):
         print_note(line)
+    return [f"Secret {namespace_of(each)}/{name_of(each)}: {', '.join(each['data'])}" for each in secrets]
 
 
 def restore_manifests(file: SnapshotFile, name: str, ports: Sequence[str], *, yes: bool, as_json: bool) -> int:
@@ -75,9 +83,21 @@ def _start_for(saved: SavedStack, name: str, ports: Sequence[str]) -> None:
     replaced = tuple(f"{image}={ran}" for image, ran in images.items())
     with tempfile.TemporaryDirectory(prefix="sim-") as folder:
         manifests = Path(folder, "snapshot.yaml")
-        manifests.write_text(yaml.safe_dump_all(saved.objects), encoding="utf-8")
+        manifests.write_text(yaml.safe_dump_all(with_new_tls_keys(saved.objects)), encoding="utf-8")
         start_manifests({"paths": (str(manifests),), "images": replaced}, name, ports, yes=False, as_json=False)
         sources = Sources((Path(shutil.copy(manifests, state.folder(name))),))
     if saved.sources and all(path.exists() for path in saved.sources.files):
-        sources = replace(saved.sources, base=Path.cwd())
+        sources = _with_own_values(replace(saved.sources, base=Path.cwd()), sources)
     save_deployment(name, replace(load_deployment(name), sources=sources, built=images))
+
+
+def _with_own_values(saved: Sources, of_snapshot: Sources) -> Sources:
+    """A snapshot has no values of ``sim.toml``, and no text of a pipe: its own objects stand for that."""
+    if saved.named.streams:
+        (manifests,) = of_snapshot.paths
+        first = {next(iter(saved.named.streams)): manifests.read_text(encoding="utf-8")}
+        streams = saved.named.streams if saved.paths else {**saved.named.streams, **first}
+        return replace(saved, named=replace(saved.named, streams=streams))
+    with suppress(BadInput):  # the project's settings may be wrong
+        return saved.named_deployments().get(saved.named.name, saved)
+    return saved

@@ -10,13 +10,14 @@ import click
 
 from sim.backends.containers.data import freshness
 from sim.backends.containers.inventory import meant_manifests
+from sim.backends.containers.saved.checkpoints import take_notes
 from sim.cli.stack.status_view import FIDELITY_MARKS, fault_warnings
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
 from sim.manifest_stack.stack import OUTDATED, ManifestStack
 from sim.manifest_stack.watch.copying import has_copied_files
 from sim.manifest_stack.workloads import APPLICATION
 from sim.record import ServerRow, plain
-from sim.report.printable import printable
+from sim.report.printable import one_line, printable
 from sim.support.wrapping import wrapped
 from sim.topology.plan.model import LOOPBACK
 from sim.verdict import Fidelity
@@ -26,6 +27,8 @@ _WELL = frozenset({"ready", "completed"})
 
 def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
     """Returns the exit code."""
+    for note in take_notes(stack.id):
+        click.echo(wrapped(one_line(note), "note: ", "  "), err=True)
     rows = stack.rows()
     unwell = {row.app for row in rows if row.state not in _WELL}
     recovered = {str(workload.id) for name, workload in stack.workloads.by_name.items() if name not in unwell}

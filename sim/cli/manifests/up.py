@@ -29,7 +29,7 @@ from sim.cli.verify.plan import Plan, make_plan, with_project_defaults
 from sim.errors import BadInput
 from sim.manifest_stack.addresses import Ports
 from sim.manifest_stack.attaching import attached
-from sim.manifest_stack.resuming import resume
+from sim.manifest_stack.resuming import resume, settle_files
 from sim.manifest_stack.saved import load_deployment
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.starting import started_stack
@@ -110,6 +110,7 @@ def resume_manifests(name: str) -> ManifestStack:
             started = [workload for workload in lasting if str(workload.id) not in stack.deployment.failures]
             pods_of = stack.workloads.pod_names
             platform.wait_for(started, lambda workload: all(map(stack.engine.ready, pods_of(workload))), "starting")
+    settle_files(name)
     return stack
 
 

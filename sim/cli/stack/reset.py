@@ -54,17 +54,20 @@ def reset(context: click.Context, *, stack: str | None, yes: bool, as_json: bool
     A stopped stack is resumed first. Exit 3 when the reset is incomplete.
 
     A stack of sim up PATH returns to the files of its first start, and its pods restart. If a test run has not given
-    your data back, it returns to that instead.
+    your data back, it returns to that instead. Right after an interrupted save, it only finishes that.
     """
     from sim.backends.containers.data import freshness  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.inventory import has_stopped_balancer, is_stopped, meant_manifests  # noqa: PLC0415
     from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.saved.checkpoints import take_notes  # noqa: PLC0415
     from sim.cli.stack.other_project import require_own_stack  # noqa: PLC0415
     from sim.cli.stack.resuming import resume_stack  # noqa: PLC0415
     from sim.manifest_stack.opening import has_stopped, meant_stack, open_meant, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
 
     require_own_stack("sim reset", meant_stack(stack), is_named=bool(stack), yes=yes)
-    if (own := meant_manifests(stack)) and has_stopped(own):
+    if own := meant_manifests(stack):
+        _finish_interrupted_save(own, as_json=as_json)
+    if own and has_stopped(own):
         from sim.cli.manifests.up import resume_manifests  # noqa: PLC0415
 
         resume_manifests(own)
@@ -78,15 +81,33 @@ def reset(context: click.Context, *, stack: str | None, yes: bool, as_json: bool
         with suppress(NotReady):  # a changed setting may keep it unready; the reset restores that, or reports it
             resume_stack(found)
     with state.ownership(found.id), spinner(f"resetting stack {found.id}"):
-        to = "its data from before the tests" if freshness.is_set_aside(found.id) else _INITIAL_STATE
+        to = freshness.set_aside_data(found.id) or _INITIAL_STATE
         done = found.reset()
-    for note in found.checkpoints.notes if runs_manifests(found) else ():
+    for note in (*take_notes(found.id), *found.checkpoints.notes) if runs_manifests(found) else ():
         say(wrapped(note, "note: ", "  "))
     if as_json:
         click.echo(json.dumps(_document(found.id, done), indent=2))
     else:
         _print(found.id, done, to, is_documented=found.is_documented)
     context.exit(EXIT_UNKNOWN if done.problem else EXIT_PASS)
+
+
+def _finish_interrupted_save(stack_id: str, *, as_json: bool) -> None:
+    """Exits if there was one. Whoever resets next wants the stack back, and has not meant to give up its data."""
+    from sim.backends.containers.data import freshness  # noqa: PLC0415
+    from sim.backends.containers.saved import restarts, state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.cli.manifests.status import print_workloads  # noqa: PLC0415
+    from sim.cli.manifests.up import resume_manifests  # noqa: PLC0415
+
+    restart = restarts.load(stack_id)
+    if not restart or not restart.keeps_data or restart.waits_for_up or restart.failure or state.owner_alive(stack_id):
+        return
+    stack = resume_manifests(stack_id)
+    if freshness.is_set_aside(stack_id):  # the return of a test run was called off, and this reset is for that
+        return
+    finished = f"{restart.begun_by} was interrupted. That is finished now, and the stack keeps its data."
+    say(wrapped(f"{finished} For its initial state, run sim reset again.", "", ""))
+    click.get_current_context().exit(print_workloads(stack, as_json=as_json))
 
 
 def _document(stack: str, done: Reset) -> dict[str, Any]:

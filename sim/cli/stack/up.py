@@ -149,16 +149,16 @@ def _meant_deployment(stack_id: str) -> tuple[str, ...]:
 
 
 def _stopped_with_its_data() -> str:
-    """Returns the stack that ``sim down --keep-data`` has stopped, if that is this project's or the only one."""
+    """Returns the stack that ``--keep-data`` or an interruption has stopped: this project's, or the only one."""
     from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415
-    from sim.backends.containers.saved import checkpoints  # noqa: PLC0415
+    from sim.backends.containers.saved import checkpoints, restarts  # noqa: PLC0415
     from sim.cli.stack.other_project import is_of_another_project  # noqa: PLC0415
 
     stack_id = meant_manifests(None)
-    checkpoint = checkpoints.load(stack_id, checkpoints.SET_ASIDE) if stack_id else None
-    return (
-        stack_id if stack_id and checkpoint and checkpoint.stopped_after and not is_of_another_project(stack_id) else ""
-    )
+    if not stack_id or is_of_another_project(stack_id):
+        return ""
+    earlier = checkpoints.load(stack_id, checkpoints.SET_ASIDE)
+    return stack_id if restarts.load(stack_id) or (earlier and earlier.stopped_after) else ""
 
 
 def _given(names: Collection[str]) -> list[click.Option]:

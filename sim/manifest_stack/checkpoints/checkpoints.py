@@ -1,42 +1,52 @@
 """Takes the checkpoints of one stack, and returns to them.
 
-Every step can be repeated, and a checkpoint's file is written before anything stops. So whenever sim is killed, or the
-machine stops, :meth:`Checkpoints.return_to` can finish.
+Taking one changes no volume. Whatever stops a container is first written to a :class:`Restart`, and each step can be
+repeated. So whenever sim is killed, or the machine stops, :meth:`Checkpoints.finish` goes on from there.
 """
 
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass, field
-from operator import methodcaller
-
-from pydantic import TypeAdapter
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
 
 from sim.backends.containers.data import freshness
 from sim.backends.containers.saved import checkpoints as saved
+from sim.backends.containers.saved import restarts
 from sim.backends.containers.saved.checkpoints import FIRST_START, SET_ASIDE, Checkpoint
+from sim.backends.containers.saved.restarts import Phase, Restart
 from sim.backends.kubernetes.inspection.pod_status import is_ready
-from sim.backends.kubernetes.nodes.copies import CHECKPOINTS, STOPPED, NodeCopies
+from sim.backends.kubernetes.nodes.copies import (
+    CHECKPOINTS,
+    LONGEST_COPY_S,
+    FreezeExpiredError,
+    NodeCopies,
+    RuntimeContainer,
+)
+from sim.backends.kubernetes.nodes.restarts import STOPPED, NodeRestarts
+from sim.backends.kubernetes.resources import PODS, uid_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
-from sim.errors import RigError, Unreachable
-from sim.manifest_stack.checkpoints.members import Member, changed_facts, only_in_memory, server_facts
+from sim.errors import RigError, SimError
+from sim.manifest_stack.checkpoints.fence import Fence
+from sim.manifest_stack.checkpoints.members import Member, changed_facts, data_in_memory, only_in_memory, server_facts
+from sim.manifest_stack.checkpoints.memory import Memory, ask_servers, record_memory
 from sim.manifest_stack.checkpoints.pods import by_node
+from sim.manifest_stack.checkpoints.starting import Starting, dropped_note
 from sim.manifest_stack.checkpoints.survey import Source, Survey, survey
 from sim.manifest_stack.control import WorkloadControl
-from sim.manifest_stack.data import ROWS, ServerData
+from sim.manifest_stack.data import ServerData
+from sim.manifest_stack.risks import Consent
 from sim.manifest_stack.saved import SavedDeployment
 from sim.manifest_stack.workloads import Workloads
 from sim.manifests.discover.model import Server
-from sim.servers.data_parts import RecordedContents
 from sim.servers.discovered.developing import data_of
 from sim.support.waiting import poll
 
-_RECORD = TypeAdapter(RecordedContents)
-_HEAD_START_S = 90.0
-"""The applications wait that long for the servers. A server may itself wait for one of them, such as its operator."""
-_LOGIN_TIMEOUT_S = _THAW_TIMEOUT_S = 30.0
+_THAW_TIMEOUT_S = 30.0
+_FROZEN_KUBELET_S = 10
+"""No probe fails in that time. A node that is silent for much longer would lose its pods."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,84 +70,182 @@ class Checkpoints:
     def survey(self, left_out: Collection[str] = ()) -> Survey:
         return survey(self.running, self.workloads, self.control, left_out, self.notes)
 
-    def set_aside(
-        self, taken_by: str, *, restarts: bool = True, without_applications: Callable[[], None] = lambda: None
-    ) -> list[str]:
-        """Shuts everything down for the checkpoint ``SET_ASIDE``. Raises BadInput before that if it would not fit.
-
-        ``without_applications`` is called once the servers are back. If the copy fails, the stack runs as before.
-        """
-        if SET_ASIDE in saved.names(self._stack_id):  # this would overwrite the only copy
-            raise RigError(freshness.unreturned_data(self._stack_id))
-        self.forget(*set(saved.names(self._stack_id)) - {FIRST_START})  # what a killed command has left
-        checkpoint = self._new(taken_by)
-        found = self.survey(checkpoint.left_out)
-        sources = found.sources()
-        found.require_room(found.size_bytes(sources))
-        self._enter(checkpoint, found.pods.members, sources)
-        saved.save(self._stack_id, SET_ASIDE, checkpoint)
-        try:
-            found, stopped = self._shut_down_and_copy(checkpoint, found, sources)
-        except BaseException:
-            self.give_back()
-            raise
-        return self._start(checkpoint, found, stopped, STOPPED, without_applications) if restarts else []
-
-    def _shut_down_and_copy(
-        self, checkpoint: Checkpoint, found: Survey, sources: Sequence[Source]
-    ) -> tuple[Survey, list[Member]]:
-        """Returns the survey without the servers that have to be left out, and the members that have stopped."""
-        pods = found.pods
-        pods.hold()
-        pods.shut_down([member for member in found.applications if member.restarts], STOPPED)
-        self._record_unsaved(checkpoint, dict(self.data.servers()), is_shut_down=True)
-        if spared := [member for member in pods.members if member.workload_id in checkpoint.left_out]:
-            pods.release(spared)
-            found = found.without(checkpoint.left_out)
-            sources = found.of_these(sources)
-            checkpoint.directories &= {source.directory for source in sources}
-        saved.save(self._stack_id, SET_ASIDE, checkpoint)
-        stopped = self._stopped_for(checkpoint, found)
-        pods.shut_down(stopped, STOPPED)
-        with pods.frozen([member for member in found.pods.members if member not in stopped]):
-            self._copy(checkpoint, found, [each.moved() if each.member in stopped else each for each in sources])
-        pods.require_stopped(stopped)
-        pods.copies.sync()
-        checkpoint.is_complete = True
-        saved.save(self._stack_id, SET_ASIDE, checkpoint)
-        return found, stopped
-
-    def _stopped_for(self, checkpoint: Checkpoint, found: Survey) -> list[Member]:
-        """No server stops before its memory is recorded, and one whose keys are recorded is only frozen."""
-        recorded = checkpoint.unsaved.get("own_servers", ())
-        frozen = {server.workload.id for name, server in self.data.servers() if name in recorded and _in_memory(server)}
-        members = found.pods.members if checkpoint.unsaved else found.applications
-        return [each for each in members if each.restarts and not (each.workload and each.workload.id in frozen)]
-
     def take_running(self, name: str, *, only_what_is_new: bool = False) -> None:
-        """Freezes everything for the moment of the copy. Workloads that have not started are left for a later call."""
+        """Freezes the pods for the moment of the copy. Workloads that have not started are left for a later call."""
         earlier = saved.load(self._stack_id, name) if only_what_is_new else None
         checkpoint = earlier or self._new("")
+        has_jobs = any(workload.runs_to_completion for workload in self.workloads.by_name.values())
+        if only_what_is_new and not earlier and not has_jobs:
+            checkpoint.left_out = {}  # nothing has filled their memory yet, so a restart restores it
         found = self.survey({*checkpoint.left_out, *self.deployment.failures})
         if not (sources := [each for each in found.sources() if each.directory not in checkpoint.directories]):
             return
         found.require_room(found.size_bytes(sources))
         new = [member for member in found.pods.members if member.name not in checkpoint.pods]
-        workloads = {member.workload_id for member in new}
-        servers = {name: server for name, server in self.data.servers() if str(server.workload.id) in workloads}
-        with found.pods.frozen(found.applications):
-            self._record_unsaved(checkpoint, servers, is_shut_down=False)
-            with found.pods.frozen(found.servers):
-                self._copy(checkpoint, found, sources)
-        found.pods.copies.sync()
+        memory = ask_servers(self.data, self._servers_with_memory(new), self.notes)
+        checkpoint.left_out |= memory.only_in_memory | memory.saved_at_shutdown
+        self._copy_frozen(checkpoint, found.writing_to(sources), sources, memory.recordable, LONGEST_COPY_S)
         self._enter(checkpoint, new, sources)
         checkpoint.is_complete = True
         saved.save(self._stack_id, name, checkpoint)
         self.prune()
-        found.pods.await_ready([member for member in found.pods.members if is_ready(member.pod)], _THAW_TIMEOUT_S)
+
+    @contextmanager
+    def taken(self, taken_by: str, consent: Consent) -> Iterator[Checkpoint]:
+        """Yields a copy of the stack, which is only frozen for it and so keeps even its memory.
+
+        It is restarted instead where only a shutdown gives a whole copy, or a liveness probe would end a container.
+        """
+        try:
+            checkpoint, why_not = self._take_frozen(taken_by)
+            if why_not:
+                self._forget_freeze()
+                checkpoint, found = self.shut_down(taken_by, consent)
+                self.notes.append(f"The pods have been restarted for the copy. {why_not}")
+                self.notes.extend(self.finish(found))
+            yield checkpoint
+        except SimError:
+            self._forget_freeze()
+            raise
+        self._forget_freeze()
+        self.prune()
+
+    def _take_frozen(self, taken_by: str) -> tuple[Checkpoint, str]:
+        """Also returns why the checkpoint is not complete."""
+        checkpoint, found, sources, memory = self._prepare(taken_by)
+        self.notes.extend(f"The copy lacks {what} of {workload}." for workload, what in memory.unrecorded.items())
+        for workload, why in memory.saved_at_shutdown.items():
+            return checkpoint, f"{workload}: {why}"
+        restarts.save(self._stack_id, Restart(begun_by=taken_by, phase=Phase.FROZEN, checkpoint=checkpoint))
+        limit_s = min(_FROZEN_KUBELET_S + max(found.tolerated_freeze_s(), 1), LONGEST_COPY_S)
+        try:
+            self._copy_frozen(checkpoint, found, sources, memory.recordable, limit_s)
+        except FreezeExpiredError as error:
+            return checkpoint, f"{error.what} A liveness probe would have ended a frozen container."
+        checkpoint.is_complete = True
+        return checkpoint, ""
+
+    def _forget_freeze(self) -> None:
+        if (restart := restarts.load(self._stack_id)) and restart.phase is Phase.FROZEN:
+            restarts.forget(self._stack_id)
+
+    def _copy_frozen(
+        self,
+        checkpoint: Checkpoint,
+        found: Survey,
+        sources: Sequence[Source],
+        servers: Mapping[str, Server],
+        limit_s: int,
+    ) -> None:
+        """The applications are frozen first, and the servers once they have told what they have in memory."""
+        pods, fence = found.pods, Fence.around(server.port for server in servers.values())
+        asked = {server.workload.id for server in servers.values()}
+        first: list[RuntimeContainer] = []
+        last: list[RuntimeContainer] = []
+        for member, container in pods.containers(pods.members):
+            is_asked = member.workload is not None and member.workload.id in asked
+            (last if member.is_server or is_asked else first).append(container)
+        with pods.copies.frozen(
+            first, limit_s, kubelets_s=_FROZEN_KUBELET_S, fence=fence.rules(found.peer_addresses())
+        ):
+            record_memory(self.data, checkpoint, servers, fence, is_shut_down=False)
+            with pods.copies.frozen(last, limit_s):
+                self._copy(checkpoint, found, sources, limit_s)
+        pods.copies.sync()
+        pods.await_ready([member for member in pods.members if is_ready(member.pod)], _THAW_TIMEOUT_S)
+
+    def set_aside(self, taken_by: str, *, without_applications: Callable[[], None] | None = None) -> list[str]:
+        """Restarts the stack for the checkpoint ``SET_ASIDE``. Without that, it has its data and needs no return.
+
+        ``without_applications`` is called once the servers are back, and may change their data.
+        """
+        if SET_ASIDE in saved.names(self._stack_id):  # this would overwrite the only copy
+            raise RigError(freshness.unreturned_data(self._stack_id))
+        checkpoint, found = self.shut_down(taken_by, self._note_losses)
+
+        def change_data() -> None:
+            if without_applications:
+                saved.save(self._stack_id, SET_ASIDE, checkpoint)
+                without_applications()
+
+        if not (problems := self.finish(found, change_data)):
+            saved.save(self._stack_id, SET_ASIDE, checkpoint)
+        return problems
+
+    def _note_losses(self, losses: Sequence[str]) -> None:
+        self.notes.extend(f"Lost in the restart, since it was only in memory: {loss}" for loss in losses)
+
+    def shut_down(self, taken_by: str, consent: Consent, *, for_a_stop: bool = False) -> tuple[Checkpoint, Survey]:
+        """Copies the stack, and leaves its containers held until :meth:`finish`. If that fails, they run again.
+
+        ``for_a_stop`` is for nodes that are about to stop: the PVCs outlast that, and no workload keeps running.
+        """
+        checkpoint, found, sources, memory = self._prepare(taken_by, for_a_stop=for_a_stop)
+        losses = data_in_memory(self.workloads) | memory.only_in_memory | memory.unrecorded
+        consent([f"{workload}: {why}" for workload, why in losses.items() if workload not in checkpoint.left_out])
+        restart = Restart(begun_by=taken_by, phase=Phase.STOPPING, checkpoint=checkpoint)
+        restarts.save(self._stack_id, restart)
+        try:
+            self._stop_and_copy(restart, found, sources, memory.recordable)
+        except BaseException:
+            self.finish()
+            raise
+        checkpoint.is_complete = True
+        if for_a_stop:
+            restarts.save(self._stack_id, replace(restart, phase=Phase.REPLACING))
+        return checkpoint, found
+
+    def _prepare(self, taken_by: str, *, for_a_stop: bool = False) -> tuple[Checkpoint, Survey, list[Source], Memory]:
+        """Stops nothing. Raises BadInput if the copy would not fit."""
+        if restarts.load(self._stack_id):
+            raise RigError(freshness.unfinished_restart(self._stack_id))
+        self.forget(*set(saved.names(self._stack_id)) - {FIRST_START, SET_ASIDE})  # what a killed command has left
+        checkpoint = self._new(taken_by)
+        memory = ask_servers(self.data, dict(self.data.servers()), self.notes)
+        if for_a_stop:
+            checkpoint.left_out = {}
+            found = self.survey().without_lasting_volumes()
+        elif memory.silent:
+            raise memory.silent[0]
+        else:
+            checkpoint.left_out |= memory.only_in_memory
+            found = self.survey(checkpoint.left_out)
+            self.notes.extend(f"A checkpoint cannot hold {each}: {why}" for each, why in memory.only_in_memory.items())
+            self.notes.extend(found.unheld_volumes())
+        sources = found.sources()
+        found.require_room(found.size_bytes(sources))
+        self._enter(checkpoint, found.pods.members, sources)
+        return checkpoint, found, sources, memory
+
+    def _stop_and_copy(
+        self, restart: Restart, found: Survey, sources: Sequence[Source], servers: Mapping[str, Server]
+    ) -> None:
+        pods, checkpoint = found.pods, restart.checkpoint
+        saved_in, asked = f"{STOPPED}/{checkpoint.id}", {str(server.workload.id) for server in servers.values()}
+        stopped = [member for member in pods.members if member.restarts]
+        pods.hold()
+        pods.shut_down([each for each in stopped if not each.is_server and each.workload_id not in asked], saved_in)
+        fence = Fence.around(server.port for server in servers.values())
+        pods.restarts.set_fence(fence.rules(found.peer_addresses()))
+        record_memory(self.data, checkpoint, servers, fence, is_shut_down=True)
+        restarts.save(self._stack_id, restart)
+        pods.shut_down(stopped, saved_in)
+        jobs = pods.containers([member for member in pods.members if not member.restarts])
+        with pods.copies.frozen([container for _, container in jobs], LONGEST_COPY_S):
+            self._copy(checkpoint, found, found.after_shutdown(sources), LONGEST_COPY_S)
+        pods.require_stopped(stopped)
+        pods.copies.sync()
 
     def _new(self, taken_by: str) -> Checkpoint:
         return Checkpoint(taken_by=taken_by, version=self.deployment.version, left_out=only_in_memory(self.workloads))
+
+    def _servers_with_memory(self, members: Sequence[Member]) -> dict[str, Server]:
+        workloads, servers = {member.workload_id for member in members}, {}
+        for name, server in self.data.servers():
+            kind = data_of(server.store)
+            if kind and kind.has_unsaved and str(server.workload.id) in workloads:
+                servers[name] = server
+        return servers
 
     def _enter(self, checkpoint: Checkpoint, members: Sequence[Member], sources: Sequence[Source]) -> None:
         checkpoint.directories |= {source.directory for source in sources}
@@ -146,64 +254,73 @@ class Checkpoints:
             checkpoint.pods[member.name] = member.uid
             if member.restarts and is_ready(member.pod):
                 checkpoint.ready.add(member.name)
+            if member.initialized_at_s:
+                checkpoint.initialized_at_s[member.name] = member.initialized_at_s
             if member.workload_id in facts:
                 checkpoint.servers.setdefault(member.workload_id, facts[member.workload_id])
 
-    def _record_unsaved(self, checkpoint: Checkpoint, servers: dict[str, Server], *, is_shut_down: bool) -> None:
-        """A server that may have all its data in memory, and cannot be read, is shut down or else left out."""
-        unsaved = _unsaved(checkpoint)
-        failures = self.data.record(unsaved, methodcaller("record_unsaved", is_shut_down=is_shut_down), servers)
-        for name, error in failures.items():
-            server = servers[name]
-            if not _in_memory(server):
-                self.notes.append(f"Of {name}, only the files are saved, and no table in memory: {error.what}")
-            if not _in_memory(server) or server.durability.lost_in_crash is None:
-                continue
-            if is_shut_down and isinstance(error, Unreachable) and not server.obstacle:
-                raise RigError(f"The keys of {name} could not be saved.", evidence=str(error), next_step="sim status")
-            if server.durability.lost_with_pod or not is_shut_down:
-                checkpoint.left_out[str(server.workload.id)] = f"its keys could not be read: {error.what}"
-        checkpoint.unsaved = _RECORD.dump_python(unsaved, mode="json")
-
-    def _copy(self, checkpoint: Checkpoint, found: Survey, sources: Sequence[Source]) -> None:
+    def _copy(self, checkpoint: Checkpoint, found: Survey, sources: Sequence[Source], timeout_s: int) -> None:
         pairs = ((each.node, (each.path, f"{CHECKPOINTS}/{checkpoint.id}/{each.target}")) for each in sources)
         for node, of_node in by_node(pairs).items():
-            found.pods.copies.copy(node, of_node)
+            found.pods.copies.copy(node, of_node, timeout_s)
 
-    def give_back(self) -> list[str]:
-        """Returns to ``SET_ASIDE``, and only then deletes it."""
-        problems = self.return_to(SET_ASIDE)
-        self.forget(SET_ASIDE)
+    def finish(self, found: Survey | None = None, without_applications: Callable[[], None] = lambda: None) -> list[str]:
+        """Goes on with the restart that is under way, if any. ``found``: what this process has just stopped."""
+        self._forget_freeze()
+        if (restart := restarts.load(self._stack_id)) is None:
+            return []
+        if found:
+            return Starting(self._stack_id, restart, found, self.data, without_applications).finish()
+        found = self.survey(restart.checkpoint.left_out)
+        is_a_reset = not restart.keeps_data and restart.phase is not Phase.STOPPING
+        if restart.phase in {Phase.STOPPING, Phase.REPLACING}:
+            found.pods.hold()
+        if restart.phase is Phase.REPLACING:
+            found.pods.kill()
+        problems = self.finish(found)
+        if is_a_reset and not restart.emptied and restart.checkpoint.version == self.deployment.version:
+            freshness.end(self._stack_id)  # no Job has to run again
+        return problems
+
+    def give_back(self, *, awaits_applications: bool = True) -> list[str]:
+        """Returns to ``SET_ASIDE``. Its files stay on the nodes until each container has been Ready with them."""
+        restart = self._restart_at(SET_ASIDE, "The return of its data", gives_back=True)
+        problems = self._return(restart, awaits_applications=awaits_applications)
+        self.prune()
         return problems
 
     def return_to(self, name: str, *, awaits_applications: bool = True) -> list[str]:
-        """For ``FIRST_START``, a server that could no longer use its files of then is emptied instead."""
-        checkpoint = self._load(name)
-        found = self.survey(checkpoint.left_out)
-        pods = found.pods
-        if not checkpoint.is_complete:  # its volumes are untouched
-            pods.hold()
-            pods.signal(pods.members, "SIGCONT")
-            stopped = self._stopped_for(checkpoint, found)
-            pods.shut_down([member for member in stopped if not member.is_server], STOPPED)
-            pods.shut_down(stopped, STOPPED)
-            return self._start(checkpoint, found, stopped, STOPPED)
-        emptied = self.outdated_servers(checkpoint) if name == FIRST_START else set()
+        """Gives up the present data. For ``FIRST_START``, a server that could no longer use its files starts empty."""
+        restart = self._restart_at(name, "A reset", gives_back=False)
+        if name == FIRST_START:
+            restart.emptied = self.outdated_servers(restart.checkpoint)
         freshness.begin(self._stack_id)
-        pods.hold()
-        pods.kill()
-        for node, pairs in by_node(found.replacements(checkpoint, emptied)).items():
-            pods.copies.replace(node, pairs, found.mounted_paths())
-        pods.require_stopped(pods.members)
-        if not awaits_applications:
-            checkpoint.ready -= {member.name for member in found.applications}
-        problems = self._start(checkpoint, found, pods.members, f"{CHECKPOINTS}/{checkpoint.id}", emptied=emptied)
-        if name == SET_ASIDE and (
-            absent := [*found.absent_servers(checkpoint, self.workloads), *found.absent_pvcs(checkpoint)]
-        ):
-            raise RigError(f"{absent[0]} is gone, so its files could not be returned.", next_step="sim up PATH")
+        problems = self._return(restart, awaits_applications=awaits_applications)
         freshness.end(self._stack_id)
         return problems
+
+    def _restart_at(self, name: str, begun_by: str, *, gives_back: bool) -> Restart:
+        if (checkpoint := saved.load(self._stack_id, name)) is None:
+            raise RigError(f"The checkpoint {name} of stack {self._stack_id} is gone.")
+        return Restart(
+            begun_by=begun_by,
+            phase=Phase.REPLACING,
+            checkpoint=checkpoint,
+            keeps_data=gives_back,
+            gives_back=gives_back,
+        )
+
+    def _return(self, restart: Restart, *, awaits_applications: bool = True) -> list[str]:
+        found = self.survey(restart.checkpoint.left_out)
+        if not awaits_applications:
+            restart.checkpoint.ready -= {member.name for member in found.applications}
+        # While some containers still run, and may get writes, no other command is to go on with the return.
+        called_off = replace(restart.checkpoint, unsaved={})
+        restarts.save(self._stack_id, replace(restart, phase=Phase.STOPPING, checkpoint=called_off, gives_back=False))
+        found.pods.hold()
+        found.pods.kill()
+        restarts.save(self._stack_id, restart)
+        return self.finish(found)
 
     def outdated_servers(self, checkpoint: Checkpoint) -> set[str]:
         return {
@@ -212,64 +329,16 @@ class Checkpoints:
             if changed_facts(checkpoint.servers.get(each, {}), facts)
         }
 
-    def _start(
-        self,
-        checkpoint: Checkpoint,
-        found: Survey,
-        stopped: Sequence[Member],
-        saved_in: str,
-        without_applications: Callable[[], None] = lambda: None,
-        *,
-        emptied: Collection[str] = (),
-    ) -> list[str]:
-        pods = found.pods
-        filled = [member for member in stopped if member.workload_id not in emptied]
-        directories = checkpoint.directories & {
-            member.directory_of(name) for member in filled for name in member.lasting_containers
-        }
-        servers = [member for member in found.servers if member.name in checkpoint.ready]
-        applications = [member for member in found.applications if member.name in checkpoint.ready]
+    def await_files(self, timeout_s: float) -> None:
+        """Waits until the containers that follow a reboot have started, so that what replaces them sees their files."""
+        pods = self.survey(self.deployment.failures).pods
+        keys = {member.key_of(name) for member in pods.members if member.restarts for name in member.lasting_containers}
+        poll(lambda: keys.isdisjoint(pods.restarts.ungiven()), SystemClock(), deadline_s=timeout_s, poll_s=0.5)
 
-        def is_on_no_volume(member: Member) -> bool:
-            known = self.workloads.servers_in(member.workload) if member.workload else ()
-            return not found.mounted[member.name] or any(server.data is None for server in known)
-
-        def finish_servers() -> None:
-            crashed = [f"{each.plan_name} has crashed" for each in pods.crashed(servers) if is_on_no_volume(each)]
-            if problems := [*unfilled, *crashed, *pods.await_ready(servers)]:
-                raise RigError("A server has not started again.", evidence="; ".join(problems), next_step="sim status")
-            self._restore_unsaved(checkpoint, emptied)
-            without_applications()
-
-        try:
-            unfilled = pods.start(found.servers, saved_in, directories)
-            is_late = bool(pods.await_ready(servers, _HEAD_START_S))
-            if not is_late:
-                finish_servers()
-        finally:
-            problems = pods.start(found.applications, saved_in, directories)
-        if is_late:
-            finish_servers()
-        problems += pods.await_ready(applications)
-        for member in pods.crashed(applications):
-            self.notes.append(f"{member.plan_name or member.name} has crashed since, and lost its files on no volume.")
-        return problems
-
-    def _restore_unsaved(self, checkpoint: Checkpoint, emptied: Collection[str]) -> None:
-        skipped = {name for name, server in self.data.servers() if str(server.workload.id) in emptied}
-        for part in self.data.parts(_unsaved(checkpoint)):
-            if part.name not in skipped:
-                restore = part.restore_unsaved
-                poll(restore, SystemClock(), deadline_s=_LOGIN_TIMEOUT_S, satisfied=lambda _: True, retry=Unreachable)
-
-    def rename(self, name: str, new_name: str) -> Checkpoint:
-        saved.file_of(self._stack_id, name).replace(saved.file_of(self._stack_id, new_name))
-        return self._load(new_name)
-
-    def _load(self, name: str) -> Checkpoint:
-        if (checkpoint := saved.load(self._stack_id, name)) is None:
-            raise RigError(f"The checkpoint {name} of stack {self._stack_id} is gone.")
-        return checkpoint
+    def settle(self) -> None:
+        """Lets the nodes forget the files with which containers have become Ready since a reboot or an interruption."""
+        if dropped := self.survey(self.deployment.failures).pods.mark_ready():
+            self.notes.append(dropped_note(dropped))
 
     def forget(self, *names: str) -> None:
         for name in names:
@@ -279,21 +348,13 @@ class Checkpoints:
     def prune(self) -> None:
         """Deletes the files of checkpoints that are gone, or that an interrupted command has left unfinished."""
         kept = [each for name in saved.names(self._stack_id) if (each := saved.load(self._stack_id, name))]
-        copies = NodeCopies(self.control.client, self.running.cluster)
-        copies.prune([checkpoint.id for checkpoint in kept])
-        if all(checkpoint.is_complete for checkpoint in kept):
-            copies.forget_stopped()
+        if not all(checkpoint.is_complete for checkpoint in kept):  # see earlier_release.py
+            return
+        if restart := restarts.load(self._stack_id):
+            kept.append(restart.checkpoint)
+        ids = {checkpoint.id for checkpoint in kept}
+        nodes = NodeRestarts(NodeCopies(self.control.client, self.running.cluster))
+        nodes.prune(ids, map(uid_of, self.running.api.items(PODS)))
         for folder in saved.folder(self._stack_id).glob("*/"):
-            if folder.name not in {checkpoint.id for checkpoint in kept}:
+            if folder.name not in ids:
                 shutil.rmtree(folder, ignore_errors=True)
-
-
-def _in_memory(server: Server) -> bool:
-    data = data_of(server.store)
-    return data is not None and data.lives_in_memory
-
-
-def _unsaved(checkpoint: Checkpoint) -> RecordedContents:
-    unsaved = _RECORD.validate_python(checkpoint.unsaved) if checkpoint.unsaved else RecordedContents({}, None, None)
-    unsaved.other[ROWS] = checkpoint.id
-    return unsaved

@@ -6,6 +6,7 @@ import posixpath
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from pathlib import PurePosixPath
 from urllib.parse import quote
 
@@ -22,10 +23,12 @@ from sim.manifests.discover.connections.dependencies import is_program, main_con
 from sim.manifests.discover.data_signs import sign_of_data_in_memory, sign_of_unkept_data, signs_of_a_store
 from sim.manifests.discover.model import Workload
 from sim.servers.discovered.container import parse_image, text_of
+from sim.servers.discovered.developing import data_of
 from sim.verify.cluster.view import owner_of
 
 _GRACE_WITHOUT_DATA_S = 3.0
 """Many applications ignore SIGTERM, and would keep a checkpoint waiting for their whole grace period."""
+_NEVER_WRITTEN = frozenset({"configMap", "secret", "projected", "downwardAPI", "image"})
 _OF_THE_NODE = re.compile(
     r"/(?:(?:proc|sys|dev|run|etc|usr|s?bin|lib\w*|config|disks|registry|var/(?:run|log)"
     r"|var/lib/(?:kubelet|containerd|docker|cni|images-of))(?:/.*)?|var|var/lib|tmp|)"
@@ -82,9 +85,25 @@ class Member:
         sidecars = (each for each in self.pod["spec"].get("initContainers", ()) if each.get("restartPolicy"))
         return [each["name"] for each in (*sidecars, *self.pod["spec"]["containers"])]
 
-    def holds(self, containers: Collection[str] | None = None) -> list[str]:
-        names = [each["name"] for each in self.containers] if containers is None else containers
-        return [hold_name(self.pod, name) for name in names]
+    @property
+    def initialized_at_s(self) -> int | None:
+        """A time just after its init containers were done, which the API has to the second. None before that."""
+        for condition in self.pod["status"].get("conditions", ()):
+            if condition["type"] == "Initialized" and condition["status"] == "True":
+                return int(datetime.fromisoformat(condition["lastTransitionTime"]).timestamp()) + 1
+        return None
+
+    def key_of(self, container: str) -> str:
+        """By which its node knows that container and its successors."""
+        return hold_name(self.pod, container)
+
+    def probes(self, kind: str) -> list[Object]:
+        return [each[kind] for each in self.containers if kind in each]
+
+    def probe_commands(self, container: str) -> str:
+        spec = next(each for each in self.containers if each["name"] == container)
+        probes = (spec.get(kind, {}) for kind in ("startupProbe", "readinessProbe", "livenessProbe"))
+        return " ".join(word for probe in probes for word in probe.get("exec", {}).get("command", ()))
 
     def directory_of(self, container: str) -> str:
         """Where a checkpoint has the files that end with that container."""
@@ -104,8 +123,9 @@ class Volume:
     node: str = ""
     member: Member | None = None
     """Whose it is, unless it is a PVC."""
+    is_empty_dir: bool = False
     is_prepared: bool = False
-    """Whether it is an emptyDir that an init container fills for this very pod, and has no server's data."""
+    """Whether it is an emptyDir that an init container may fill for this very pod, and has no server's data."""
 
 
 def member_name(workload: Workload, number: int) -> str:
@@ -126,7 +146,7 @@ def members_of(workloads: Workloads, named: Mapping[str, Object], pods: Sequence
                 members[member.uid] = member
     for pod in pods:
         is_sims = ROLE in pod["metadata"].get("labels", {}) or owner_of(pod)[0] == "Node"
-        other = Member(f"Pod {namespace_of(pod)}/{name_of(pod)}", pod, has_data=bool(_claim_names(pod)))
+        other = Member(f"Pod {namespace_of(pod)}/{name_of(pod)}", pod, has_data=bool(claim_names(pod)))
         if not is_sims and (other.restarts or other.has_data or is_ending(pod)):
             members.setdefault(other.uid, other)
     return [member for member in members.values() if member.pod["spec"].get("nodeName") and not has_ended(member.pod)]
@@ -141,19 +161,38 @@ def _is_server(workloads: Workloads, workload: Workload) -> bool:
     return looks_like_one and not workloads.needed_by(workload)
 
 
+def sign_of_unknown_server(workloads: Workloads, workload: Workload) -> str:
+    """Says why it seems to be a server whose data sim cannot read; empty without a sign, and for a stand-in."""
+    for server in workloads.servers_in(workload):
+        if data_of(server.store) is None:
+            return f"it runs {server.store.title}"
+    main = main_container(workload)
+    is_real_program = is_program(workload, workloads.inventory) and workloads.provided[workload.id].get(main.name)
+    if not is_real_program or workloads.needed_by(workload):
+        return ""
+    return sign_of_data_in_memory(main) or next(signs_of_a_store(main), "")
+
+
 def _has_data(workloads: Workloads, workload: Workload) -> bool:
     has_volume = any(mount.persistent for container in workload.containers for mount in container.mounts)
     return has_volume or bool(workloads.servers_in(workload) or sign_of_unkept_data(main_container(workload)))
 
 
-def claims_of(claims: Sequence[Object]) -> dict[tuple[str, str], Volume]:
-    """Returns those that are bound, by namespace and name."""
-    volumes = {}
+def claims_of(
+    claims: Sequence[Object], volumes: Sequence[Object] = (), members: Sequence[Member] = ()
+) -> dict[tuple[str, str], Volume]:
+    """Returns those that are bound, by namespace and name. A PersistentVolume of the manifests may be on one node."""
+    specs = {name_of(volume): volume["spec"] for volume in volumes}
+    nodes = {(namespace_of(each.pod), name): each.node for each in members for name in claim_names(each.pod).values()}
+    found = {}
     for claim in claims:
         if bound := claim["spec"].get("volumeName"):
-            key = namespace_of(claim), name_of(claim)
-            volumes[key] = Volume(_directory("pvc", *key), f"{DISKS}/{bound}")
-    return volumes
+            key, spec = (namespace_of(claim), name_of(claim)), specs.get(bound, {})
+            if on_a_node := spec.get("hostPath") or spec.get("local"):
+                found[key] = Volume(claim_directory(*key), on_a_node["path"], nodes.get(key, ""))
+            else:
+                found[key] = Volume(claim_directory(*key), f"{DISKS}/{spec.get('csi', {}).get('volumeHandle', bound)}")
+    return found
 
 
 def volumes_of(
@@ -167,7 +206,7 @@ def volumes_of(
             (each, mount) for each, mount in member.mounts() if mount["name"] == name and not mount.get("readOnly")
         ]
         directory = _directory("volume", member.name, name)
-        if claim := claims.get((namespace_of(member.pod), _claim_names(member.pod).get(name, ""))):
+        if claim := claims.get((namespace_of(member.pod), claim_names(member.pod).get(name, ""))):
             volumes[name] = claim if "ephemeral" not in declared else Volume(directory, claim.path, member.node, member)
         elif "emptyDir" in declared and writers:
             is_initialized = any(each["name"] not in member.lasting_containers for each, _ in writers)
@@ -175,10 +214,19 @@ def volumes_of(
                 PurePosixPath(path).is_relative_to(mount["mountPath"]) for path in data_paths for _, mount in writers
             )
             path = f"{KUBELET_FOLDER}/pods/{member.uid}/volumes/kubernetes.io~empty-dir/{name}"
-            volumes[name] = Volume(directory, path, member.node, member, is_initialized and not has_data)
+            is_prepared = is_initialized and not has_data
+            volumes[name] = Volume(directory, path, member.node, member, is_empty_dir=True, is_prepared=is_prepared)
         elif (host := declared.get("hostPath")) and writers and _is_for_data(host):
             volumes[name] = Volume(directory, host["path"], member.node, member)
     return volumes
+
+
+def unheld_mounts(member: Member, held: Collection[str]) -> list[str]:
+    """Returns where its containers can write to a volume that is not among the ``held`` ones."""
+    volumes = member.pod["spec"].get("volumes", ())
+    writable = {volume["name"] for volume in volumes if _NEVER_WRITTEN.isdisjoint(volume)}.difference(held)
+    mounts = (mount for _, mount in member.mounts() if mount["name"] in writable and not mount.get("readOnly"))
+    return sorted({mount["mountPath"] for mount in mounts})
 
 
 def _is_for_data(host: Object) -> bool:
@@ -186,7 +234,12 @@ def _is_for_data(host: Object) -> bool:
     return host.get("type", "") in {"", "Directory", "DirectoryOrCreate"} and not _OF_THE_NODE.fullmatch(path)
 
 
-def _claim_names(pod: Object) -> dict[str, str]:
+def claim_directory(namespace: str, name: str) -> str:
+    return _directory("pvc", namespace, name)
+
+
+def claim_names(pod: Object) -> dict[str, str]:
+    """By the names of its volumes."""
     names = {}
     for volume in pod["spec"].get("volumes", ()):
         if "persistentVolumeClaim" in volume:
@@ -196,13 +249,13 @@ def _claim_names(pod: Object) -> dict[str, str]:
     return names
 
 
-def mounted_paths(member: Member, volumes: Mapping[str, str], image_volumes: Mapping[str, str]) -> Iterator[str]:
+def mounted_paths(member: Member, volumes: Mapping[str, str]) -> Iterator[str]:
     """Yields the paths on its node that it has mounted, or has mounted something on. To delete one would undo that.
 
-    ``volumes`` has the paths of its volumes by their names, and ``image_volumes`` by where a container has them.
+    ``volumes`` has the paths of its volumes by their names.
     """
     mounts = [mount for _, mount in member.mounts()]
-    sources = [*image_volumes.items()]
+    sources = []
     for mount in (mount for mount in mounts if mount["name"] in volumes):
         source = PurePosixPath(volumes[mount["name"]], mount.get("subPath", ""))
         sources.append((mount["mountPath"], str(source)))
@@ -261,6 +314,8 @@ def beyond_checkpoints(workloads: Workloads) -> Iterator[str]:
             yield f"A checkpoint cannot hold {name}: {sign}. It keeps running, and is not restored."
         elif sign := signs.get(str(workload.id)):
             yield f"A checkpoint cannot hold all of {name}: {sign}. It loses that when it restarts."
+        elif not workload.runs_to_completion and (sign := sign_of_unknown_server(workloads, workload)):
+            yield f"A checkpoint holds the files of {name}, and not what it has only in memory: {sign}."
         for server in workloads.servers_in(workload):
             if server.store.often_a_cache and (setting := server.durability.lost_in_crash):
                 yield f"A checkpoint cannot hold the memory of {name}: {setting.why}. sim saves and restores its keys."

@@ -11,6 +11,7 @@ from sim.clock import SystemClock
 from sim.errors import RigError, SimError
 from sim.manifest_stack.attaching import migrate_again
 from sim.manifest_stack.checkpoints.checkpoints import Checkpoints
+from sim.manifest_stack.checkpoints.earlier_release import adopt_interrupted_save
 from sim.manifest_stack.data import ROWS
 
 
@@ -43,12 +44,16 @@ def heal(checkpoints: Checkpoints) -> list[str]:
 
 def _to_checkpoint(checkpoints: Checkpoints, name: str, checkpoint: saved.Checkpoint) -> Restored:
     has_changed = checkpoint.version != checkpoints.deployment.version
+    if not checkpoint.is_complete:
+        adopt_interrupted_save(checkpoints, checkpoint)
+        return Restored(FILES, FILES, left=tuple(checkpoints.finish()))
     if name == FIRST_START and (outdated := checkpoints.outdated_servers(checkpoint)):
         has_changed = True
         checkpoints.notes.extend(f"{server} has changed since, so it has started empty." for server in sorted(outdated))
-    problems = checkpoints.return_to(name, awaits_applications=not has_changed)
     if name == SET_ASIDE:
-        checkpoints.forget(SET_ASIDE)
+        problems = checkpoints.give_back(awaits_applications=not has_changed)
+    else:
+        problems = checkpoints.return_to(name, awaits_applications=not has_changed)
     if has_changed:
         _migrate_again(checkpoints)
     if has_changed and name == FIRST_START:

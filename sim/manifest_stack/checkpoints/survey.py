@@ -6,12 +6,12 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from sim.backends.containers.saved.checkpoints import Checkpoint
-from sim.backends.kubernetes.nodes.copies import CHECKPOINTS, STOPPED, NodeCopies
+from sim.backends.kubernetes.nodes.copies import CHECKPOINTS, LONGEST_COPY_S, NodeCopies, Replacement, side_by_side
 from sim.backends.kubernetes.nodes.pods import NodePods
-from sim.backends.kubernetes.resources import CLAIMS, PODS
+from sim.backends.kubernetes.resources import CLAIMS, PODS, VOLUMES, Object
 from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
-from sim.errors import BadInput
+from sim.errors import BadInput, RigError
 from sim.manifest_stack.checkpoints.members import (
     Member,
     Volume,
@@ -19,6 +19,7 @@ from sim.manifest_stack.checkpoints.members import (
     member_name,
     members_of,
     mounted_paths,
+    unheld_mounts,
     volumes_of,
 )
 from sim.manifest_stack.checkpoints.pods import HeldPods, by_node
@@ -27,6 +28,8 @@ from sim.manifest_stack.workloads import Workloads
 from sim.support.waiting import poll
 
 _PODS_TIMEOUT_S = 30.0
+_NEVER_S = 2**32
+"""In place of a time that release 0.7.0 has not recorded: no file is newer."""
 _SPARE_BYTES = 256 * 2**20
 """Of the disk, for the servers."""
 
@@ -41,10 +44,9 @@ class Source:
     path: str
     member: Member | None = None
     """Whose container ends with it, if it is no volume."""
-
-    def moved(self) -> Source:
-        """Returns it as it is once that container has been shut down."""
-        return replace(self, path=f"{STOPPED}/{self.target}")
+    container: str = ""
+    container_id: str = ""
+    """Empty if none runs, and the files wait for the next one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,26 +72,76 @@ class Survey:
         pods = replace(self.pods, members=[member for member in self.pods.members if member not in spared])
         return Survey(pods, [volume for volume in self.volumes if volume.path not in paths], self.mounted)
 
-    def of_these(self, sources: Iterable[Source]) -> list[Source]:
-        """Returns those that belong to its members or its volumes."""
-        directories = {volume.directory for volume in self.volumes}
-        return [source for source in sources if source.directory in directories or source.member in self.pods.members]
+    def without_lasting_volumes(self) -> Survey:
+        return replace(self, volumes=[volume for volume in self.volumes if volume.is_empty_dir])
+
+    def writing_to(self, sources: Iterable[Source]) -> Survey:
+        """Returns it with only the members that can change those."""
+        directories = {source.directory for source in sources}
+        writers = []
+        for member in self.pods.members:
+            own = [volume.directory for volume in self.mounted[member.name].values()]
+            if directories.intersection([*own, *map(member.directory_of, member.lasting_containers)]):
+                writers.append(member)
+        return replace(self, pods=replace(self.pods, members=writers))
+
+    def peer_addresses(self, pods: Mapping[str, Object] | None = None) -> set[str]:
+        """Those of the servers and their companions, such as Sentinels. ``pods``: newer ones, by their UIDs."""
+        peers = (member for member in self.pods.members if member.servers or (member.is_server and not member.has_data))
+        addresses = ((pods or {}).get(member.uid, member.pod)["status"].get("podIP") for member in peers)
+        return set(filter(None, addresses))
+
+    def tolerated_freeze_s(self) -> int:
+        """For how long no liveness probe ends a frozen container. The kernel answers for it to one that only dials."""
+        probes = (probe for member in self.pods.members for probe in member.probes("livenessProbe"))
+        times_s = ((each["failureThreshold"] - 1) * each["periodSeconds"] for each in probes if "tcpSocket" not in each)
+        return min(times_s, default=LONGEST_COPY_S)
+
+    def unheld_volumes(self) -> Iterator[str]:
+        for member in self.pods.members:
+            if member.plan_name and (paths := unheld_mounts(member, self.mounted[member.name])):
+                yield f"A checkpoint does not hold {', '.join(paths)} of {member.plan_name}, which belongs to its node."
 
     def node_of(self, volume: Volume) -> str:
         return volume.node or self.pods.copies.nodes[0]
 
     def sources(self) -> list[Source]:
         sources = [Source(each.directory, each.directory, self.node_of(each), each.path) for each in self.volumes]
-        for member, container in self.pods.containers([member for member in self.pods.members if member.restarts]):
-            if container.name in member.lasting_containers:
-                directory = member.directory_of(container.name)
-                for name, path in container.directories.items():
-                    sources.append(Source(directory, f"{directory}/{name}", member.node, path, member))
+        members = [member for member in self.pods.members if member.restarts]
+        running = {(member.uid, container.name): container for member, container in self.pods.containers(members)}
+        waiting: dict[str, dict[str, str]] = {}
+        for member in members:
+            for name in member.lasting_containers:
+                directory = member.directory_of(name)
+                if container := running.get((member.uid, name)):
+                    for part, path in container.directories.items():
+                        target = f"{directory}/{part}"
+                        sources.append(Source(directory, target, member.node, path, member, name, container.id))
+                    continue
+                waiting = waiting or self._waiting()
+                if path := waiting[member.node].get(member.key_of(name), ""):
+                    sources.append(Source(directory, directory, member.node, path, member, name))
         return sources
+
+    def after_shutdown(self, sources: Iterable[Source]) -> list[Source]:
+        """Returns where those are once their containers have been shut down. Raises RigError if one is nowhere."""
+        waiting, moved = self._waiting(), {}
+        for source in sources:
+            if source.member is None:
+                moved[source.directory] = source
+            elif path := waiting[source.node].get(source.member.key_of(source.container)):
+                moved[source.directory] = replace(source, target=source.directory, path=path, container_id="")
+            else:
+                raise RigError(f"{source.member.name} has ended before it was shut down.", next_step="try it again")
+        return list(moved.values())
+
+    def _waiting(self) -> dict[str, dict[str, str]]:
+        nodes = self.pods.copies.nodes
+        return dict(zip(nodes, side_by_side(self.pods.restarts.waiting, nodes), strict=True))
 
     def size_bytes(self, sources: Iterable[Source]) -> int:
         paths = by_node((source.node, source.path) for source in sources)
-        return sum(self.pods.copies.measure(node, paths[node])[0] for node in paths)
+        return sum(side_by_side(lambda node: self.pods.copies.measure(node, paths[node])[0], paths))
 
     def require_room(self, size_bytes: int) -> None:
         """Raises BadInput."""
@@ -101,24 +153,27 @@ class Survey:
                 next_step="docker system df, and free some space",
             )
 
-    def replacements(self, checkpoint: Checkpoint, emptied: Collection[str]) -> Iterator[tuple[str, tuple[str, str]]]:
-        """Yields nodes, each with a copy and its volume. The servers of the ``emptied`` workloads get no copy."""
+    def replacements(self, checkpoint: Checkpoint, emptied: Collection[str]) -> Iterator[tuple[Volume, Replacement]]:
+        """The servers of the ``emptied`` workloads get no copy, and keep what their init containers have prepared."""
         members = (member for member in self.pods.members if member.workload_id in emptied)
         to_empty = [volume for member in members for volume in self.mounted[member.name].values()]
         for volume in self.volumes:
-            member = volume.member
-            if volume.is_prepared and member and (volume in to_empty or checkpoint.pods.get(member.name) != member.uid):
-                continue
+            member, copy = volume.member, f"{CHECKPOINTS}/{checkpoint.id}/{volume.directory}"
             if volume in to_empty:
-                yield self.node_of(volume), ("", volume.path)
-            elif volume.directory in checkpoint.directories:
-                yield self.node_of(volume), (f"{CHECKPOINTS}/{checkpoint.id}/{volume.directory}", volume.path)
+                if not volume.is_prepared:
+                    yield volume, Replacement("", volume.path)
+            elif volume.directory not in checkpoint.directories:
+                continue
+            elif volume.is_prepared and member and checkpoint.pods.get(member.name) != member.uid:
+                prepared_at_s = checkpoint.initialized_at_s.get(member.name, _NEVER_S), member.initialized_at_s
+                yield volume, Replacement(copy, volume.path, prepared_at_s)
+            else:
+                yield volume, Replacement(copy, volume.path)
 
-    def absent_servers(self, checkpoint: Checkpoint, workloads: Workloads) -> list[str]:
-        """Returns those that the checkpoint holds, and that lack a pod although the stack wants one."""
+    def absent_pods(self, checkpoint: Checkpoint, workloads: Workloads) -> list[str]:
+        """Returns those that the checkpoint holds, and that the stack lacks although it wants them."""
         present = {member.name for member in self.pods.members}
-        stateful = (each for each in workloads.by_name.values() if workloads.servers_in(each))
-        wanted = (member_name(each, number) for each in stateful for number in range(each.replicas))
+        wanted = (member_name(each, number) for each in workloads.by_name.values() for number in range(each.replicas))
         return [
             name
             for name in wanted
@@ -132,7 +187,7 @@ class Survey:
     def mounted_paths(self) -> list[str]:
         paths: list[str] = []
         for member in self.pods.members:
-            paths += mounted_paths(member, {name: each.path for name, each in self.mounted[member.name].items()}, {})
+            paths += mounted_paths(member, {name: each.path for name, each in self.mounted[member.name].items()})
         return paths
 
 
@@ -146,10 +201,10 @@ def survey(
         return all(name in named and named[name]["spec"].get("nodeName") for name in control.lasting)
 
     poll(are_placed, SystemClock(), deadline_s=_PODS_TIMEOUT_S)
-    copies, claims = NodeCopies(control.client, running.cluster), claims_of(running.api.items(CLAIMS))
+    copies = NodeCopies(control.client, running.cluster)
     members = members_of(workloads, control.pods.all(), running.api.items(PODS))
     members = [member for member in members if member.node in copies.nodes]
-    mounted = {}
+    claims, mounted = claims_of(running.api.items(CLAIMS), running.api.items(VOLUMES), members), {}
     for member in members:
         servers = workloads.servers_in(member.workload) if member.workload else ()
         mounted[member.name] = volumes_of(member, claims, [server.data_path for server in servers])

@@ -15,6 +15,7 @@ from sim.backends.kubernetes import streams
 from sim.backends.kubernetes.inspection.pod_status import has_ended, is_ending, statuses_after_init
 from sim.backends.kubernetes.nodes.copies import NodeCopies
 from sim.backends.kubernetes.nodes.pods import NodePods, container_id
+from sim.backends.kubernetes.nodes.restarts import NodeRestarts
 from sim.backends.kubernetes.nodes.synced import Destination, SyncedFiles
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import RigError, Unreachable
@@ -132,7 +133,7 @@ class Copier:
         running = self._nodes.containers(pod["spec"]["nodeName"] for pod in wanted.values())
         old = [each for each in running if (each.pod_uid, each.name) in wanted]
         with ThreadPoolExecutor() as pool:
-            list(pool.map(lambda each: self._nodes.stop(each, "SIGTERM", _GRACE_S), old))
+            list(pool.map(lambda each: NodeRestarts(self._nodes).stop(each, "SIGTERM", _GRACE_S), old))
         ended = {each.id for each in old} | {container_id(status_of(*container)) for container in containers}
 
         def unready() -> list[_Container]:

@@ -66,9 +66,17 @@ class OwnData(DataPart[OwnServer]):
 
     lives_in_memory: ClassVar[bool] = False
     """Whether its files may lack all that it holds."""
+    has_unsaved: ClassVar[bool] = False
+    """Whether :meth:`record_unsaved` records anything."""
+    lost_with_memory: ClassVar[str] = ""
+    """What its files lack when its machine stops, in a few words."""
 
     def add_canary(self, mark: str) -> bool:  # noqa: ARG002 - sim reset copies files, and compares nothing
         return False
+
+    def unrecordable(self) -> str:
+        """Names what it has now that neither its files nor a record can hold. Raises SimError if it cannot be read."""
+        return ""
 
     def record_unsaved(self, *, is_shut_down: bool) -> None:
         """Records what a copy of its files will lack. Unless it ``is_shut_down``, they are as after a crash."""

@@ -40,6 +40,12 @@ def _terminal(_port: int, account: Credentials) -> Terminal:
 
 class _Schemas(OwnData):
     kind = "database"
+    has_unsaved = True
+    lost_with_memory = "the rows of MEMORY tables"
+
+    def unrecordable(self) -> str:
+        with self._connected():
+            return ""
 
     def record(self) -> None:
         with self._connected() as connection:
@@ -48,15 +54,15 @@ class _Schemas(OwnData):
                 self._record_tables(connection, schema, contents.table_names(connection))
 
     def record_unsaved(self, *, is_shut_down: bool) -> None:
-        engines = "engine = 'MEMORY'" if is_shut_down else "engine <> 'InnoDB'"
+        # The files of a large table that is not in memory are whole as long as nothing writes to it.
+        small = f"engine <> 'InnoDB' AND data_length <= {MAX_TABLE_BYTES}"
+        engines = "engine = 'MEMORY'" if is_shut_down else f"(engine = 'MEMORY' OR {small})"
         query = f"SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE() AND {engines}"  # noqa: S608
         with self._connected() as connection:
             for schema in self._schemas(connection):
                 connection.select_db(schema)
                 if names := [name for (name,) in driver.fetch(self.name, connection, query)]:
-                    self._record_tables(
-                        connection, schema, names, max_bytes=math.inf if is_shut_down else MAX_TABLE_BYTES
-                    )
+                    self._record_tables(connection, schema, names, max_bytes=math.inf)
 
     def _record_tables(
         self, connection: Any, schema: str, names: Sequence[str], max_bytes: float = MAX_TABLE_BYTES

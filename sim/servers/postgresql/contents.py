@@ -92,11 +92,10 @@ class Database:
         if only_lost_in_a_crash:
             names &= {name for (name,) in self._fetch(_LOST_IN_A_CRASH)}
         for table in names & tables.keys():
-            if self._fetch("SELECT pg_table_size(CAST(:table AS regclass))", table=table)[0][0] <= MAX_TABLE_BYTES:
+            ((size_bytes,),) = self._fetch("SELECT pg_table_size(CAST(:table AS regclass))", table=table)
+            if only_lost_in_a_crash or size_bytes <= MAX_TABLE_BYTES:
                 with self._rows.file(self._name, table).open("wb") as file:
                     self._fetch(f"COPY {_with_columns(table, tables[table])} TO STDOUT", stream=file)
-            elif only_lost_in_a_crash:
-                names.remove(table)
         contents = Contents(schema=sorted(self._schema()), states=self._states(names))
         self._fetch("COMMIT")
         return contents

@@ -44,6 +44,12 @@ def _terminal(port: int, account: Credentials) -> Terminal:
 
 class _Databases(OwnData):
     kind = "database"
+    has_unsaved = True
+    lost_with_memory = "the rows of unlogged tables"
+
+    def unrecordable(self) -> str:
+        self._names()
+        return ""
 
     def record(self) -> None:
         for name in self._names():

@@ -14,12 +14,19 @@ from sim.servers.rabbitmq.administration.holders import closing_expression
 from sim.servers.rabbitmq.discovered.inspecting import value_of
 from sim.servers.rabbitmq.discovered.usage import QUEUE_ROWS
 from sim.support.waiting import poll
+from sim.support.wording import counted
 
 _PURGE = f"""
 lists:sum([Count || Queue <- rabbit_amqqueue:list(), {{ok, Count}} <- [case amqqueue:get_name(Queue) of
   {{_, _, _, <<"{SCRATCH}_", _/binary>>}} -> rabbit_amqqueue:delete(Queue, false, false, <<"sim">>);
   _ -> catch rabbit_amqqueue:purge(Queue)
 end]])
+"""
+# A quorum queue and a stream write all their messages to disk.
+_TRANSIENT = """
+lists:sum([case amqqueue:is_durable(Queue) of true -> All - Persistent; false -> All end
+  || Queue <- rabbit_amqqueue:list(), amqqueue:get_type(Queue) =:= rabbit_classic_queue,
+     [{_, All}, {_, Persistent}] <- [catch rabbit_amqqueue:info(Queue, [messages, messages_persistent])]])
 """
 _WORKERS_TIMEOUT_S = 5.0
 
@@ -45,6 +52,11 @@ class _Queues(OwnData):
     """They are emptied, and stay: an application may declare one at its first use, and never again."""
 
     kind = "broker"
+    lost_with_memory = "its transient messages"
+
+    def unrecordable(self) -> str:
+        count = self._value_of(_TRANSIENT)
+        return counted(count, "transient message") if count else ""
 
     def record(self) -> None:
         """Only tries whether the node can be asked."""

@@ -20,6 +20,8 @@ from sim.servers.redis.discovered.inspection import DEFAULT_USER
 
 _KEYS_AT_ONCE = 200
 _EXPIRED = -2
+_FUNCTIONS = "functions"
+"""The name of their file, beside those of the databases."""
 _Entry = Sequence[Any]
 """A key in hex, its lifetime in ms or 0, and its ``DUMP`` in hex."""
 
@@ -42,6 +44,12 @@ def _terminal(port: int, account: Credentials) -> Terminal:
     return ("redis-cli", "-p", str(port), *named), {"REDISCLI_AUTH": password} if password else {}
 
 
+def _functions(connection: Connection) -> bytes | None:
+    """None before Redis 7, which has none."""
+    dump: bytes | None = connection.ask_all([("FUNCTION", "DUMP")])[0]
+    return dump
+
+
 class _Keys(OwnData):
     """Applications write keys all the time, so nothing is compared.
 
@@ -49,15 +57,26 @@ class _Keys(OwnData):
     """
 
     kind = "cache"
-    lives_in_memory = True
+    lives_in_memory = has_unsaved = True
+
+    def unrecordable(self) -> str:
+        with closing(Connection(self.client.login)) as connection:
+            self._require_readable(connection)
+        return ""
+
+    def _require_readable(self, connection: Connection) -> None:
+        if connection.ask(methodcaller("info", "cluster")).get("cluster_enabled"):
+            raise RigError("It is a Redis Cluster.")
+        connection.ask(methodcaller("dump", ""))  # the command may be disabled
 
     def record(self) -> None:
         with closing(Connection(self.client.login)) as connection:
-            if connection.ask(methodcaller("info", "cluster")).get("cluster_enabled"):
-                raise RigError("It is a Redis Cluster.")
+            self._require_readable(connection)
             for database, keys in self._keys(connection):
                 self.client.rows.write(self._dumps(connection, keys), database)
                 self.fresh.other[database] = {}
+            if functions := _functions(connection):
+                self.client.rows.file(_FUNCTIONS).write_bytes(functions)
 
     def _dumps(self, connection: Connection, keys: Iterator[bytes]) -> Iterator[_Entry]:
         while some := list(islice(keys, _KEYS_AT_ONCE)):
@@ -101,6 +120,9 @@ class _Keys(OwnData):
                     returned += len(returns)
                 self._send(connection, [("UNLINK", key) for key in added])
                 removed += len(added)
+            file = self.client.rows.file(_FUNCTIONS)
+            if file.exists() and (recorded := file.read_bytes()) != _functions(connection):
+                self._send(connection, [("FUNCTION", "RESTORE", recorded, "FLUSH")])
         return removed, returned
 
     def _send(self, connection: Connection, commands: Sequence[Sequence[object]]) -> None:

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
 
-from sim.backends.containers.saved import checkpoints, cluster_state, state
+from sim.backends.containers.saved import checkpoints, cluster_state, restarts, state
 from sim.errors import RigError
 from sim.servers.data_parts import RecordedContents
 
@@ -70,6 +70,14 @@ def is_set_aside(stack_id: str) -> bool:
     return checkpoints.SET_ASIDE in checkpoints.names(stack_id) or bool(own_data_baseline(stack_id))
 
 
+def set_aside_data(stack_id: str) -> str:
+    """Names the data that waits for its return; empty if none does."""
+    checkpoint = checkpoints.load(stack_id, checkpoints.SET_ASIDE)
+    if checkpoint and checkpoint.taken_by != checkpoints.BY_TESTS:
+        return "its own data"
+    return "its data from before the tests" if is_set_aside(stack_id) else ""
+
+
 def unreturned_data(stack_id: str) -> str:
     """Says that the stack does not have its developer's data, or only a part of any; empty if it does."""
     finishing = f"The next sim reset --stack {stack_id} does"
@@ -84,8 +92,23 @@ def unreturned_data(stack_id: str) -> str:
     return f"{who} has not restored the data of stack {stack_id}. {finishing}. To keep what it has now, delete {file}"
 
 
+def unfinished_restart(stack_id: str) -> str:
+    """Says that a restart has failed, or is left for the next command; empty if none is."""
+    if (restart := restarts.load(stack_id)) is None:
+        return ""
+    if restart.failure:
+        again = f"Its data is kept, and sim up --stack {stack_id} tries again."
+        return f"{restart.begun_by} could not restart stack {stack_id}. {restart.failure.rstrip('.')}. {again}"
+    return f"{restart.begun_by} was interrupted on stack {stack_id}. The next command on that stack finishes it."
+
+
 def unreturned_data_warning(stack_id: str) -> str:
-    """As :func:`unreturned_data`, but empty while a process is at work on it, or ``sim up`` will see to it."""
+    """As :func:`unreturned_data`, but empty while a process is at work on it, or the next command will see to it."""
+    if (restart := restarts.load(stack_id)) and not state.owner_alive(stack_id):
+        if restart.failure:
+            return unfinished_restart(stack_id)
+        if restart.gives_back:
+            return ""
     checkpoint = checkpoints.load(stack_id, checkpoints.SET_ASIDE)
     waits_for_up = checkpoint and checkpoint.stopped_after and cluster_state.agent_pid(stack_id) is None
     return "" if waits_for_up or state.owner_alive(stack_id) else unreturned_data(stack_id)

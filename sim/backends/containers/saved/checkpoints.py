@@ -16,6 +16,7 @@ from sim.errors import RigError
 
 FIRST_START, SET_ASIDE = "first-start", "set-aside"
 """The second has a developer's own data, and exists until the stack has that again."""
+BY_TESTS = "A test run"
 RESTART_TIMEOUT_S = 900.0
 _NOTES = "notes-of-tests"
 
@@ -35,6 +36,8 @@ class Checkpoint:
     """The UID of each pod that it holds, by a name that the pod's successor has, too."""
     ready: set[str] = field(default_factory=set)
     """Those that were Ready, and so have to be again."""
+    initialized_at_s: dict[str, int] = field(default_factory=dict)
+    """When the init containers of each were done. A file on an emptyDir that is newer is not theirs."""
     servers: dict[str, dict[str, str]] = field(default_factory=dict)
     """By workload, what its servers' files depend on."""
     unsaved: dict[str, Any] = field(default_factory=dict, repr=False)
@@ -44,7 +47,7 @@ class Checkpoint:
     secrets: list[dict[str, Any]] = field(default_factory=list, repr=False)
     """The Secrets of a snapshot, until the cluster has them."""
     stopped_after: str = ""
-    """For ``sim down --keep-data``: the start time of the nodes that it has stopped."""
+    """For ``sim down --keep-data`` of release 0.7.0: the start time of the nodes that it has stopped."""
 
 
 CHECKPOINT = TypeAdapter(Checkpoint)
@@ -68,15 +71,19 @@ def names(stack_id: str) -> list[str]:
 
 
 def save(stack_id: str, name: str, checkpoint: Checkpoint) -> None:
-    """Writes atomically, and with its rows so that it outlasts a loss of power."""
+    write_with_rows(file_of(stack_id, name), CHECKPOINT.dump_json(checkpoint), stack_id, checkpoint)
+
+
+def write_with_rows(file: Path, content: bytes, stack_id: str, checkpoint: Checkpoint) -> None:
+    """Writes atomically, and with the checkpoint's rows so that it outlasts a loss of power."""
     rows = folder(stack_id) / checkpoint.id
     rows.mkdir(parents=True, exist_ok=True)
-    draft = file_of(stack_id, name).with_suffix(".new")
-    draft.write_bytes(CHECKPOINT.dump_json(checkpoint))
+    draft = file.with_suffix(".new")
+    draft.write_bytes(content)
     for path in (*rows.rglob("*"), rows, draft):
         _sync(path)
-    draft.replace(file_of(stack_id, name))
-    _sync(folder(stack_id))
+    draft.replace(file)
+    _sync(file.parent)
 
 
 def _sync(path: Path) -> None:
@@ -88,11 +95,13 @@ def _sync(path: Path) -> None:
 
 
 def leave_notes(stack_id: str, notes: Iterable[str]) -> None:
-    (state.folder(stack_id) / _NOTES).write_text("".join(f"{note}\n" for note in notes), encoding="utf-8")
+    """For work whose process has no screen of its own, or may not get to its last screen."""
+    with (state.folder(stack_id) / _NOTES).open("a", encoding="utf-8") as file:
+        file.writelines(f"{note}\n" for note in notes)
 
 
 def take_notes(stack_id: str) -> list[str]:
-    """Returns what the last test run has left, once."""
+    """Returns them once."""
     file = state.folder(stack_id) / _NOTES
     notes = file.read_text(encoding="utf-8").splitlines() if file.exists() else []
     file.unlink(missing_ok=True)

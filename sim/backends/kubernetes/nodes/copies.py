@@ -1,26 +1,27 @@
-"""Stops and holds containers on sim's own nodes, and copies their directories there; see ``copies.sh``."""
+"""Freezes containers on sim's own nodes, and copies their directories there; see ``copies.sh``."""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+import threading
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
-from importlib.resources import files
 from itertools import chain
 from pathlib import PurePosixPath
-from typing import IO, TYPE_CHECKING
+from typing import IO, TYPE_CHECKING, TypeVar
 from urllib.parse import quote
 
 from docker.errors import DockerException
 
+from sim.backends.containers.container.exec_stream import stream_command
 from sim.backends.containers.engine import engine_message
 from sim.backends.kubernetes.cluster import Cluster
 from sim.backends.kubernetes.nodes.configuration import IMAGES
 from sim.backends.kubernetes.nodes.containers import DISKS, Nodes
-from sim.backends.kubernetes.nodes.pods import HOLDS
+from sim.backends.kubernetes.nodes.scripts import node_script
 from sim.backends.kubernetes.resources import Object
 from sim.clock import SystemClock
 from sim.errors import RigError, Unreachable
@@ -31,17 +32,35 @@ if TYPE_CHECKING:
 
 CHECKPOINTS = f"{DISKS}/.checkpoints"
 """In every node."""
-STOPPED = f"{IMAGES}/stopped"
-"""In each node, the directories that :meth:`NodeCopies.stop` has saved from deletion."""
-LAYER = "layer"
-Pairs = Iterable[tuple[str, str]]
-"""Paths in a node: from where, and to where."""
+LAYER = "upper"
+LONGEST_COPY_S = 540
+"""A drill's hold ends by itself after ten minutes."""
 
-_TIMEOUT_S = 540
-"""A hold ends by itself after ten minutes."""
+_Item = TypeVar("_Item")
+_Result = TypeVar("_Result")
+_AT_ONCE = 16
 _LISTING_TIMEOUT_S = 10.0
 _OF_THE_RUNTIME = "io.kubernetes.cri."
 _IMAGE_VOLUME = re.compile(rf"{IMAGES}/[^/]+/containers/\w+/volumes/\w+")
+
+
+class FreezeExpiredError(RigError):
+    """The containers have been thawed before the work on them was done."""
+
+
+@dataclass(frozen=True, slots=True)
+class Replacement:
+    """``volume`` is to become equal to ``copy``, or empty without one.
+
+    ``prepared_at_s`` is for the emptyDirs of two different pods: when the init containers of each were done, if known.
+    """
+
+    copy: str
+    volume: str
+    prepared_at_s: tuple[int, int | None] | None = None
+
+    def arguments(self) -> tuple[str, ...]:
+        return self.copy, self.volume, *(str(time_s or "") for time_s in self.prepared_at_s or (None, None))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,97 +80,105 @@ class RuntimeContainer:
 
 
 class NodeCopies:
-    """Raises RigError."""
+    """``nodes``: those that run. Raises RigError."""
 
     def __init__(self, client: docker.DockerClient, cluster: Cluster) -> None:
         self._client = client
         self._nodes = Nodes(client, cluster)
-        self._script = files(__package__).joinpath("copies.sh").read_text(encoding="utf-8")
         self.nodes = [node for node, state in self._nodes.states().items() if state == "running"]
 
     def containers(self, nodes: Iterable[str]) -> list[RuntimeContainer]:
         """As the runtime has them now. The API hears of a change later, and not while a container is held."""
-        with ThreadPoolExecutor() as pool:
-            return list(chain.from_iterable(pool.map(self._containers_on, set(nodes))))
+        return list(chain.from_iterable(side_by_side(self._containers_on, set(nodes))))
 
     def _containers_on(self, node: str) -> list[RuntimeContainer]:
         def read() -> list[RuntimeContainer]:
-            return list(parse_containers(node, self._run(node, "list")))
+            return list(parse_containers(node, self.run(node, "list")))
 
         return poll(read, SystemClock(), deadline_s=_LISTING_TIMEOUT_S, satisfied=lambda _: True, retry=Unreachable)
 
-    def hold(self, node: str, holds: Sequence[str]) -> None:
-        self.shell(node, f'cd {HOLDS} && touch -- "$@"', *holds)
+    @contextmanager
+    def frozen(
+        self, containers: Sequence[RuntimeContainer], limit_s: int, *, kubelets_s: int = 0, fence: str = ""
+    ) -> Iterator[None]:
+        """Freezes them for the block, and the kubelets for its first seconds. ``fence``: rules of nftables meanwhile.
 
-    def release(self, node: str, holds: Sequence[str]) -> None:
-        self.shell(node, f'cd {HOLDS} && rm -f -- "$@"', *holds)
+        The nodes end all that by themselves if this process is killed, and after ``limit_s``: that is a
+        FreezeExpiredError.
+        """
+        is_done = threading.Event()
 
-    def stop(self, container: RuntimeContainer, signal: str, grace_s: float, saved_in: str = "") -> bool:
-        """Returns whether it had to be killed. Its directories are moved to ``saved_in``, unless that has them."""
-        moves = [(path, f"{saved_in}/{name}") for name, path in container.directories.items() if saved_in]
-        arguments = container.id, str(container.pid), signal, f"{grace_s:.0f}", *chain(*moves)
-        return "killed" in self._run(container.node, "stop", *arguments).split()
+        def until_done() -> Iterator[bytes]:
+            is_done.wait()
+            yield b"\n"
 
-    def signal(self, containers: Sequence[RuntimeContainer], signal: str) -> None:
+        def freeze(node: str) -> Iterator[bytes]:
+            ids = [container.id for container in containers if container.node == node]
+            return self._stream(node, "freeze", str(kubelets_s), str(limit_s), fence, *ids, stdin=until_done())
+
+        nodes = self.nodes if fence or kubelets_s else {container.node for container in containers}
+        sessions = [freeze(node) for node in nodes]
+        try:
+            side_by_side(lambda session: next(session, b""), sessions)
+            yield
+        finally:
+            is_done.set()
+            if any(b"expired" in output for output in side_by_side(b"".join, sessions)):
+                raise FreezeExpiredError(f"The copy has taken more than {limit_s} s.")
+
+    def thaw(self, containers: Sequence[RuntimeContainer]) -> None:
         for node in {container.node for container in containers}:
-            self._run(node, "signal", signal, *(container.id for container in containers if container.node == node))
+            self.run(node, "thaw", *(container.id for container in containers if container.node == node))
 
     def measure(self, node: str, directories: Iterable[str]) -> tuple[int, int]:
         """Returns the bytes that they take, and those that are free for checkpoints."""
-        used_kib, free_kib = self._run(node, "measure", *directories).split()
+        used_kib, free_kib = self.run(node, "measure", *directories).split()
         return int(used_kib) * 1024, int(free_kib) * 1024
 
-    def copy(self, node: str, pairs: Pairs) -> None:
-        self._run(node, "copy", *chain(*pairs))
+    def copy(self, node: str, pairs: Iterable[tuple[str, str]], timeout_s: int = LONGEST_COPY_S) -> None:
+        """Copies each first directory to the second, and compares the two."""
+        self.shell(node, node_script(), "copy", *chain(*pairs), timeout_s=timeout_s)
 
     def sync(self) -> None:
         """Lets the copies outlast a loss of power."""
         self.shell(self.nodes[0], f"sync -f {DISKS}")
 
-    def replace(self, node: str, pairs: Pairs, kept: Iterable[str]) -> None:
-        """Makes directories that are mounted equal to their copies, or empty. No path in ``kept`` is deleted."""
-        self._run(node, "replace", _with_parents(kept), *chain(*pairs))
-
-    def fill(self, container: RuntimeContainer, saved_in: str, kept: Iterable[str]) -> None:
-        pairs = chain(*container.directories.items())
-        self._run(container.node, "fill", _with_parents(kept), container.id, str(container.pid), saved_in, *pairs)
-
-    def prune(self, checkpoints: Iterable[str]) -> None:
-        """Removes all other checkpoints."""
-        self._run(self.nodes[0], "prune", *checkpoints)
-
-    def forget_stopped(self) -> None:
-        for node in self.nodes:
-            self._run(node, "remove", STOPPED)
+    def replace(self, node: str, replacements: Iterable[Replacement], kept: Iterable[str]) -> None:
+        """The volumes may be mounted. No path in ``kept`` is deleted."""
+        self.run(node, "replace", *replacing_arguments(replacements, kept))
 
     def export(self, checkpoint: str) -> Iterator[bytes]:
         """Yields a tar archive, whose paths begin with the checkpoint's name."""
-        with _engine_errors(self.nodes[0]):
-            yield from self._client.api.get_archive(
-                self._nodes.container(self.nodes[0]), f"{CHECKPOINTS}/{checkpoint}"
-            )[0]
+        return self._stream(self.nodes[0], "export", checkpoint)
 
-    def import_as(self, checkpoint: str, exported_as: str, archive: Iterator[bytes] | IO[bytes]) -> None:
-        node, folder = self.nodes[0], f"{CHECKPOINTS}/{checkpoint}"
-        self.shell(node, 'mkdir -p -- "$1"', f"{folder}.new")
-        self.unpack(f"{folder}.new", archive)
-        self.shell(node, f'mv -T -- "$1.new/$2" "$1" && sync -f {DISKS}', folder, exported_as)
+    def import_as(self, checkpoint: str, exported_as: str, archive: Iterable[bytes]) -> None:
+        list(self._stream(self.nodes[0], "import", checkpoint, exported_as, stdin=archive))
 
     def unpack(self, folder: str, archive: Iterator[bytes] | IO[bytes]) -> None:
         """Unpacks a tar archive on the volume that all nodes have."""
         with _engine_errors(self.nodes[0]):
             self._client.api.put_archive(self._nodes.container(self.nodes[0]), folder, archive)
 
-    def _run(self, node: str, verb: str, *arguments: str) -> str:
-        return self.shell(node, self._script, verb, *arguments)
+    def run(self, node: str, verb: str, *arguments: str) -> str:
+        """Runs a verb of ``copies.sh`` or ``restarts.sh``."""
+        return self.shell(node, node_script(), verb, *arguments)
 
-    def shell(self, node: str, script: str, *arguments: str) -> str:
+    def _stream(self, node: str, *arguments: str, stdin: Iterable[bytes] = ()) -> Iterator[bytes]:
+        command = "bash", "-c", node_script(), "bash", *arguments
+        return stream_command(self._client, self._nodes.container(node), command, {}, stdin)
+
+    def shell(self, node: str, script: str, *arguments: str, timeout_s: int = LONGEST_COPY_S) -> str:
         with _engine_errors(node):
-            code, output = self._nodes.run(node, "timeout", str(_TIMEOUT_S), "bash", "-c", script, "bash", *arguments)
+            code, output = self._nodes.run(node, "timeout", str(timeout_s), "bash", "-c", script, "bash", *arguments)
         if code:
-            evidence = output[-400:] or f"exit code {code}; the limit is {_TIMEOUT_S} s"
+            evidence = output[-400:] or f"exit code {code}; the limit is {timeout_s} s"
             raise RigError(f"Files could not be copied on {node}.", evidence=evidence, next_step="sim doctor")
         return output
+
+
+def side_by_side(work: Callable[[_Item], _Result], items: Iterable[_Item]) -> list[_Result]:
+    with ThreadPoolExecutor(_AT_ONCE) as pool:
+        return list(pool.map(work, items))
 
 
 @contextmanager
@@ -162,8 +189,9 @@ def _engine_errors(node: str) -> Iterator[None]:
         raise RigError(f"{node} did not answer.", evidence=engine_message(error), next_step="sim doctor") from error
 
 
-def _with_parents(paths: Iterable[str]) -> str:
-    return "\n".join({str(each) for path in map(PurePosixPath, paths) for each in (path, *path.parents)})
+def replacing_arguments(replacements: Iterable[Replacement], kept: Iterable[str]) -> list[str]:
+    with_parents = {str(each) for path in map(PurePosixPath, kept) for each in (path, *path.parents)}
+    return ["\n".join(with_parents), *chain.from_iterable(each.arguments() for each in replacements)]
 
 
 def parse_containers(node: str, output: str) -> Iterator[RuntimeContainer]:

@@ -27,6 +27,8 @@ if TYPE_CHECKING:
     import docker
 
 HOLDS = "/run/holds"
+NEXT = "/disks/.restart/next"
+"""See ``restarts.sh``."""
 _RUNTIME = "crun --root /run/containerd/runc/k8s.io"
 _FOLLOWS_S = 30.0
 _PERIOD_US = 100_000
@@ -92,9 +94,12 @@ class NodePods:
         """Sends the container a signal.
 
         With ``hold``, the kubelet's restart of the container waits for :meth:`release`, or for ten minutes.
+        As in production, its successor gets none of its files, even if a checkpoint has only just restored them.
         """
         held = f"touch {_hold(pod, status)} && " if hold else ""
-        self._run(pod, f'{held}{_RUNTIME} kill "$@"', container_id(status), signal)
+        restored = f"{NEXT}/{hold_name(pod, status['name'])}"
+        script = f'[ ! -e {restored}/ready ] || rm -rf {restored}; {held}{_RUNTIME} kill "$@"'
+        self._run(pod, script, container_id(status), signal)
 
     def stop_signal(self, pod: Object, status: Object) -> str:
         """That of its image, such as SIGINT for PostgreSQL, which waits for all its clients after a SIGTERM."""
