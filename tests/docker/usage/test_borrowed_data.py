@@ -155,7 +155,6 @@ def test_changed_rows_come_back_without_a_restart_and_a_mark_asks_for_one(projec
     assert "4 passed" in output
     assert "returned to the checkpoint" not in output
     assert "failed after a quick reset" not in output
-    assert "Not reset between tests: web: its files in /uploads" in output
     assert dumps(_STACK) == before
 
 
@@ -164,11 +163,35 @@ def test_a_failure_after_a_quick_reset_names_the_setting(project):
     source = """
     @pytest.mark.sim("web")
     @pytest.mark.parametrize("turn", [1, 2])
-    def test_files(sim_platform, turn):
-        shell("web", "-c", "mkdir /uploads/once")
+    def test_memory(sim_platform, turn):
+        assert shell("cache", "CONFIG", "GET", "timeout").split() == ["timeout", "0"]
+        shell("cache", "CONFIG", "SET", "timeout", "900")
     """
     assert "set sim_reset = restart" in _pytest(project, source, code=1)
     assert "2 passed" in _pytest(project, source, "-o", "sim_reset=restart")
+
+
+@pytest.mark.parametrize(
+    ("command", "why"),
+    [
+        ("mkdir /uploads/once /scratch/once /srv/once /once && echo >/once/file", ""),
+        ("grep -qx mine /uploads/scan && echo other >/uploads/scan", "/uploads/scan of web was changed"),
+        ("rm /srv/note", "/srv/note of web was deleted"),
+        ("rm /bin/vi", "/bin/vi of web was changed"),
+    ],
+)
+def test_added_files_are_deleted_and_for_other_changes_the_checkpoint_takes_over(project, before, command, why):
+    source = f"""
+    @pytest.mark.sim("web")
+    @pytest.mark.parametrize("turn", [1, 2])
+    def test_files(sim_platform, turn):
+        shell("web", "-c", {command!r})
+    """
+    output = " ".join(_pytest(project, source).split())
+    assert "2 passed" in output
+    assert ("returned to the checkpoint" in output) is bool(why)
+    assert why in output
+    assert dumps(_STACK) == before
 
 
 @pytest.mark.usefixtures("before")
@@ -198,8 +221,9 @@ def test_another_projects_folder_does_not_take_the_only_stack(tmp_path):
 
 @pytest.fixture(scope="module")
 def snapshot(project, before):
-    sim("snapshot", "save", "bug.sim")
-    assert dumps(_STACK) == before
+    restarts = _restarts()
+    assert "Secret default/passwords: db" in sim("snapshot", "save", "bug.sim")
+    assert (dumps(_STACK), _restarts()) == (before, restarts)
     return project / "bug.sim"
 
 

@@ -2,13 +2,14 @@
 
 import io
 import tarfile
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 import pytest
 
 from sim.backends.containers.data.snapshot_file import OF_MANIFESTS, opened, write_archive
-from sim.errors import BadInput
-from sim.manifest_stack.snapshot import StackSnapshot
+from sim.backends.containers.saved.checkpoints import Checkpoint
+from sim.errors import BadInput, RigError
+from sim.manifest_stack.snapshot import StackSnapshot, _if_restorable
 
 _ID = "0123456789abcdef"
 _PVC, _CONTAINER = f"{_ID}/pvc,data", f"{_ID}/container,web"
@@ -16,13 +17,17 @@ _DIRECTORIES = [(name, tarfile.DIRTYPE, "") for name in (_ID, _PVC, _CONTAINER)]
 _FILE, _LINK, _HARD_LINK = tarfile.REGTYPE, tarfile.SYMTYPE, tarfile.LNKTYPE
 
 
-def _read(folder, entries, rows="rows/cache/0", directories=_DIRECTORIES, **checkpoint):
+def _packed(entries):
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as archive:
-        for name, kind, target in (*directories, *entries):
+        for name, kind, target in entries:
             member = tarfile.TarInfo(name)
             member.type, member.linkname = kind, target
             archive.addfile(member)
+    return packed.getvalue()
+
+
+def _read(folder, entries, rows="rows/cache/0", directories=_DIRECTORIES, **checkpoint):
     checkpoint = {"id": _ID, "version": "", "directories": ["pvc,data", "container,web"]} | checkpoint
     with write_archive(folder / "s", OF_MANIFESTS) as writer:
         writer.describe(
@@ -36,7 +41,7 @@ def _read(folder, entries, rows="rows/cache/0", directories=_DIRECTORIES, **chec
                 "images": {},
             }
         )
-        writer.add_member("files.tar", [packed.getvalue()])
+        writer.add_member("files.tar", [_packed([*directories, *entries])])
         writer.add_member(rows, [b"[]\n"])
     with opened(folder / "s") as file:
         return StackSnapshot.read(file)
@@ -50,6 +55,18 @@ def test_links_that_servers_make_are_accepted(tmp_path):
         (f"{_CONTAINER}/layer", tarfile.DIRTYPE, ""),
     ]
     assert _read(tmp_path, entries).saved.id == "shop"
+
+
+def test_a_device_as_in_a_chroot_is_accepted(tmp_path):
+    assert _read(tmp_path, [(f"{_PVC}/null", tarfile.CHRTYPE, "")]).saved.id == "shop"
+
+
+@pytest.mark.parametrize(("directories", "is_whole"), [(_DIRECTORIES, True), (_DIRECTORIES[:2], False)])
+def test_a_save_fails_for_an_archive_that_a_restore_would_refuse(directories, is_whole):
+    checkpoint = Checkpoint(id=_ID, version="", directories={"pvc,data", "container,web"})
+    packed = _packed(directories)
+    with nullcontext() if is_whole else pytest.raises(RigError, match="was not saved"):
+        assert b"".join(_if_restorable(iter([packed]), checkpoint)) == packed
 
 
 @pytest.mark.parametrize(

@@ -1,12 +1,12 @@
-# Runs on a node, and tells what a test has done to some directories: perl changes.pl VERB [NAME DIRECTORY TASK]...
+# Runs on a node, and tells what a test has done to some directories:
+# perl changes.pl VERB LISTINGS [NAME DIRECTORY TASK]...
 # TASK is the runtime's folder of a container if DIRECTORY is the upper one of its root, and else empty.
-# "record" lists them. "undo" deletes what has been added since, and otherwise prints a NAME, what has happened, and to
-# which file.
+# "record" lists them in the folder LISTINGS. "undo" deletes what has been added since, and otherwise prints a NAME,
+# what has happened, and to which file.
 use strict;
 use warnings;
 
-my ($verb, @directories) = @ARGV;
-my $LISTINGS = '/disks/.restart/listings';
+my ($verb, $listings, @directories) = @ARGV;
 my $NO_DATA = qr{(?:\A|/)(?:logs?|__pycache__)(?:/|\z)};
 
 sub content { open my $file, '<:raw', $_[0] or return ''; local $/; <$file> // '' }
@@ -44,12 +44,12 @@ while (my ($name, $directory, $task) = splice @directories, 0, 3) {
   report($name, 'is gone', '') if $task ? !-e "/proc/@{[content(qq{$task/init.pid}) || 'none']}" : !-d $directory;
   my $now = listing($directory);
   if ($verb eq 'record') {
-    mkdir $_ for $LISTINGS =~ s{/[^/]*\z}{}r, $LISTINGS;
-    open my $file, '>:raw', "$LISTINGS/$name" or die "$name: $!\n";
+    mkdir $_ for $listings =~ s{/[^/]*\z}{}r, $listings;
+    open my $file, '>:raw', "$listings/$name" or die "$name: $!\n";
     print $file map { "$_\0" } %$now and close $file or die "$name: $!\n";
     next;
   }
-  my %before = split /\0/, content("$LISTINGS/$name");
+  my %before = split /\0/, content("$listings/$name");
   for my $path (sort keys %before) {
     report($name, 'was deleted', $path) unless exists $now->{$path};
     report($name, 'was changed', $path) if $now->{$path} ne $before{$path};

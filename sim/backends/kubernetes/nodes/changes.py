@@ -10,6 +10,7 @@ from sim.backends.kubernetes.nodes.copies import NodeCopies, side_by_side
 from sim.backends.kubernetes.nodes.scripts import read_script
 
 GONE = "is gone"
+_LISTINGS = "/disks/.restart/listings"
 _TASKS = "/run/containerd/io.containerd.runtime.v2.task/k8s.io"
 
 
@@ -50,7 +51,7 @@ def _run(nodes: NodeCopies, verb: str, directories: Sequence[Watched]) -> list[C
         for each in directories:
             if each.node == node:
                 arguments += each.name, each.path, f"{_TASKS}/{each.container_id}" if each.container_id else ""
-        output = nodes.shell(node, 'exec perl -e "$@"', script, verb, *arguments)
+        output = nodes.shell(node, 'exec perl -e "$@"', script, verb, _LISTINGS, *arguments)
         return [Change(*line.split("\t")) for line in output.splitlines() if line.count("\t") == 2]
 
     return list(chain.from_iterable(side_by_side(run_on, {each.node for each in directories})))

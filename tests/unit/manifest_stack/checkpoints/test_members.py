@@ -14,6 +14,8 @@ from sim.manifest_stack.checkpoints.members import (
     mounted_paths,
     only_in_memory,
     server_facts,
+    sign_of_unknown_server,
+    unheld_mounts,
     volumes_of,
 )
 from sim.manifest_stack.saved import SavedDeployment
@@ -83,9 +85,48 @@ def test_what_an_init_container_writes_is_for_its_pod_alone_unless_a_server_has_
     assert volumes_of(member, {}, data_paths)["data"].is_prepared is is_prepared
 
 
+@pytest.mark.parametrize(
+    ("spec", "path", "node"),
+    [
+        ({"csi": {"volumeHandle": "other"}}, "/disks/other", ""),
+        ({"hostPath": {"path": "/mnt/orders"}}, "/mnt/orders", "node-1"),
+        ({"local": {"path": "/mnt/disk"}}, "/mnt/disk", "node-1"),
+    ],
+)
+def test_a_pvc_is_copied_from_where_its_persistent_volume_is(spec, path, node):
+    claim = {"metadata": {"namespace": "shop", "name": "data"}, "spec": {"volumeName": "pvc-1"}}
+    member = Member("web", _pod(volume={"persistentVolumeClaim": {"claimName": "data"}}))
+    (volume,) = claims_of([claim], [{"metadata": {"name": "pvc-1"}, "spec": spec}], [member]).values()
+    assert (volume.path, volume.node) == (path, node)
+
+
+@pytest.mark.parametrize(
+    ("volume", "unheld"),
+    [
+        ({"hostPath": {"path": "/etc/orders"}}, ["/data"]),
+        ({"nfs": {"server": "files", "path": "/"}}, ["/data"]),
+        ({"hostPath": {"path": "/mnt/orders"}}, []),
+        ({"secret": {"secretName": "logins"}}, []),
+    ],
+)
+def test_whatever_can_be_written_to_and_is_not_held_is_named(volume, unheld):
+    member = Member("web", _pod(volume=volume))
+    assert unheld_mounts(member, volumes_of(member, {}, ())) == unheld
+
+
+@pytest.mark.parametrize(
+    ("image", "is_unknown"),
+    [("memcached:1", True), ("cassandra:5", True), ("postgres:17", False), ("mongo:7", False), ("web", False)],
+)
+def test_a_server_that_sim_cannot_read_is_told_from_the_others(image, is_unknown):
+    workloads = _workloads(it=_with(image))
+    assert bool(sign_of_unknown_server(workloads, workloads.by_name["it"])) is is_unknown
+    assert any("only in memory" in line for line in beyond_checkpoints(workloads)) is is_unknown
+
+
 def test_a_sub_path_and_a_mount_point_inside_a_volume_are_kept():
     mounts = [{"subPath": "web"}, {"name": "settings", "mountPath": "/data/etc/app.ini"}]
-    kept = mounted_paths(Member("web", _pod(mounts=mounts)), {"data": "/disks/pvc-1"}, {})
+    kept = mounted_paths(Member("web", _pod(mounts=mounts)), {"data": "/disks/pvc-1"})
     assert set(kept) == {"/disks/pvc-1/web", "/disks/pvc-1/web/etc/app.ini"}
 
 

@@ -23,7 +23,7 @@ def _parsed(status, specs, mounts):
 
 def test_a_container_has_its_layer_and_its_images_volumes():
     (container,) = _parsed("running", [_SPEC], [_MOUNT])
-    assert container.directories == {"layer": "/upper", "%2Fdata": _VOLUME}
+    assert container.directories == {"upper": "/upper", "%2Fdata": _VOLUME}
 
 
 @pytest.mark.parametrize(("specs", "mounts"), [([], [_MOUNT]), ([_SPEC], [])])
