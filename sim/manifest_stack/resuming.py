@@ -17,6 +17,7 @@ from sim.backends.preparing import Say
 from sim.errors import BadInput
 from sim.manifest_stack.attaching import undo_drills
 from sim.manifest_stack.checkpoints.earlier_release import adopt_kept_data
+from sim.manifest_stack.checkpoints.members import unknown_memory
 from sim.manifest_stack.checkpoints.memory import lost_in_a_reboot
 from sim.manifest_stack.checkpoints.resetting import heal
 from sim.manifest_stack.opening import finish_restart, has_stopped
@@ -95,6 +96,8 @@ def stop_keeping_data(stack_id: str, say: Say, consent: Consent) -> None:
         if has_stopped(stack_id) or restarts.load(stack_id):
             _resume(stack_id, lambda _progress: None)
         stack = ManifestStack(stack_id, only_started=True)
+        for line in unknown_memory(stack.workloads):
+            say(line)
         heal(stack.checkpoints)
         stack.checkpoints.shut_down("sim down --keep-data", consent, for_a_stop=True)
         stop_cluster(client, stack_id)

@@ -8,6 +8,8 @@ import subprocess
 import sys
 from collections.abc import Sequence
 
+from sim.backends.containers.saved import restarts
+from sim.backends.containers.saved.restarts import Phase
 from sim.backends.kubernetes.resources import name_of, namespace_of
 from sim.errors import BadInput, Unreachable
 from sim.manifest_stack.stack import ManifestStack
@@ -38,6 +40,9 @@ def run_shell(
         command = ("sh", "-c", _LOAD, file, *(program or client))
     elif administrator:
         raise BadInput(f"{spec.name} has no separate administrator account.", next_step="omit --administrator")
+    if server and (restart := restarts.load(stack.id)) and restart.phase not in {Phase.FROZEN, Phase.RELEASING}:
+        # No fence holds back a client inside the pod, and what it writes now could be undone.
+        raise Unreachable(f"{restart.begun_by} is restarting {target}.", next_step="wait for it, or sim status")
     pod = stack.engine.pods.of(target)
     streams = "-it" if sys.stdin.isatty() and sys.stdout.isatty() else "-i"
     place = ("-n", namespace_of(pod), name_of(pod), "-c", spec.facts["container"])

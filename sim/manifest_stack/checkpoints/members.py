@@ -306,16 +306,24 @@ def only_in_memory(workloads: Workloads) -> dict[str, str]:
     return {workload: sign for workload, sign in data_in_memory(workloads).items() if workload not in clients}
 
 
+def unknown_memory(workloads: Workloads) -> Iterator[str]:
+    """Names in a line each the servers that sim cannot ask what they have in memory."""
+    known = data_in_memory(workloads)
+    for name, workload in workloads.by_name.items():
+        is_unknown = not workload.runs_to_completion and str(workload.id) not in known
+        if is_unknown and (sign := sign_of_unknown_server(workloads, workload)):
+            yield f"A checkpoint holds the files of {name}, and not what it has only in memory: {sign}."
+
+
 def beyond_checkpoints(workloads: Workloads) -> Iterator[str]:
     """Says in a line each what is in no file, as far as the manifests show, and what becomes of it."""
     signs, spared = data_in_memory(workloads), only_in_memory(workloads)
+    yield from unknown_memory(workloads)
     for name, workload in workloads.by_name.items():
         if sign := spared.get(str(workload.id)):
             yield f"A checkpoint cannot hold {name}: {sign}. It keeps running, and is not restored."
         elif sign := signs.get(str(workload.id)):
             yield f"A checkpoint cannot hold all of {name}: {sign}. It loses that when it restarts."
-        elif not workload.runs_to_completion and (sign := sign_of_unknown_server(workloads, workload)):
-            yield f"A checkpoint holds the files of {name}, and not what it has only in memory: {sign}."
         for server in workloads.servers_in(workload):
             if server.store.often_a_cache and (setting := server.durability.lost_in_crash):
                 yield f"A checkpoint cannot hold the memory of {name}: {setting.why}. sim saves and restores its keys."

@@ -13,7 +13,7 @@ from sim.backends.containers.saved.checkpoints import Checkpoint
 from sim.clock import SystemClock
 from sim.errors import RigError, SimError, Unreachable
 from sim.manifest_stack.checkpoints.fence import Fence
-from sim.manifest_stack.checkpoints.members import data_in_memory
+from sim.manifest_stack.checkpoints.members import data_in_memory, sign_of_unknown_server
 from sim.manifest_stack.data import ROWS, ServerData
 from sim.manifest_stack.workloads import Workloads
 from sim.manifests.discover.containers import at
@@ -108,6 +108,8 @@ def lost_in_a_reboot(workloads: Workloads) -> Iterator[str]:
     for name, workload in workloads.by_name.items():
         if sign := signs.get(str(workload.id)):
             yield f"{name} has started empty: {sign}"
+        elif not workload.runs_to_completion and (sign := sign_of_unknown_server(workloads, workload)):
+            yield f"{name} has lost what it had in no file, if anything: {sign}"
         for server in workloads.servers_in(workload):
             kind = data_of(server.store)
             if kind and kind.lives_in_memory and (setting := server.durability.lost_in_crash):

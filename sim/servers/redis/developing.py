@@ -20,8 +20,9 @@ from sim.servers.redis.discovered.inspection import DEFAULT_USER
 
 _KEYS_AT_ONCE = 200
 _EXPIRED = -2
-_FUNCTIONS = "functions"
-"""The name of their file, beside those of the databases."""
+_FUNCTIONS, _IN_ITS_FILES = "functions", "append-only file"
+"""The names of files beside those of the databases. The second says that no key had to be recorded."""
+_PAUSE_MS = 60_000
 _Entry = Sequence[Any]
 """A key in hex, its lifetime in ms or 0, and its ``DUMP`` in hex."""
 
@@ -89,7 +90,14 @@ class _Keys(OwnData):
                     raise RigError("It does not answer DUMP.")
                 yield key.hex(), max(0, lifetime_ms), value.hex()
 
-    def record_unsaved(self, *, is_shut_down: bool) -> None:  # noqa: ARG002 - it may save nothing either way
+    def record_unsaved(self, *, is_shut_down: bool) -> None:
+        if is_shut_down:
+            with closing(Connection(self.client.login)) as connection:
+                if connection.ask(methodcaller("info", "persistence")).get("aof_enabled"):
+                    self.client.rows.file(_IN_ITS_FILES).touch()
+                    return
+                # For the clients inside its pod, as of kubectl exec. Redis has this from 6.2 on.
+                connection.ask_all([("CLIENT", "PAUSE", _PAUSE_MS, "WRITE")])
         self.record()
 
     def differences(self) -> Sequence[str]:
@@ -99,7 +107,10 @@ class _Keys(OwnData):
         return self._restore(self.client.rows.read)
 
     def restore_unsaved(self) -> None:
-        self.restore()
+        if not self.client.rows.file(_IN_ITS_FILES).exists():
+            with closing(Connection(self.client.login)) as connection:
+                connection.ask_all([("CLIENT", "UNPAUSE")])  # its shutdown may have been called off
+            self.restore()
 
     def load_earlier_record(self) -> None:
         self._restore(lambda database: ((key, *rest) for key, rest in self.fresh.other[database].items()))

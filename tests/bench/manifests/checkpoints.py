@@ -1,4 +1,4 @@
-"""The example shop's quick reset and checkpoints beside those of the last release, and sim's memory with ten times the data."""
+"""The example shop's resets and checkpoints beside those of the last release, and sim's memory with more data."""
 
 from __future__ import annotations
 

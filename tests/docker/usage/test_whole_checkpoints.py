@@ -45,11 +45,12 @@ def _web(**more):
     mounts = [{"name": name, "mountPath": f"/{name}"} for name in ("drafts", "memory")]
     prepare = "echo initial >/drafts/seed; hostname >/drafts/pod"
     program = "mkdir -p /data; trap exit TERM; while :; do sleep 1; done"
+    busybox = {"image": "busybox", "volumeMounts": mounts}
     pod = {
-        "initContainers": [{"name": "init", "image": "busybox", "command": ["sh", "-c", prepare], "volumeMounts": mounts}],
-        "containers": [{"name": "web", "image": "busybox", "command": ["sh", "-c", program], "volumeMounts": mounts} | more],
+        "initContainers": [busybox | {"name": "init", "command": ["sh", "-c", prepare]}],
+        "containers": [busybox | {"name": "web", "command": ["sh", "-c", program]} | more],
         "volumes": [{"name": "drafts", "emptyDir": {}}, {"name": "memory", "emptyDir": {"medium": "Memory"}}],
-    }  # fmt: skip
+    }
     return _served("Deployment", "web", 8080, pod)
 
 
