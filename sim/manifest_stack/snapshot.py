@@ -26,7 +26,7 @@ from sim.backends.containers.data.snapshot_file import OF_MANIFESTS, SnapshotFil
 from sim.backends.containers.saved import active_faults, checkpoints, cluster_state
 from sim.backends.containers.saved.checkpoints import FIRST_START, Checkpoint
 from sim.backends.kubernetes.drilled import is_stand_in
-from sim.backends.kubernetes.resources import CLAIMS, PODS, SECRETS, Object, name_of, namespace_of
+from sim.backends.kubernetes.resources import CLAIMS, NAMESPACES, PODS, SECRETS, Object, name_of, namespace_of
 from sim.errors import BadInput, RigError
 from sim.manifest_stack.checkpoints.members import changed_facts, claim_directory, claim_names, server_facts
 from sim.manifest_stack.risks import Consent
@@ -121,7 +121,7 @@ def _describe(stack: ManifestStack, checkpoint: Checkpoint, rows: list[str]) -> 
         objects=list(_written_objects(stack.deployment, applied, shared)),
         images=dict(_replaced_images(stack.workloads, applied)),
         sources=stack.deployment.sources and _without_values(stack.deployment.sources),
-        claims=list(_unused_claims(stack.running.api.items(CLAIMS), pods)),
+        claims=list(_unused_claims(stack.running.api.items(CLAIMS), stack.running.api.items(PODS))),
     )
 
 
@@ -247,6 +247,9 @@ class StackSnapshot:
 
     def _create_claims(self, stack: ManifestStack) -> None:
         api = stack.running.api
+        for namespace in set(map(namespace_of, self.saved.claims)):
+            if api.get(NAMESPACES, "", namespace) is None:
+                api.create(NAMESPACES, {"metadata": {"name": namespace}})
 
         def unbound() -> str | None:
             for claim in self.saved.claims:
