@@ -1,11 +1,11 @@
-"""With ``--reuse``: brings a kept cluster up to date with the manifests, and leaves running what has not changed."""
+"""Brings a kept cluster up to date with the manifests. What has not changed keeps running, and no PVC is deleted."""
 
 from __future__ import annotations
 
 import base64
 import hashlib
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -15,17 +15,29 @@ from sim.backends.kubernetes.applying import Applier
 from sim.backends.kubernetes.inspection.pod_status import is_ready
 from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.probing.own_pods import ROLE
-from sim.backends.kubernetes.resources import NETWORK_POLICIES, PODS, Object, Resource, name_of, namespace_of, uid_of
+from sim.backends.kubernetes.resources import (
+    CLAIMS,
+    NETWORK_POLICIES,
+    PODS,
+    Object,
+    Resource,
+    name_of,
+    namespace_of,
+    uid_of,
+)
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.updates import HOLD_DATA, merge_patch
+from sim.manifests.read.kinds import is_custom
+from sim.manifests.read.updates import HOLD_DATA, immutable_changes, is_made_anew, merge_patch
 from sim.support.waiting import poll, wait_until
+from sim.support.wording import some
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at, entries, walk
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.rollout import revision_of
 from sim.verify.cluster.view import owner_of
 from sim.verify.deployment.adaptations import Adapted, mapping_at
+from sim.verify.deployment.kept_claims import KeptClaims
 
 _INPUTS = "sim.local/inputs"
 _SECRETS = "sim.local/secrets"
@@ -105,9 +117,11 @@ class Earlier:
     """The objects that this run has created or updated, as the API server has returned them."""
     _known: frozenset[str] = field(init=False)
     _applier: Applier = field(init=False)
+    _claims: KeptClaims = field(init=False)
 
     def __post_init__(self) -> None:
         self._applier = Applier(self.platform.cluster.api, "sim")
+        self._claims = KeptClaims(self.platform.cluster.api, self._applier)
         self._known = frozenset(self.objects)
 
     @classmethod
@@ -120,6 +134,11 @@ class Earlier:
     def after_update(self, wanted: Mapping[ObjectId, Object]) -> dict[ObjectId, Object]:
         return {**wanted, **{object_id: self.objects[str(object_id)] for object_id in self.withheld}}
 
+    def unwanted_but_kept(self, wanted: Mapping[ObjectId, Object]) -> set[str]:
+        """Returns the objects that the manifests no longer have, and that stay because they hold data."""
+        unwanted = self.objects.keys() - set(map(str, wanted))
+        return {name for name in unwanted if self._holds_data(self.objects[name])}
+
     def prune(self, wanted: Mapping[ObjectId, Object]) -> None:
         """Deletes the objects that are no longer wanted, unless they hold data.
 
@@ -127,17 +146,25 @@ class Earlier:
         """
         api = self.platform.cluster.api
         wanted_by_name = {str(object_id): body for object_id, body in wanted.items()}
+        kept = self.unwanted_but_kept(wanted)
         for name, previous in list(self.objects.items()):
             if previous["kind"] == NETWORK_POLICIES.kind and previous != wanted_by_name.get(name):
                 for policy in api.items(NETWORK_POLICIES, namespace_of(previous) or "default", labelSelector=ROLE):
                     api.delete(NETWORK_POLICIES, namespace_of(policy), name_of(policy))
-            if name not in wanted_by_name and previous["kind"] not in HOLD_DATA:
-                self._delete(self.objects.pop(name))
+            if name in wanted_by_name or name in kept:
+                continue
+            if claims := self._delete(name):
+                self.platform.note(f"{name} is deleted, since the manifests no longer have it. {_stay(claims)}")
+        if present := sorted(name for name in kept if self._live(self.objects[name])):
+            self.platform.note(
+                f"the manifests no longer have {some(present)}. What holds data stays until you delete it with"
+                " sim cluster kubectl"
+            )
 
     def apply(self, object_id: ObjectId, wanted: Object, create: Callable[[], Object]) -> None:
         """Creates or updates the object, unless the cluster has it as it is wanted. Raises Refused."""
         previous = self.objects.get(str(object_id))
-        live = previous and self.platform.cluster.api.get(*self._address(previous))
+        live = previous and self._live(previous)
         if previous is None or not live:
             has_deleted_itself = at(wanted, "spec", "ttlSecondsAfterFinished") is not None
             if not (previous == wanted and has_deleted_itself and object_id in self.platform.view.done_jobs):
@@ -147,6 +174,8 @@ class Earlier:
         elif object_id.kind == "Job" and has_condition(live, "Failed"):  # another object's edit may be the fix
             self.changed[object_id] = self._replace(object_id, wanted, create)
         elif previous != wanted:
+            if object_id.kind == "StatefulSet" or is_custom(object_id):
+                self._keep_claims_through_scaling(object_id, live, wanted)
             self.changed[object_id] = self._update(object_id, previous, wanted, create)
             if object_id.kind == "StatefulSet":
                 self._delete_stuck_pods(self.changed[object_id])
@@ -168,19 +197,40 @@ class Earlier:
         try:
             return self.platform.cluster.api.patch(*self._address(previous), patch)
         except Refused as error:
-            if error.code not in {NOT_FOUND, _INVALID} or previous["kind"] in HOLD_DATA:
+            if error.code not in {NOT_FOUND, _INVALID} or self._holds_data(previous):
                 raise
-        return self._replace(object_id, wanted, create)  # a field that is immutable has changed
+            is_immutable = error.code == _INVALID and not is_made_anew(wanted)
+        fields = " and ".join(immutable_changes(object_id.kind, previous, wanted)) or "an immutable field"
+        why = f"a change of {fields} is rejected, in production too" if is_immutable else ""
+        return self._replace(object_id, wanted, create, why)
 
-    def _replace(self, object_id: ObjectId, wanted: Object, create: Callable[[], Object]) -> Object:
-        """Raises Refused before it deletes what runs, if the new object is invalid."""
+    def _holds_data(self, body: Object) -> bool:
+        """Whether its deletion would delete data that sim cannot keep."""
+        if body["kind"] in HOLD_DATA:
+            return True
+        group = body["apiVersion"].rpartition("/")[0]
+        if not is_custom(ObjectId("", body["kind"], name_of(body), group)) or not (live := self._live(body)):
+            return False
+        declared = {name_of(each) for each in self.objects.values() if each["kind"] == CLAIMS.kind}
+        return bool(self._claims.managed_for(live, declared))
+
+    def _keep_claims_through_scaling(self, object_id: ObjectId, live: Object, wanted: Object) -> None:
+        claims = self._claims.keep_through_scaling(live, wanted)
+        before, after = (at(body, "spec", "replicas") for body in (live, wanted))
+        if claims and isinstance(before, int) and isinstance(after, int) and after < before:
+            self.platform.note(f"{object_id} is scaled down, and sim ignores whenScaled: Delete. {_stay(claims)}")
+
+    def _replace(self, object_id: ObjectId, wanted: Object, create: Callable[[], Object], why: str = "") -> Object:
+        """Says ``why``, if there is one. Raises Refused before it deletes what runs, if the new object is invalid."""
         resource, namespace, _ = self._address(wanted)
         try:
             self.platform.cluster.api.request("POST", resource.path(namespace), wanted, parameters={"dryRun": "All"})
         except Refused as error:  # its name, its address and its share of a quota are still taken
             if error.code == _INVALID and "already allocated" not in error.evidence:
                 raise
-        self._delete(self.objects.pop(str(object_id)))  # if the new one is rejected, it is not there
+        claims = self._delete(str(object_id))  # if the new one is rejected, it is not there
+        if why:
+            self.platform.note(f"{object_id} is deleted and created again: {why}. {_stay(claims)}".strip())
         return create()
 
     def _delete_stuck_pods(self, stateful_set: Object) -> None:
@@ -198,17 +248,37 @@ class Earlier:
                 with suppress(Refused):  # the controller has been faster
                     api.delete(PODS, namespace_of(pod), name_of(pod), {"preconditions": {"uid": uid_of(pod)}})
 
-    def _delete(self, body: Object) -> None:
-        api = self.platform.cluster.api
+    def _delete(self, name: str) -> list[str]:
+        """Deletes an object that was applied, and returns the PVCs that it leaves."""
+        api, body = self.platform.cluster.api, self.objects[name]
+        live = self._live(body)
+        claims = self._claims.keep_through_deletion(live) if live else []
+        del self.objects[name]
+        if not live:
+            return []
         address = self._address(body)
         api.delete(*address, {"propagationPolicy": "Foreground"})
         gone = f"{body['kind']} {name_of(body)} is deleted"
         clock = self.platform.recorder.clock
         wait_until(lambda: "it is there" if api.get(*address) else None, gone, clock, deadline_s=_DELETION_TIMEOUT_S)
+        return claims
+
+    def _live(self, body: Object) -> Object | None:
+        try:
+            address = self._address(body)
+        except Refused as error:
+            if error.code != NOT_FOUND:
+                raise
+            return None  # its CustomResourceDefinition has been deleted
+        return self.platform.cluster.api.get(*address)
 
     def _address(self, body: Object) -> tuple[Resource, str, str]:
         served = self._applier.served(body["apiVersion"], body["kind"])
         return served.resource, (namespace_of(body) or "default") if served.namespaced else "", name_of(body)
+
+
+def _stay(claims: Sequence[str]) -> str:
+    return f"Its PVCs stay, with their data: {some(claims)}" if claims else ""
 
 
 def _why_volumes_stay(previous: Object, wanted: Object) -> str:
