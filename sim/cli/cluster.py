@@ -16,7 +16,7 @@ from sim.backends.kubernetes.backend import Kubernetes
 from sim.cli import options
 from sim.cli.cluster_power import power
 from sim.cli.stack.stacks import remove_stack
-from sim.cli.terminal.consent import yes_option
+from sim.cli.terminal.consent import require_consent, yes_option
 from sim.cli.terminal.spinner import say, spinner
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 
@@ -147,11 +147,13 @@ def status(*, stack: str | None, as_json: bool) -> int:
 def down(*, stack: str | None, yes: bool) -> None:
     """Remove a cluster: its control plane, nodes, agent, network, volumes and credentials."""
     with spinner("connecting to the engine"):
+        from sim.backends.containers.saved.cluster_state import developed_in  # noqa: PLC0415
         from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
-        from sim.cli.stack.other_project import require_own_stack  # noqa: PLC0415
 
         cluster_id = resolve_cluster_id(stack)
-    require_own_stack("sim cluster down", cluster_id, is_named=bool(stack), yes=yes)
+    if not stack and (project := developed_in(cluster_id)):
+        risk = f"the only cluster, {cluster_id}, is the stack that sim up has started in {project}"
+        require_consent("sim cluster down", [risk], yes=yes, consent=f"--stack {cluster_id}, or --yes")
     remove_stack(Kubernetes(), cluster_id)
 
 

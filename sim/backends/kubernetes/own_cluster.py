@@ -104,8 +104,12 @@ def mark_unused(cluster_id: str) -> None:
 
 
 def _kept(client: docker.DockerClient, purpose: str, progress: Progress, held: ExitStack) -> RunningCluster | None:
-    """The newest. One whose last run was killed may still have a fault, and is removed."""
-    files = (state.folder(name) / _PURPOSE for name in cluster_state.remembered())
+    """The newest. One whose last run was killed may still have a fault, and is removed.
+
+    One that ``sim up PATH`` has taken over since has a developer's data, and is left alone.
+    """
+    clusters = (name for name in cluster_state.remembered() if not cluster_state.developed_in(name))
+    files = (state.folder(name) / _PURPOSE for name in clusters)
     own = [file for file in files if file.is_file() and file.read_text(encoding="utf-8") == purpose]
     if not own:
         return None

@@ -101,7 +101,7 @@ def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, 
             from sim.cli.manifests.snapshot import restore_manifests  # noqa: PLC0415
 
             is_named = context.get_parameter_source("name") is ParameterSource.COMMANDLINE
-            context.exit(restore_manifests(archive, name, ports, yes=yes or is_named, as_json=as_json))
+            context.exit(restore_manifests(archive, name, ports, is_named=is_named, yes=yes, as_json=as_json))
         if cluster_state.has_manifests(name):
             raise BadInput(
                 f"{file} is of the documented platform, and {name} runs your manifests.",

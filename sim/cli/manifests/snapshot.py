@@ -17,6 +17,7 @@ from sim.backends.containers.inventory import developed_here
 from sim.backends.containers.saved import cluster_state, state
 from sim.cli.manifests.status import print_workloads
 from sim.cli.manifests.up import free_name, print_note, resume_manifests, start_manifests
+from sim.cli.stack.other_project import require_only_candidate
 from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.spinner import say, spinner
 from sim.errors import BadInput
@@ -38,13 +39,17 @@ def save_manifests(stack_id: str, file: Path) -> None:
         print_note(line)
 
 
-def restore_manifests(file: SnapshotFile, name: str, ports: Sequence[str], *, yes: bool, as_json: bool) -> int:
+def restore_manifests(
+    file: SnapshotFile, name: str, ports: Sequence[str], *, is_named: bool, yes: bool, as_json: bool
+) -> int:
     """Restores it to the stack of that name or of this project, or else to a new one. Returns the exit code."""
     with spinner(f"checking {file.source}"):
         snapshot = StackSnapshot.read(file)
     if not name and len(own := developed_here()) > 1:
         raise BadInput(f"This project has several stacks: {', '.join(own)}.", next_step=f"--stack {own[0]}")
     name = name or next(iter(developed_here()), "") or free_name(snapshot.saved.id)
+    if cluster_state.has_manifests(name):
+        require_only_candidate("sim snapshot restore", name, is_named=is_named)
     say(one_line(f"{file.source}: stack {snapshot.saved.id}, saved at {file.saved_at}"))
     if is_new := not (cluster_state.is_kept(name) and cluster_state.has_manifests(name)):
         _start_for(snapshot.saved, name, ports)
@@ -59,7 +64,7 @@ def restore_manifests(file: SnapshotFile, name: str, ports: Sequence[str], *, ye
         snapshot.require_fit(stack, is_its_own=is_new)
         risks = [f"stack {name}: its data, its Secrets and what sim reset returns to are replaced"]
         require_consent(
-            "Restoring this snapshot", risks, yes=yes or is_new, consent="--yes, or --stack with a new name"
+            "Restoring this snapshot", risks, yes=yes or is_named or is_new, consent="--yes, or --stack with a new name"
         )
         with spinner(f"restoring stack {name}"):
             snapshot.make_first_start(stack)

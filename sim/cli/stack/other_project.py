@@ -1,4 +1,4 @@
-"""Keeps a command from destroying the stack of another project just because that is the only one."""
+"""Keeps a command from destroying a stack that it has only guessed: another project's, or one of several."""
 
 from __future__ import annotations
 
@@ -6,10 +6,37 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-from sim.backends.containers.saved import cluster_state
+from sim.backends.containers.saved import cluster_state, state
 from sim.cli.terminal.consent import require_consent
 from sim.errors import BadInput
-from sim.support.settings.project import default_stack, find_project, other_manifests
+from sim.support.settings.project import STACK_VARIABLE, default_stack, find_project, other_manifests
+
+
+def require_only_candidate(action: str, stack_id: str, *, is_named: bool) -> None:
+    """Raises BadInput if the stack was not named, and another could be meant. ``--yes`` does not say which."""
+    if is_named or os.environ.get(STACK_VARIABLE, "").strip() == stack_id:
+        return
+    if others := _other_candidates(stack_id):
+        raise BadInput(
+            f"{action} could mean {' or '.join([stack_id, *others])}. Nothing was changed.",
+            next_step="add --stack with one of these names; sim ls describes them",
+        )
+
+
+def _other_candidates(stack_id: str) -> list[str]:
+    """A cluster that is not kept belongs to a run that is under way."""
+    kept = (*state.remembered(), *filter(cluster_state.is_kept, cluster_state.remembered()))
+    others = [name for name in kept if name != stack_id]
+    if default_stack() == stack_id:  # sim.toml chooses among stacks, but cannot name what sim verify has just kept
+        return [name for name in others if cluster_state.has_manifests(name) and not cluster_state.developed_in(name)]
+    if _is_started_here(stack_id):
+        return [name for name in others if _is_started_here(name) or not cluster_state.started_in(name)]
+    return [name for name in others if not is_of_another_project(name)]
+
+
+def _is_started_here(stack_id: str) -> bool:
+    started_in = cluster_state.started_in(stack_id)
+    return started_in is not None and Path.cwd().is_relative_to(started_in)
 
 
 def require_own_stack(action: str, stack_id: str, *, is_named: bool, yes: bool) -> None:

@@ -59,10 +59,11 @@ def reset(context: click.Context, *, stack: str | None, yes: bool, as_json: bool
     from sim.backends.containers.data import freshness  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.inventory import has_stopped_balancer, is_stopped, meant_manifests  # noqa: PLC0415
     from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.cli.stack.other_project import require_own_stack  # noqa: PLC0415
+    from sim.cli.stack.other_project import require_only_candidate, require_own_stack  # noqa: PLC0415
     from sim.cli.stack.resuming import resume_stack  # noqa: PLC0415
     from sim.manifest_stack.opening import has_stopped, meant_stack, open_meant, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
 
+    require_only_candidate("sim reset", meant_stack(stack), is_named=bool(stack))
     require_own_stack("sim reset", meant_stack(stack), is_named=bool(stack), yes=yes)
     if (own := meant_manifests(stack)) and has_stopped(own):
         from sim.cli.manifests.up import resume_manifests  # noqa: PLC0415

@@ -67,7 +67,7 @@ def down(*, stack: str | None, everything: bool, keep_data: bool, yes: bool) -> 
         from sim.backends.containers.engine import connect  # noqa: PLC0415
         from sim.backends.containers.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415
         from sim.backends.table import BACKENDS  # noqa: PLC0415
-        from sim.cli.stack.other_project import require_own_stack  # noqa: PLC0415
+        from sim.cli.stack.other_project import require_only_candidate, require_own_stack  # noqa: PLC0415
 
         connect()
     owners = {name: backend for backend in BACKENDS.values() for name in backend.stacks()}
@@ -75,6 +75,8 @@ def down(*, stack: str | None, everything: bool, keep_data: bool, yes: bool) -> 
         names = [name for name, backend in owners.items() if backend.summary(name).kept]
     else:
         names = [stack if stack is not None and stack in owners else meant_cluster(stack) or resolve_stack_id(stack)]
+        if not keep_data:
+            require_only_candidate("sim down", names[0], is_named=bool(stack))
         require_own_stack("sim down", names[0], is_named=bool(stack), yes=yes)
     if keep_data:
         from sim.cli.manifests.stop import stop_stacks  # noqa: PLC0415
