@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 # ruff: noqa: PLC0415 - a stack of the documented platform needs nothing of Kubernetes
 from typing import TYPE_CHECKING, TypeGuard
 
-from sim.actions.faults.table import ALL_FAULTS, FaultKind
+from sim.actions.faults.table import ALL_FAULTS, DRILL_FAULTS, FaultKind
 from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
 from sim.backends.containers.inventory import meant_manifests, resolve_stack_id
@@ -69,8 +69,24 @@ def faults_of(stack: LiveStack) -> Mapping[str, FaultKind]:
     return fault_kinds(stack)
 
 
-def data_at_risk(stack: LiveStack, fault: str, pods: Iterable[str]) -> list[str]:
+def data_at_risk(stack: LiveStack, fault: str, pods: Sequence[str]) -> list[str]:
     """Says what the fault may cost a developer. Empty for any other stack than one of ``sim up PATH``."""
+    if not runs_manifests(stack) or not cluster_state.developed_in(stack.id):
+        return []
+    from sim.manifest_stack.ephemeral.data_files import files_at_risk
+    from sim.manifest_stack.risks import may_end_containers, replaces_pods
+
+    named = stack.engine.pods.all()
+    hit = [pod for pod in pods if may_end_containers(fault, stack.workload_called(pod))]
+    if fault in DRILL_FAULTS:  # they act on whole workloads
+        hit = [sibling for pod in hit for sibling in stack.workloads.pod_names(stack.workload_called(pod))]
+    live = [named[pod] for pod in dict.fromkeys(hit) if pod in named]
+    files = files_at_risk(stack.running, live, replaced=replaces_pods(fault))
+    return [*predicted_risks_of(stack, fault, pods), *files]
+
+
+def predicted_risks_of(stack: LiveStack, fault: str, pods: Iterable[str]) -> list[str]:
+    """The part of :func:`data_at_risk` that the manifests show, which takes no look into the pods."""
     if not runs_manifests(stack) or not cluster_state.developed_in(stack.id):
         return []
     from sim.manifest_stack.risks import risks_of_fault

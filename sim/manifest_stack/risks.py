@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from sim.actions.faults.table import DRILL_FAULTS
-from sim.backends.kubernetes.resources import Object
+from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.manifest_stack.workloads import Workloads
 from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.data_signs import sign_of_unkept_data
 from sim.manifests.discover.inventory import discover
 from sim.manifests.discover.model import Workload
 from sim.topology.object_id import ObjectId
-from sim.verify.drills.data_risks import TEMPORARY, predicted_risks
+from sim.topology.plain import walk
+from sim.topology.policy.workloads import WORKLOADS
+from sim.verify.cluster.view import controller_of, owner_of
+from sim.verify.deployment.adaptations import mapping_at
+from sim.verify.drills.data_risks import predicted_risks
 from sim.verify.drills.table import DRILLS
 
 Consent = Callable[[Sequence[str]], None]
@@ -22,35 +25,101 @@ _ON_THE_NETWORK = {"loss", "latency", "bandwidth", "pause", "cpu"} | {
     drill.option for drill in DRILLS if not drill.restarts_targets
 }
 """Faults that end no process, unless a liveness probe fails."""
-_SCRATCH_PATH = re.compile(r"\b(?:te?mp|cache|run|logs?|shm)\b")
+_OF_THE_CONTROLLER = frozenset(
+    {
+        "replicas",
+        "strategy",
+        "minReadySeconds",
+        "progressDeadlineSeconds",
+        "revisionHistoryLimit",
+        "persistentVolumeClaimRetentionPolicy",
+    }
+)
+"""Fields of a workload whose change replaces no pod. A new ``updateStrategy`` may release an earlier change."""
+_COUNTS = frozenset({"replicas", "instances", "size", "members", "count", "shards", "numberOfInstances"})
 _REPLACING_PODS = {"failover"} | {
     drill.option for drill in DRILLS if drill.facts.replaces_pod and drill.option in DRILL_FAULTS
 }
+
+
+def may_end_containers(fault: str, workload: Workload) -> bool:
+    return fault not in _ON_THE_NETWORK or bool(main_container(workload).spec.get("livenessProbe"))
+
+
+def replaces_pods(fault: str) -> bool:
+    return fault in _REPLACING_PODS
 
 
 def risks_of_fault(workloads: Workloads, fault: str, hit: Iterable[Workload]) -> Iterator[str]:
     for workload in hit:
         if fault == "power-loss":
             yield f"{workloads.names[workload.id]}: it loses what it has not synced"
-        elif fault not in _ON_THE_NETWORK or main_container(workload).spec.get("livenessProbe"):
-            yield from _risks(workloads, workload, replaced=fault in _REPLACING_PODS)
-            if fault in _REPLACING_PODS:
-                yield from _temporary_volumes(workloads, workload)
+        elif may_end_containers(fault, workload):
+            yield from _risks(workloads, workload, replaced=replaces_pods(fault))
 
 
 def risks_of_change(workloads: Workloads, old: Mapping[str, Object], new: Mapping[ObjectId, Object]) -> Iterator[str]:
-    """``old`` and ``new`` are the objects as they are applied."""
+    """``old`` and ``new`` are the objects as they are applied. The PVCs of a workload that is removed stay."""
     for name, workload in workloads.by_name.items():
         object_id = workload.created_for or workload.id
         before, after = old.get(str(object_id)), new.get(object_id)
-        if before is None or workload.runs_to_completion or (after and before.get("spec") == after.get("spec")):
+        if before is None or workload.runs_to_completion or not _ends_pods(before, after):
             continue
         has_data = workloads.servers_in(workload) or any(mount.persistent for mount in main_container(workload).mounts)
-        if has_data and after is None:
-            yield f"{name}: the manifests no longer have it"
-        elif has_data and after and not _storage_of(object_id, before) <= _storage_of(object_id, after):
+        if has_data and after and not _storage_of(object_id, before) <= _storage_of(object_id, after):
             yield f"{name}: its volumes, its data directory or its host name change"
+        if has_data and after and workload.created_for and (field := _lowered_count(before, after)):
+            yield f"{name}: {field} is lowered, and its operator may delete the PVCs of the pods that it removes"
         yield from _risks(workloads, workload, replaced=True)
+
+
+def pods_ended_by_change(
+    workloads: Workloads, old: Mapping[str, Object], new: Mapping[ObjectId, Object], pods: Iterable[Object]
+) -> Iterator[Object]:
+    """Yields the live pods that the change may replace or remove."""
+    sources = {(namespace_of(body) or "default", body["kind"], name_of(body)): name for name, body in old.items()}
+    for workload in workloads.inventory.workloads:
+        sources[workload.namespace, *controller_of(workload)] = str(workload.created_for or workload.id)
+    wanted = {str(object_id): body for object_id, body in new.items()}
+    for pod in pods:
+        source = sources.get((namespace_of(pod), *owner_of(pod)), "")
+        before, after = old.get(source), wanted.get(source)
+        if before and _ends_pods(before, after) and not _outlasts_scaling(pod, before, after):
+            yield pod
+
+
+def _ends_pods(before: Object, after: Object | None) -> bool:
+    return after is None or _changes_pods(before, after) or _replicas(after) < _replicas(before)
+
+
+def _changes_pods(before: Object, after: Object) -> bool:
+    """What an operator makes of a field is not known, so each of a custom resource counts."""
+    old, new = mapping_at(before, "spec"), mapping_at(after, "spec")
+    harmless = _OF_THE_CONTROLLER if before["kind"] in WORKLOADS else ()
+    return any(old.get(field) != new.get(field) for field in {*old, *new} if field not in harmless)
+
+
+def _outlasts_scaling(pod: Object, before: Object, after: Object | None) -> bool:
+    """A StatefulSet removes its last pods. Any other controller chooses by itself."""
+    if after is None or before["kind"] != "StatefulSet" or _changes_pods(before, after):
+        return False
+    first = mapping_at(after, "spec", "ordinals").get("start", 0)
+    return name_of(pod) in {f"{name_of(after)}-{first + number}" for number in range(_replicas(after))}
+
+
+def _lowered_count(before: Object, after: Object) -> str:
+    """Returns the field of a custom resource that now asks for fewer pods, if there is one."""
+    new = dict(walk(after))
+    for path, count in walk(before):
+        lowered = new.get(path)
+        if path and path[-1] in _COUNTS and isinstance(count, int) and isinstance(lowered, int) and lowered < count:
+            return ".".join(map(str, path))
+    return ""
+
+
+def _replicas(body: Object) -> int:
+    replicas = mapping_at(body, "spec").get("replicas")
+    return replicas if isinstance(replicas, int) else 1
 
 
 def _storage_of(object_id: ObjectId, body: Object) -> set[object]:
@@ -69,13 +138,6 @@ def _risks(workloads: Workloads, workload: Workload, *, replaced: bool) -> Itera
     if _is_application(workloads, workload) and (sign := sign_of_unkept_data(main_container(workload))):
         reasons.append(f"it may have data on no persistent volume: {sign}")
     yield from (f"{workloads.names[workload.id]}: {reason}" for reason in reasons)
-
-
-def _temporary_volumes(workloads: Workloads, workload: Workload) -> Iterator[str]:
-    """No reason to ask before an edit: an application is written to lose these with each release."""
-    for mount in main_container(workload).mounts if _is_application(workloads, workload) else ():
-        if mount.kind in TEMPORARY and not _SCRATCH_PATH.search(mount.path):
-            yield f"{workloads.names[workload.id]}: {mount.path} is on the {mount.kind} volume {mount.volume}"
 
 
 def _is_application(workloads: Workloads, workload: Workload) -> bool:

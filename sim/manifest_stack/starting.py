@@ -4,22 +4,29 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from pathlib import Path
 
 from sim.backends.containers.data import freshness
+from sim.backends.containers.engine import connect
 from sim.backends.containers.saved import active_faults, checkpoints, cluster_state
 from sim.backends.containers.saved.checkpoints import FIRST_START
 from sim.backends.kubernetes.drilled import Provided, is_stand_in
 from sim.backends.kubernetes.inspection.health import holds_updates_back
+from sim.backends.kubernetes.lifecycle import open_cluster
+from sim.backends.kubernetes.nodes.copies import NodeCopies
+from sim.backends.kubernetes.resources import PODS, Object, namespace_of, uid_of
 from sim.backends.preparing import Say
 from sim.errors import BadInput, SimError
 from sim.history import Outcome
+from sim.manifest_stack.ephemeral.data_files import files_at_risk, may_have_data
+from sim.manifest_stack.ephemeral.pod_files import PodFiles
+from sim.manifest_stack.ephemeral.start_files import record_start_files
 from sim.manifest_stack.generated_values import load_generated, settle_values
 from sim.manifest_stack.resuming import resume
-from sim.manifest_stack.risks import Consent, risks_of_change
+from sim.manifest_stack.risks import Consent, pods_ended_by_change, risks_of_change
 from sim.manifest_stack.saved import (
     SavedDeployment,
     describe_deployment,
@@ -42,6 +49,7 @@ from sim.verdict import Status
 from sim.verify.checks.telling_lines import error_lines
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.rollout import has_old_pods
+from sim.verify.cluster.view import controller_of, owner_of
 from sim.verify.context import Hooks, RunState, Verification
 from sim.verify.deployment.adaptations import mapping_at
 from sim.verify.deployment.deploy import deployed
@@ -78,28 +86,29 @@ def started_stack(
     Raises BadInput before it applies anything if one of the ``required_names`` is that of no workload.
     """
     refuse_unreadable(units[0], sources)
-    built: dict[str, str] = {}
     if cluster_state.is_kept(options.stack):
         resume(options.stack, say)
         GENERATED_VALUES.update(load_generated(options.stack))
         if any(at(body, "metadata", "annotations", GENERATED) for body in units[0].inventory.objects.values()):
             units = sources.read()  # its sealed Secrets have had another password
-        earlier = load_deployment(options.stack).built
-        built = {image: earlier[image] for image in earlier.keys() - {*options.obtaining.builds, *options.images}}
-
-    def note_builds(chosen: Mapping[str, str]) -> None:
-        built.update({image: chosen[image] for image in chosen.keys() - options.images.keys()})
-
-    hooks = Hooks(on_progress=say, on_images_supplied=note_builds, is_for_developer=True)
-    hooks = keeping_hooks(hooks, sources, consent, built)
+    hooks = keeping_hooks(Hooks(on_progress=say, is_for_developer=True), sources, consent, options)
     with tempfile.TemporaryDirectory(prefix="sim-") as folder:
-        live = replace(options, images={**built, **options.images}, reuse=cluster_state.is_kept(options.stack))
+        live = replace(with_last_builds(options), reuse=cluster_state.is_kept(options.stack))
         context = verification_of(sources, units, Step.STARTS, live, hooks, Path(folder))
         _refuse_unknown(required_names, context.inventory)
         with context.state.resources:
             context.once(deployed)
             redactor = Redactor.of([context.inventory], context.state.secrets)
             yield Started(ManifestStack(options.stack), list(map(redactor.text, dict.fromkeys(context.state.notes))))
+
+
+def with_last_builds(options: LiveOptions) -> LiveOptions:
+    """Returns them with what was last built for their stack, in place of the images that they do not build or name."""
+    if not options.stack or not cluster_state.is_kept(options.stack):
+        return options
+    built = load_deployment(options.stack).built
+    kept = {image: built[image] for image in built.keys() - options.obtaining.builds.keys()}
+    return replace(options, images={**kept, **options.images})
 
 
 def refuse_unreadable(unit: Unit, sources: Sources) -> None:
@@ -143,10 +152,18 @@ def verification_of(  # noqa: PLR0917 - the fields that have no default
     )
 
 
-def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mapping[str, str]) -> Hooks:
-    """Adds those with which a cluster that stays becomes a stack, and a developer's data is not lost unasked."""
+def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, options: LiveOptions) -> Hooks:
+    """Adds those with which a cluster that stays becomes a stack, and a developer's data is not lost unasked.
+
+    ``options`` are the user's own, without :func:`with_last_builds`.
+    """
     read_again = cache(lambda: sources.read()[0].inventory.objects)
     before = SavedDeployment(objects=(), provided=())
+    new_builds: dict[str, str] = {}
+    old_pods: list[Object] = []
+
+    def on_images_supplied(chosen: Mapping[str, str]) -> None:
+        new_builds.update({image: chosen[image] for image in chosen.keys() - options.images.keys()})
 
     def before_update(earlier: Earlier) -> None:
         nonlocal before
@@ -154,14 +171,12 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mappi
         if earlier.objects:
             before = load_deployment(stack_id)
             platform.view.done_jobs = before.done_jobs()
-        if active_faults.load(stack_id):  # of sim fault, and not the manifests' doing
-            stack = ManifestStack(stack_id)
-            for fault in active_faults.heal(stack_id, stack.engine, lambda _: True, stack.wait_ready):
-                platform.note(f"healed first: {fault.fault} of {', '.join(fault.targets)}")
+        _heal_faults(platform, stack_id)
+        old_pods.extend(platform.cluster.api.items(PODS))
         if not cluster_state.developed_in(stack_id):
             return
         earlier.withheld |= _lost_images(earlier)
-        if risks := list(risks_of_change(Workloads(before), earlier.objects, earlier.after_update(platform.applied))):
+        if risks := _risks_of_update(earlier, Workloads(before), old_pods):
             consent(risks)
 
     def on_deployed(context: Verification, platform: Deployed) -> None:
@@ -169,6 +184,9 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mappi
         redactor = Redactor.of([platform.inventory], context.state.secrets)
         unapplied = {subject: redactor.text(why) for subject, why in _unapplied(platform).items()}
         failures = _failures(context, platform, redactor) | unapplied
+        # The image that sim up is given takes the place of a build. A verification only tries one.
+        given = options.images if hooks.is_for_developer else {}
+        built = {image: build for image, build in before.built.items() if image not in given} | new_builds
         saved = replace(
             describe_deployment(platform),
             sources=sources,
@@ -177,6 +195,8 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mappi
             unapplied=frozenset(unapplied),
         )
         save_deployment(platform.cluster.kept.id, with_earlier_versions(saved, before))
+        if options.stack and (options.keep or cluster_state.developed_in(options.stack)):
+            _record_start_files(platform, options.stack, old_pods)
         try:
             with platform.symptoms.while_frozen():
                 _checkpoint_what_is_new(ManifestStack(platform.cluster.kept.id, only_started=True))
@@ -184,7 +204,41 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mappi
             platform.note(f"sim reset has no checkpoint of what is new: {error.what} {error.evidence}")
 
     settle = partial(settle_values, read_again=read_again)
-    return replace(hooks, settle_values=settle, before_update=before_update, on_deployed=on_deployed)
+    return replace(
+        hooks,
+        on_images_supplied=on_images_supplied,
+        settle_values=settle,
+        before_update=before_update,
+        on_deployed=on_deployed,
+    )
+
+
+def _heal_faults(platform: Deployed, stack_id: str) -> None:
+    """Those of ``sim fault``, which are not the manifests' doing."""
+    if active_faults.load(stack_id):
+        stack = ManifestStack(stack_id)
+        for fault in active_faults.heal(stack_id, stack.engine, lambda _: True, stack.wait_ready):
+            platform.note(f"healed first: {fault.fault} of {', '.join(fault.targets)}")
+
+
+def _risks_of_update(earlier: Earlier, workloads: Workloads, pods: Sequence[Object]) -> list[str]:
+    """What the manifests show, and what the pods have."""
+    new = earlier.after_update(earlier.platform.applied)
+    kept = earlier.unwanted_but_kept(new)
+    old = {name: body for name, body in earlier.objects.items() if name not in kept}
+    ending = list(pods_ended_by_change(workloads, old, new, pods))
+    files = files_at_risk(open_cluster(earlier.file.parent.name), ending, replaced=True)
+    return [*risks_of_change(workloads, old, new), *files]
+
+
+def _record_start_files(platform: Deployed, stack_id: str, old_pods: Sequence[Object]) -> None:
+    """Without the record, their times tell them from data."""
+    running = open_cluster(stack_id)
+    owners = {(workload.namespace, *controller_of(workload)) for workload in platform.workloads}
+    with suppress(SimError):
+        pods = [pod for pod in running.api.items(PODS) if (namespace_of(pod), *owner_of(pod)) in owners]
+        files = PodFiles(running.api, NodeCopies(connect(), running.cluster))
+        record_start_files(stack_id, files, list(filter(may_have_data, pods)), set(map(uid_of, old_pods)))
 
 
 def _lost_images(earlier: Earlier) -> dict[ObjectId, str]:

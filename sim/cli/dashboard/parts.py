@@ -16,7 +16,7 @@ from sim.cli.dashboard.logs import log_view, trace_store
 from sim.cli.dashboard.problems import alert_sources, broken_servers, queues_of, worst_first
 from sim.cli.dashboard.runs import last_runs
 from sim.cli.dashboard.servers import ServerWatch, restarts
-from sim.manifest_stack.opening import data_at_risk
+from sim.manifest_stack.opening import predicted_risks_of
 from sim.record import ServerRow
 from sim.report.run.failed_requests import traced_view
 from sim.report.summary import FIDELITY_MARKS, FIDELITY_WORDS
@@ -98,7 +98,7 @@ def _servers(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Map
         "rows": rows,
         "ports": {row.name: _ports(row) for row in rows},
         "restarts": restarts(view.stack),
-        "risks": {row.name: data_at_risk(view.stack, "restart", [row.name]) for row in rows},
+        "risks": {row.name: predicted_risks_of(view.stack, "restart", [row.name]) for row in rows},
         "ready": sum(row.state == "ready" for row in rows),
         "marks": FIDELITY_MARKS,
         "words": FIDELITY_WORDS,

@@ -6,7 +6,7 @@ from sim.backends.containers.saved import cluster_state
 from sim.backends.kubernetes.resources import uid_of
 from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.spinner import say
-from sim.manifest_stack.opening import data_at_risk
+from sim.manifest_stack.opening import predicted_risks_of
 from sim.manifest_stack.resuming import resume
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.watch.copying import Copier, has_copied_files
@@ -22,5 +22,6 @@ def drop_copied_files(stack_id: str, *, yes: bool) -> None:
     holders = copier.holders()
     uids = {uid_of(pod) for pod, _ in holders}
     names = [name for name, pod in stack.engine.pods.all().items() if uid_of(pod) in uids]
-    require_consent("Removing the copied files", data_at_risk(stack, "restart", names), yes=yes)
+    risks = [*predicted_risks_of(stack, "restart", names), *copier.risks_of_restart(holders)]
+    require_consent("Removing the copied files", risks, yes=yes)
     copier.drop(holders)

@@ -25,8 +25,7 @@ from sim.cli.verify.plan import acceptances_of, project_of
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.history import Observation, Outcome, read_history
 from sim.manifest_stack.attaching import describe_to
-from sim.manifest_stack.opening import open_manifests
-from sim.manifest_stack.risks import risks_of_fault
+from sim.manifest_stack.opening import data_at_risk, open_manifests, predicted_risks_of
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.starting import verification_of
 from sim.record import HISTORY_FILE
@@ -70,9 +69,8 @@ def require_drillable(stack_id: str, action: str, names: Sequence[str] = (), *, 
     if active_faults.load(stack_id):
         raise BadInput(f"Stack {stack_id} has an active fault.", next_step="sim fault heal --all")
     if cluster_state.developed_in(stack_id):
-        known = dict.fromkeys(
-            risk for fault in ("kill", "delete") for risk in risks_of_fault(stack.workloads, fault, hit)
-        )
+        pods = [pod for workload in hit for pod in stack.workloads.pod_names(workload)]
+        known = dict.fromkeys([*predicted_risks_of(stack, "kill", pods), *data_at_risk(stack, "delete", pods)])
         require_consent(action, [*known, "a loss that a drill finds is real, and the journeys' writes stay"], yes=yes)
     return stack
 

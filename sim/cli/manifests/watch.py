@@ -5,7 +5,7 @@ from __future__ import annotations
 import fcntl
 import os
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack, nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -17,6 +17,7 @@ from sim.backends.containers.saved import cluster_state, state
 from sim.cli.manifests.copied_files import drop_copied_files
 from sim.cli.manifests.status import print_workloads
 from sim.cli.manifests.up import plan_for, stack_name, start_plan
+from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.spinner import note_output, say, spinner
 from sim.cli.verify.plan import Plan
 from sim.errors import BadInput, RigError, SimError, Unreachable
@@ -50,6 +51,7 @@ class _Watch:
         refuse_unreadable(self._plan.units[0], self._plan.sources)
         self._watched = _watched(self._plan)
         self._unbuilt = set(self._watched.builds)
+        self._uncopied: dict[Route, set[Path]] = {}
         self._failures: Mapping[str, str] = {}
         self._unapplied = frozenset[str]()
         self._never_up: set[str] = set()
@@ -112,10 +114,20 @@ class _Watch:
         if work.copies:
             # A program that now crashes may need just what that rollout brings, which then judges it.
             with suppress(Unreachable) if needs_a_rollout else nullcontext():
-                self._copier.copy(work.copies, replaced_images=work.images)
+                self._copy(work.copies, replaced_images=work.images)
                 yield f"copied to {some(sorted({route.workload.name for route in work.copies}))}"
         if needs_a_rollout:
             yield from self._roll_out(progress)
+
+    def _copy(self, copies: Mapping[Route, Collection[Path]], replaced_images: Collection[str] = ()) -> None:
+        """Asks before a restart drops files. What it was not allowed to copy waits for the next copy."""
+        for route, files in copies.items():
+            self._uncopied.setdefault(route, set()).update(files)
+        if not self._yes:  # a look into the pods would slow down each restart
+            risks = self._copier.risks_of_copy(self._uncopied, replaced_images)
+            require_consent("The restart after a copy", risks, yes=False)
+        due, self._uncopied = self._uncopied, {}
+        self._copier.copy(due, replaced_images)
 
     def _roll_out(self, progress: Callable[[str], None]) -> Iterator[str]:
         plan = plan_for(self._manifests, as_json=True)
@@ -149,6 +161,7 @@ class _Watch:
         is_new = not cluster_state.is_kept(self._name)
         if drops_copies:
             drop_copied_files(self._name, yes=self._yes)
+            self._uncopied.clear()  # the builds and the first copy have them
         stack = start_plan(replace(plan, live=live), self._name, self._ports, self._yes, progress, self._notes)
         if is_new:
             self._lock()
@@ -163,7 +176,7 @@ class _Watch:
         routes = [route for route in routes if route.image not in built or str(route.workload.id) in self._failures]
         copies = self._watched.work_for(filter(Path.exists, with_content(route.sync.path for route in routes))).copies
         if routes:
-            self._copier.copy({route: copies.get(route, ()) for route in routes})
+            self._copy({route: copies.get(route, ()) for route in routes})
             saved = {str(route.workload.id) for route in routes} - self._unapplied
             self._failures = {subject: why for subject, why in self._failures.items() if subject not in saved}
 

@@ -32,7 +32,7 @@ def restart(*, names: tuple[str, ...], stack: str | None, yes: bool) -> None:
 
     found = open_meant(stack)
     servers = pods_called(names, found.plan)
-    require_consent("A restart", data_at_risk(found, "restart", (server.name for server in servers)), yes=yes)
+    require_consent("A restart", data_at_risk(found, "restart", [server.name for server in servers]), yes=yes)
     width = max(len(server.name) for server in servers)
     with state.ownership(found.id):
         # The last replica first, as a StatefulSet is restarted: the others serve meanwhile.

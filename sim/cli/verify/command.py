@@ -160,11 +160,16 @@ def _verification(options: VerifyOptions, plan: Plan, folder: Path, progress: Pr
     local_command = plan.sources.command()
     if compared.topology is None:
         local_command += " --no-topology"
+    live = plan.live
+    if options.stack:
+        from sim.manifest_stack.starting import with_last_builds  # noqa: PLC0415 - slow to load
+
+        live = with_last_builds(live)
     return Verification(
         units=plan.units,
         steps=plan.steps,
         folder=folder,
-        options=plan.live,
+        options=live,
         server=False if plan.kind_advice else options.server,
         local_command=local_command,
         topology=compared.topology,
@@ -185,7 +190,7 @@ def _hooks(options: VerifyOptions, plan: Plan, progress: Progress) -> Hooks:
         return hooks
     from sim.manifest_stack.starting import keeping_hooks  # noqa: PLC0415 - slow to load
 
-    return keeping_hooks(hooks, plan.sources, consent=lambda _risks: None, built={})
+    return keeping_hooks(hooks, plan.sources, consent=lambda _risks: None, options=plan.live)
 
 
 def _notes_on(live: LiveOptions, inventory: Inventory) -> Iterator[str]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -18,6 +17,7 @@ from sim.backends.kubernetes.nodes.pods import NodePods, container_id
 from sim.backends.kubernetes.nodes.synced import Destination, SyncedFiles
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import RigError, Unreachable
+from sim.manifest_stack.ephemeral.data_files import files_at_risk
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.watch.routes import Route
 from sim.support.redaction import without_generated_passwords
@@ -31,10 +31,6 @@ _GRACE_S = 2.0
 _READY_TIMEOUT_S = 120.0
 _RELOAD_S = 15.0
 _QUOTED_LINES = 12
-_LONGEST_WHOLE_NAME = 45
-"""The names of a longer one's pods are cut."""
-_GENERATED = "[bcdfghjklmnpqrstvwxz2456789]"
-"""Kubernetes writes hashes and random suffixes with these characters."""
 _Container = tuple[Object, str]
 """A pod, and the name of one of its containers."""
 
@@ -83,6 +79,21 @@ class Copier:
         if restarted and not self._is_outdated():  # without a probe, it is Ready until it crashes
             self._reloading += ((now, name) for pod, name in restarted.values() if (now := self._successor(pod)))
         self._copied_s = time.monotonic()
+
+    def risks_of_copy(self, routes: Collection[Route], replaced_images: Collection[str] = ()) -> list[str]:
+        """Says which files the restarts of :meth:`copy` would drop."""
+        restarting = [route for route in routes if route.sync.restart and route.image not in replaced_images]
+        pods = self._api.items(PODS) if restarting else []
+        containers = [(pod, route.container) for route in restarting for pod in pods if _is_of(pod, route)]
+        return self.risks_of_restart(containers)
+
+    def risks_of_restart(self, containers: Sequence[_Container]) -> list[str]:
+        """Says which files would end with these containers."""
+        risks = []
+        for name in sorted({name for _, name in containers}):
+            pods = {uid_of(pod): pod for pod, own in containers if own == name}
+            risks += files_at_risk(self._stack.running, list(pods.values()), replaced=False, container=name)
+        return risks
 
     def _is_local(self, route: Route) -> bool:
         """Whether ``sim dev`` stands in for it: its pods then run a relay."""
@@ -170,24 +181,12 @@ def _is_of(pod: Object, route: Route) -> bool:
     return is_own and has_started and not (is_ending(pod) or has_ended(pod))
 
 
-def pod_name_pattern(kind: str, name: str) -> str:
-    """The runtime knows only a pod's name. The pattern of ``web`` must not match the pods of ``web-db``."""
-    if kind == "Pod":
-        return re.escape(name)
-    if kind == "StatefulSet":
-        return rf"{re.escape(name)}-\d+"
-    if len(name) > _LONGEST_WHOLE_NAME:
-        return f"{re.escape(name[:_LONGEST_WHOLE_NAME])}.*"
-    index_or_hash = rf"\d+|{_GENERATED}{{5,10}}"
-    return f"{re.escape(name)}(-({index_or_hash}))?-{_GENERATED}{{5}}"
-
-
 def _layer(route: Route, files: Collection[Path]) -> tuple[Destination, dict[Path, Path]]:
     path, target = route.sync.path, PurePosixPath(route.sync.target)
-    pods = pod_name_pattern(*controller_of(route.workload))
+    owner = "/".join(controller_of(route.workload))
     if not path.is_dir() and set(files) == {path}:
         target = target / path.name if route.sync.target.endswith("/") else target
         sources, target = {Path(target.name): path}, target.parent
     else:
         sources = {file.relative_to(path): file for file in sorted(files) if file != path}
-    return Destination(route.workload.namespace, pods, route.container, str(target)), sources
+    return Destination(route.workload.namespace, owner, route.container, str(target)), sources

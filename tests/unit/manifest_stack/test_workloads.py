@@ -24,7 +24,7 @@ def _workloads(variables=None, volume=_PVC):
             "metadata": {"labels": {"app": name}},
             "spec": {"containers": [{"name": "main", **container}], **pod},
         }
-        return {"spec": {"replicas": replicas, "template": template}}
+        return {"kind": "Deployment", "spec": {"replicas": replicas, "template": template}}
 
     mount = {"name": "data", "mountPath": "/var/lib/postgresql/data"}
     env = [{"name": name, "value": text} for name, text in (variables or {}).items()]
@@ -125,13 +125,13 @@ def test_a_fault_risks_what_would_not_outlast_it(volume, fault, is_at_risk):
     assert any(risks_of_fault(workloads, fault, [workloads.by_name["db"]])) is is_at_risk
 
 
-def test_a_change_risks_data_when_its_server_or_its_volume_goes():
+def test_a_change_risks_data_when_its_volume_goes_but_not_when_its_pvc_stays():
     workloads = _workloads()
     old = {str(object_id): body for object_id, body in workloads.inventory.objects.items()}
     newer = deepcopy(_workloads({"MORE": "1"}).inventory.objects)
     newer[_DB]["spec"]["template"]["spec"]["containers"][0]["image"] = "postgres:17.2"
     assert list(risks_of_change(workloads, old, newer)) == []
-    assert list(risks_of_change(workloads, old, {})) == ["db: the manifests no longer have it"]
+    assert list(risks_of_change(workloads, old, {})) == []
     (risk,) = risks_of_change(workloads, old, _workloads(volume=_EMPTY_DIR).inventory.objects)
     assert risk.startswith("db: its volumes")
 

@@ -1,11 +1,12 @@
 # Runs on a node, and writes a developer's files into containers: perl synced.pl CONTAINER-ID LAYER, each of them a glob.
+# With a third argument it writes nothing.
 # A folder beside this file has a "rule", which says where its numbered layers go. Prints each container that it fits.
 # The runtime calls it before a container starts, so the files outlast restarts and pods.
 use strict;
 use warnings;
 
 my $TASKS = '/run/containerd/io.containerd.runtime.v2.task/k8s.io';
-my ($containers, $layers) = @ARGV;
+my ($containers, $layers, $only_lists) = @ARGV;
 my $home = $0 =~ s{/[^/]*$}{}r;
 umask 0;
 
@@ -57,17 +58,49 @@ sub apply {
   place("$layer/files/$_", "$target/$_") for names("$layer/files");
 }
 
+# The labels of a pod, which containerd has on its sandbox.
+sub labels_of {
+  my $script = 'ctr -n k8s.io containers info "$1" | jq -r \'.Labels | to_entries[] | .key + "=" + .value\'';
+  open my $output, '-|', 'sh', '-c', $script, 'sh', $_[0] or die "sh: $!\n";
+  return {map { /\A([^=]+)=(.*)/ } <$output>};
+}
+
+# The runtime has no ownerReferences. Each controller leaves labels of its own on its pods, and those tell the owner.
+sub is_owned {
+  my ($owner, $pod, $labels) = @_;
+  my ($kind, $name) = split m{/}, $owner;
+  my ($hash, $job) = @$labels{qw(pod-template-hash batch.kubernetes.io/job-name)};
+  my $is_generated_from = sub { substr($pod, 0, -5) eq substr($_[0], 0, 58) };  # as the API server's generateName
+  return $pod eq $name if $kind eq 'Pod';
+  return ($job // '') eq $name if $kind eq 'Job';
+  return ($job // '') =~ /\A\Q$name\E-\d{8,}\z/ if $kind eq 'CronJob';
+  return 0 if defined $job;
+  my $ordinal = $labels->{'apps.kubernetes.io/pod-index'};
+  return $kind eq 'StatefulSet' && $pod eq "$name-$ordinal" if defined $ordinal;
+  return $kind eq 'DaemonSet' && $is_generated_from->("$name-") if defined $labels->{'pod-template-generation'};
+  return defined $hash && $is_generated_from->("$name-$hash-") if $kind eq 'Deployment';
+  return $kind =~ /\AReplica/ && $is_generated_from->("$name-");
+}
+
 my $has_failed = 0;
 for my $task (glob "$TASKS/$containers") {
   my ($spec, $pid) = (content("$task/config.json"), content("$task/init.pid"));
   next unless $pid && -e "/proc/$pid/root";
   my %is = $spec =~ /"io\.kubernetes\.cri\.([\w-]+)":"([^"]*)"/g;
+  my $labels;
   for my $folder (map { s{/rule$}{}r } glob "$home/*/rule") {
-    my ($namespace, $pods, $container, $target) = split /\0/, content("$folder/rule");
+    my ($namespace, $owner, $container, $target) = split /\0/, content("$folder/rule");
     next unless ($is{'container-name'} // '') eq $container && $is{'sandbox-namespace'} eq $namespace;
-    next unless $is{'sandbox-name'} =~ /\A$pods\z/;
+    $labels //= labels_of($is{'sandbox-id'});
+    unless (%$labels) {
+      next unless -e "/proc/$pid/root";
+      die "containerd has no labels of the pod $is{'sandbox-name'}\n";
+    }
+    next unless is_owned($owner, $is{'sandbox-name'}, $labels);
     my @complete = map { m{(\d+)/deleted$} } glob "$folder/$layers/deleted";
     next unless @complete;
+    print "container ", $task =~ s{.*/}{}r, "\n";
+    next if $only_lists;
     # Through the node's own mount, a read-only root can be written, too. A volume is only in the container's.
     my $is_on_a_volume = grep { index("$target/", "$_/") == 0 } $spec =~ /"destination":"([^"]*)"/g;
     my $child = fork // die "fork: $!\n";
@@ -79,7 +112,6 @@ for my $task (glob "$TASKS/$containers") {
     }
     waitpid $child, 0;
     $has_failed ||= $? && -e "/proc/$pid/root";
-    print "container ", $task =~ s{.*/}{}r, "\n";
   }
 }
 exit($has_failed ? 1 : 0);

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import os
+import re
 import tarfile
 import tempfile
 import time
@@ -12,23 +13,26 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import astuple, dataclass
 from importlib.resources import files
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 from sim.backends.images.recipe import short_key
 from sim.backends.kubernetes.nodes.containers import DISKS
 from sim.backends.kubernetes.nodes.copies import NodeCopies
+from sim.backends.kubernetes.nodes.listing import list_files
 
 _FOLDER = ".synced"
 _SCRIPT = f"{DISKS}/{_FOLDER}/synced.pl"
+_RULE = re.compile(r"[^/]+/rule")
+_COPY = re.compile(r"(?P<folder>[^/]+)/\d+/files/(?P<name>.+)", re.DOTALL)
 _RUNTIME = "/usr/local/bin/guarded-runtime"
 
 
 @dataclass(frozen=True, slots=True)
 class Destination:
-    """A folder in one container of the ``pods`` whose names match that regular expression."""
+    """A folder in one container of the pods of an ``owner``, such as ``Deployment/web``."""
 
     namespace: str
-    pods: str
+    owner: str
     container: str
     folder: str
 
@@ -67,8 +71,21 @@ class SyncedFiles:
 
     def holders(self) -> set[str]:
         """Returns the ids of the containers that have copies."""
-        output = self._on_each_node('[ ! -e "$1" ] || perl "$@" || true', _SCRIPT, "*", "*")
+        output = self._on_each_node('[ ! -e "$1" ] || perl "$@" || true', _SCRIPT, "*", "*", "list")
         return {line.split()[1] for line in output.splitlines() if line.startswith("container ")}
+
+    def copied(self) -> dict[tuple[str, str], dict[str, list[str]]]:
+        """By namespace and container's name, each path that was copied, with where the nodes have its versions."""
+        node, home = self._nodes.nodes[0], f"{DISKS}/{_FOLDER}"
+        stored = list_files(self._nodes, node, [home])
+        copied: dict[tuple[str, str], dict[str, list[str]]] = {}
+        for rule in (file for file in stored if _RULE.fullmatch(file.name)):
+            destination = Destination(*self._nodes.shell(node, 'cat -- "$1"', rule.path).split("\0"))
+            paths = copied.setdefault((destination.namespace, destination.container), {})
+            for file in stored:
+                if (found := _COPY.fullmatch(file.name)) and rule.name == f"{found['folder']}/rule":
+                    paths.setdefault(str(PurePosixPath(destination.folder, found["name"])), []).append(file.path)
+        return copied
 
     def remove(self) -> None:
         """Containers that start from now on get none."""
