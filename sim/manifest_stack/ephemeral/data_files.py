@@ -10,12 +10,18 @@ from sim.backends.kubernetes.inspection.pod_status import has_ended, is_ending
 from sim.backends.kubernetes.nodes.copies import NodeCopies
 from sim.backends.kubernetes.nodes.listing import digests_of
 from sim.backends.kubernetes.nodes.synced import SyncedFiles
-from sim.backends.kubernetes.resources import JOBS, Object, namespace_of
+from sim.backends.kubernetes.resources import JOBS, Object, namespace_of, uid_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.errors import SimError
 from sim.manifest_stack.ephemeral.pod_files import PodFile, PodFiles
 from sim.manifest_stack.ephemeral.scratch import is_build_output
-from sim.manifest_stack.ephemeral.start_files import load_start_files, revision_key, seems_written_at_start
+from sim.manifest_stack.ephemeral.start_files import (
+    StartFiles,
+    load_start_files,
+    record_left_copies,
+    revision_key,
+    seems_written_at_start,
+)
 from sim.manifest_stack.ephemeral.start_times import has_never_served
 from sim.support.wording import counted, some
 from sim.verify.cluster.view import owner_of
@@ -47,6 +53,14 @@ def files_at_risk(running: RunningCluster, pods: Sequence[Object], *, replaced: 
     ]
 
 
+def remember_copies(running: RunningCluster, pods: Sequence[Object]) -> None:
+    """Is called before a watch's copies are dropped, so that those on a volume do not become data. Raises SimError."""
+    files = PodFiles(running.api, NodeCopies(connect(), running.cluster))
+    found = files.find(pods, with_volumes=True)
+    others = set(_without_copies(files, found))
+    record_left_copies(running.cluster.id, [file for file in found if file not in others])
+
+
 def may_have_data(pod: Object) -> bool:
     """A Job's files are its work in progress."""
     return not (is_ending(pod) or has_ended(pod) or owner_of(pod)[0] == JOBS.kind)
@@ -59,7 +73,8 @@ def _without_start_files(stack_id: str, files: PodFiles, found: Sequence[PodFile
     data = []
     for file, known in recorded:
         is_of_a_start = known.has(file, digest_of(file)) if known else seems_written_at_start(file)
-        if not is_of_a_start:
+        is_a_left_copy = record.get(uid_of(file.pod), StartFiles()).is_untouched(file)
+        if not is_of_a_start and not is_a_left_copy:
             data.append(file)
     return data
 

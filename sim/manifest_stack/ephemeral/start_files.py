@@ -49,11 +49,11 @@ class StartFiles:
 
     def needs_digest(self, file: PodFile) -> bool:
         """Whether only its content can tell that it is one of them."""
-        return any(version.digest for version in self._of_equal_size(file)) and not self._is_untouched(file)
+        return any(version.digest for version in self._of_equal_size(file)) and not self.is_untouched(file)
 
     def has(self, file: PodFile, digest: str) -> bool:
         versions = self._of_equal_size(file)
-        if self._is_untouched(file) or (digest and any(version.digest == digest for version in versions)):
+        if self.is_untouched(file) or (digest and any(version.digest == digest for version in versions)):
             return True
         # Another start writes another time or random key into it. A database has its rows in pages of a fixed size.
         is_another_start = self.restarts.get(uid_of(file.pod)) != restarts_of(file.pod)
@@ -62,7 +62,7 @@ class StartFiles:
     def _of_equal_size(self, file: PodFile) -> list[Version]:
         return [each for each in self.versions.get(_key_of(file), ()) if each.size_bytes == file.stored.size_bytes]
 
-    def _is_untouched(self, file: PodFile) -> bool:
+    def is_untouched(self, file: PodFile) -> bool:
         """An archive may have dropped the fraction of its time."""
         times_s = [version.modified_s for version in self._of_equal_size(file)]
         return file.stored.modified_s in {*times_s, *map(math.floor, times_s)}
@@ -92,7 +92,7 @@ def revision_key(pod: Object) -> str:
 
 
 def load_start_files(stack_id: str) -> dict[str, StartFiles]:
-    """By :func:`revision_key`. Empty for a stack of release 0.7 or an earlier one."""
+    """By :func:`revision_key`, and those of :func:`record_left_copies` by a pod's UID. Release 0.7 has left none."""
     with suppress(FileNotFoundError, ValueError):
         return _RECORD.validate_json((state.folder(stack_id) / _FILE).read_bytes())
     return {}
@@ -103,7 +103,7 @@ def record_start_files(stack_id: str, files: PodFiles, pods: Sequence[Object], o
     new = [pod for pod in pods if uid_of(pod) not in old_uids and not has_never_served(pod)]
     if not new:
         return
-    present = set(map(revision_key, pods))
+    present = {*map(revision_key, pods), *map(uid_of, pods)}
     record = {revision: known for revision, known in load_start_files(stack_id).items() if revision in present}
     for pod in new:
         record.setdefault(revision_key(pod), StartFiles()).restarts[uid_of(pod)] = restarts_of(pod)
@@ -113,6 +113,18 @@ def record_start_files(stack_id: str, files: PodFiles, pods: Sequence[Object], o
     digest_of = files.digests(_cheap_to_read(found))
     for file in found:
         record[revision_key(file.pod)].add(file, digest_of(file))
+    _save(stack_id, record)
+
+
+def record_left_copies(stack_id: str, copies: Sequence[PodFile]) -> None:
+    """Adds a watch's files, which an emptyDir still has once the watch's own record is gone."""
+    record = load_start_files(stack_id)
+    for file in copies:
+        record.setdefault(uid_of(file.pod), StartFiles()).add(file, digest="")
+    _save(stack_id, record)
+
+
+def _save(stack_id: str, record: dict[str, StartFiles]) -> None:
     draft = state.folder(stack_id) / f"{_FILE}.new"
     draft.write_bytes(_RECORD.dump_json(record))
     draft.replace(draft.with_name(_FILE))

@@ -17,7 +17,7 @@ from sim.backends.kubernetes.nodes.pods import NodePods, container_id
 from sim.backends.kubernetes.nodes.synced import Destination, SyncedFiles
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import RigError, Unreachable
-from sim.manifest_stack.ephemeral.data_files import files_at_risk
+from sim.manifest_stack.ephemeral.data_files import files_at_risk, remember_copies
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.watch.routes import Route
 from sim.support.redaction import without_generated_passwords
@@ -122,6 +122,7 @@ class Copier:
 
     def drop(self, holders: Sequence[_Container]) -> None:
         """Returns these containers to their images."""
+        remember_copies(self._stack.running, list({uid_of(pod): pod for pod, _ in holders}.values()))
         self._files.remove()
         self._is_installed = False
         with suppress(Unreachable):  # what follows reports a program that does not start

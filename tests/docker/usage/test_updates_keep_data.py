@@ -19,6 +19,9 @@ from tests.docker.shared_cluster import skip_without_cluster
 _STACK = f"keeps-{os.getpid()}"
 _IDLE = "trap exit TERM; while :; do sleep 1; done"
 _START = f"mkdir -p /srv /tmp; date +%s > /srv/started-at; hostname > /made/config; {_IDLE}"
+_SYNC = """
+sync = [{into = "web", path = "src", target = "/app", restart = true}, {into = "web", path = "src", target = "/made"}]
+"""
 _CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 
 
@@ -178,7 +181,7 @@ def test_the_watch_copies_to_its_owner_alone_and_its_copies_are_no_data(tmp_path
     _up(_web(8), *neighbours, options=["--yes"])
     Path("src").mkdir()
     Path("src/code").write_text("one")
-    Path("sim.toml").write_text('sync = [{into = "web", path = "src", target = "/app", restart = true}]')
+    Path("sim.toml").write_text(_SYNC)
     with _watch(tmp_path / "log") as says:
         Path("src/code").write_text("two")
         says("src/code: copied to web")
@@ -194,8 +197,11 @@ def test_the_watch_copies_to_its_owner_alone_and_its_copies_are_no_data(tmp_path
         says("src/other: copied to web")
     assert _shell("web", "cat /app/code /app/other; echo edited > /app/code") == "threefour"
     assert "start: /app/code Nothing was changed" in _sim("up", "app.yaml", "--watch", code=2)
-    assert _shell("web", "cat /app/code") == "edited"
+    assert _shell("web", "cat /app/code; rm /app/code") == "edited"
     Path("sim.toml").unlink()
+    with _watch(tmp_path / "log"):  # it drops the copies, and the emptyDir keeps its own
+        assert _shell("web", "cat /made/other") == "four"
+    _up(_web(10), *neighbours)
 
 
 def test_a_verification_uses_the_builds_of_the_stack_and_leaves_them():
