@@ -25,6 +25,7 @@ from sim.manifest_stack.ephemeral.data_files import files_at_risk, may_have_data
 from sim.manifest_stack.ephemeral.pod_files import PodFiles
 from sim.manifest_stack.ephemeral.start_files import record_start_files
 from sim.manifest_stack.generated_values import load_generated, settle_values
+from sim.manifest_stack.opening import finish_restart
 from sim.manifest_stack.resuming import resume, settle_files
 from sim.manifest_stack.risks import Consent, pods_ended_by_change, risks_of_change
 from sim.manifest_stack.saved import (
@@ -171,6 +172,8 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, options: Liv
         if earlier.objects:
             before = load_deployment(stack_id)
             platform.view.done_jobs = before.done_jobs()
+        if not hooks.is_for_developer:  # sim up has done that when it resumed the stack
+            finish_restart(stack_id)
         _heal_faults(platform, stack_id)
         old_pods.extend(platform.cluster.api.items(PODS))
         if not cluster_state.developed_in(stack_id):

@@ -59,9 +59,15 @@ class NodeRestarts:
 
     def stop(self, container: RuntimeContainer, signal: str, grace_s: float, saved: Handover | None = None) -> bool:
         """Returns whether it had to be killed. Its directories are moved to ``saved``, unless that has them."""
-        arguments = [container.id, str(container.pid), signal, f"{grace_s:.0f}"]
+        arguments = [
+            container.id,
+            str(container.pid),
+            signal,
+            f"{grace_s:.0f}",
+            f"{container.pod_uid}_{container.name}",
+        ]
         if saved:
-            arguments += saved.key, saved.probes, saved.directory, *chain(*container.directories.items())
+            arguments += saved.probes, saved.directory, *chain(*container.directories.items())
         return "killed" in self.copies.run(container.node, "stop", *arguments).split()
 
     def hand_over(self, handovers: Iterable[Handover]) -> None:

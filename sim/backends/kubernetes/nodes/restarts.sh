@@ -115,14 +115,15 @@ save_ended() {
   hand_over "$key" "$saved"
 }
 
-# ID PID SIGNAL GRACE_S [KEY PROBES SAVED [NAME DIRECTORY]...]: ends a container. Prints "killed" if the grace period
+# ID PID SIGNAL GRACE_S KEY [PROBES SAVED [NAME DIRECTORY]...]: ends a container. Prints "killed" if the grace period
 # ran out.
 verb_stop() {
-  local id=$1 pid=$2 signal=$3 grace_s=$4
-  shift 4
+  local id=$1 pid=$2 signal=$3 grace_s=$4 key=$5
+  shift 5
   lock --shared
+  [ ! -e "$NEXT/$key/ready" ] || rm -rf "${NEXT:?}/$key"
   # From this link verb_rescue goes on, if the node stops before the files are saved.
-  ((!$#)) || { mkdir -p "${3%/*}" && ln -sfT "$3" "${3%/*}/.stopping-$id"; }
+  ((!$#)) || { mkdir -p "${2%/*}" && ln -sfT "$2" "${2%/*}/.stopping-$id"; }
   signal_all CONT "$id"
   runtime kill "$id" "$signal" 2> /dev/null || true
   if grep -qsxE '(ba|da|a)?sh' "/proc/$pid/comm"; then # a shell passes no signal on
@@ -134,8 +135,8 @@ verb_stop() {
     await_end "$pid" 60
   fi
   if (($#)); then
-    save_ended "$1" "${@:3}"
-    printf %s "$2" > "$NEXT/$1/probes"
+    save_ended "$key" "${@:2}"
+    printf %s "$1" > "$NEXT/$key/probes"
   fi
 }
 
