@@ -10,6 +10,7 @@ import json
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import StrEnum
 from pathlib import Path
@@ -18,6 +19,7 @@ from typing import Any, BinaryIO
 from pydantic_core import PydanticSerializationError, from_json, to_json
 
 from sim.errors import BadInput
+from sim.nesting import MAX_DEPTH, parse_stored_json
 
 ATTEMPT_MARK = "sim-attempt"
 """The operation that sets apart the attempts of what was repeated, with the attempt's ``number``.
@@ -150,7 +152,7 @@ def read_history(path: Path) -> Iterator[Observation]:
     with path.open(encoding="utf-8") as lines:
         for number, line in enumerate(lines, start=1):
             try:
-                raw = _parse_line(line)
+                raw = _parse_line(line, path, number)
                 yield Observation(
                     float(raw["t_s"]),
                     str(raw["scenario"]),
@@ -160,7 +162,7 @@ def read_history(path: Path) -> Iterator[Observation]:
                     _OUTCOMES[raw["outcome"]],
                     _object(raw["detail"]),
                 )
-            except (ValueError, KeyError, TypeError, RecursionError) as error:
+            except (ValueError, KeyError, TypeError) as error:
                 raise BadInput(
                     f"{path}:{number}: not an observation ({type(error).__name__}: {error}).",
                     next_step="run the scenarios again; do not edit the history by hand",
@@ -170,15 +172,15 @@ def read_history(path: Path) -> Iterator[Observation]:
 _OUTCOMES = {outcome.value: outcome for outcome in Outcome}
 
 
-def _parse_line(line: str) -> Any:
+def _parse_line(line: str, path: Path, number: int) -> Any:
     """Prefer the fast parser: it shares equal strings, which halves the memory of a long history.
 
-    It rejects lone surrogates, which the other parser accepts.
+    It rejects lone surrogates, which the other parser accepts, and does not know the limit on nesting.
     """
-    try:
-        return from_json(line)
-    except ValueError:
-        return json.loads(line)
+    if line.count("{") + line.count("[") <= MAX_DEPTH:
+        with suppress(ValueError):
+            return from_json(line)
+    return parse_stored_json(line, f"{path}:{number}")
 
 
 def _object(value: Any) -> dict[str, Any]:

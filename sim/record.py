@@ -17,6 +17,7 @@ from typing import Any, NoReturn, Self
 from pydantic import TypeAdapter, ValidationError
 
 from sim.errors import BadInput
+from sim.nesting import parse_stored_json
 from sim.topology.model import Contradiction, Damage
 from sim.topology.plan.model import Departure
 from sim.topology.resolved_image import ResolvedImage
@@ -301,8 +302,8 @@ def plain(value: Any) -> Any:
 def parse_record(text: str, source: str) -> Record:
     """Read a record. Raises BadInput naming ``source`` and the problem."""
     try:
-        raw = json.loads(text, parse_constant=_refuse_constant)
-    except (ValueError, RecursionError) as error:
+        raw = parse_stored_json(text, source, parse_constant=_refuse_constant)
+    except ValueError as error:
         raise BadInput(f"{source}: not a JSON document ({error}).", next_step=_RUN_AGAIN) from error
     if not isinstance(raw, dict) or "schema" not in raw:
         raise BadInput(f'{source}: not a record of a run (no "schema").', next_step=_RUN_AGAIN)

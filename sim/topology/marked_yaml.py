@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from decimal import Decimal
 from functools import lru_cache
@@ -15,11 +16,11 @@ from functools import lru_cache
 import yaml
 from yaml import events
 
+from sim.nesting import MAX_DEPTH, TOO_DEEP, TooDeepError, parse_json
 from sim.topology.validation.problems import ODD_SPACES, Mark, Path, Problem, shown
 
 Plain = str | int | float | bool | None | list["Plain"] | dict[str, "Plain"]
 
-MAX_DEPTH = 32
 MAX_VALUES = 20_000
 _REASON_WIDTH = 160
 _SHORT = 40
@@ -57,6 +58,7 @@ class MarkedDocument:
     start: Mark | None = None  # None for trailing text that is not a document
     positions: dict[Path, Position] = field(default_factory=dict)
     problems: list[Problem] = field(default_factory=list)
+    too_deep_at: Mark | None = None  # one of the problems: a value, or the JSON or YAML in a string, exceeds the limit
 
     def position(self, path: Path) -> Position:
         """The position of ``path``, or of its nearest parent that exists in the file."""
@@ -94,7 +96,7 @@ def read_marked(text: str) -> MarkedDocument:
 
 
 def read_marked_documents(
-    text: str, *, max_values: int = MAX_VALUES, max_depth: int = MAX_DEPTH, extended: bool = False
+    text: str, *, max_values: int = MAX_VALUES, extended: bool = False
 ) -> Iterator[MarkedDocument]:
     """Each document in ``text``, within the limits. Reading stops at the first syntax error; never raises.
 
@@ -107,16 +109,16 @@ def read_marked_documents(
         mark = Mark(before.count("\n") + 1, len(before) - (before.rfind("\n") + 1) + 1)
         yield MarkedDocument(problems=[Problem(mark, (), _control_character(unprintable))])
         return
-    reader = _Reader(max_depth, extended=extended)
+    reader = _Reader(extended=extended)
     try:
         parsed = yaml.parse(text, Loader=_LOADER)
         # Without an alias a text has fewer values than characters.
         for event in parsed if "*" not in text and len(text) <= max_values else _expanded(parsed, max_values):
             if isinstance(event, events.DocumentStartEvent):
-                reader = _Reader(max_depth, _mark(event), extended=extended)
+                reader = _Reader(_mark(event), extended=extended)
             elif isinstance(event, events.DocumentEndEvent):
                 yield reader.document
-                reader = _Reader(max_depth, extended=extended)
+                reader = _Reader(extended=extended)
             else:
                 reader.take(event)
     except _UnreadableError as error:
@@ -130,6 +132,47 @@ def read_marked_documents(
         return
     reader.document.problems.append(problem)
     yield reader.document
+
+
+@lru_cache(maxsize=64)  # aliases may repeat a long string
+def nests_too_deeply(text: str) -> bool:
+    """Whether a text is JSON or YAML beyond the limit, or has such a text in one of its strings. Builds no YAML."""
+    pending = {text}
+    while pending:
+        try:
+            pending.update(_strings_within_limit(pending.pop()))
+        except TooDeepError:
+            return True
+    return False
+
+
+def _strings_within_limit(text: str) -> list[str]:
+    """Returns the strings in JSON or YAML that may be documents themselves. Raises TooDeepError."""
+    if not _may_be_too_deep(text):
+        return []
+    strings: list[str] = []
+    if text.lstrip().startswith(("{", "[")):
+        with suppress(ValueError):  # several times as fast as YAML's parser, and dashboards are large
+            values = [parse_json(text, "a string")]
+            for value in values:
+                if isinstance(value, dict | list):
+                    values += value.values() if isinstance(value, dict) else value
+            return [value for value in values if isinstance(value, str)]
+    depth = 0
+    with suppress(yaml.YAMLError, ValueError, OverflowError, _UnreadableError):  # any other text
+        parsed = yaml.parse(text, Loader=_LOADER)
+        for event in _expanded(parsed, max(MAX_VALUES, len(text))) if "*" in text and "&" in text else parsed:
+            depth += _depth_change(event)
+            if depth > MAX_DEPTH:
+                raise TooDeepError("a string")
+            if depth and isinstance(event, events.ScalarEvent):
+                strings.append(event.value)
+    return strings
+
+
+def _may_be_too_deep(text: str) -> bool:
+    """Each level needs an indicator of its own."""
+    return len(text) > MAX_DEPTH and sum(map(text.count, "[{:-?")) > MAX_DEPTH
 
 
 def plain_yaml(data: Plain) -> str:
@@ -201,8 +244,8 @@ def _depth_change(event: events.Event) -> int:
 class _Reader:
     """Builds one document from events."""
 
-    def __init__(self, max_depth: int, start: Mark | None = None, *, extended: bool = False) -> None:
-        self._max_depth, self._extended = max_depth, extended
+    def __init__(self, start: Mark | None = None, *, extended: bool = False) -> None:
+        self._extended = extended
         self.document = MarkedDocument(start=start)
         self._open: list[_Open] = []
 
@@ -227,6 +270,8 @@ class _Reader:
         if parent is not None and isinstance(parent.container, dict) and parent.key is None:
             self._key(event, parent)
             return
+        if len(event.value) > MAX_DEPTH and nests_too_deeply(event.value):
+            self._refuse_nesting(event)
         value, written = (_short_word if len(event.value) <= _SHORT else _word)(
             event.value, quoted=not event.implicit[0]
         )
@@ -247,8 +292,8 @@ class _Reader:
         parent = self._open[-1] if self._open else None
         if parent is not None and isinstance(parent.container, dict) and parent.key is None:
             raise _UnreadableError(_mark(event), parent.path, "a list or mapping as a key: expected text")
-        if len(self._open) >= self._max_depth:
-            raise _UnreadableError(_mark(event), (), f"nested more than {self._max_depth} levels deep")
+        if len(self._open) >= MAX_DEPTH:
+            self._refuse_nesting(event)
         mapping = isinstance(event, events.MappingStartEvent)
         container: list[Plain] | dict[str, Plain] = {} if mapping else []
         path = self._put(container, event, "a mapping" if mapping else "a list")
@@ -271,6 +316,10 @@ class _Reader:
         quoted = isinstance(event, events.ScalarEvent) and not event.implicit[0]
         self.document.positions[path] = Position(mark, key_mark, written, quoted)
         return path
+
+    def _refuse_nesting(self, event: events.Event) -> None:
+        self.document.too_deep_at = _mark(event)
+        raise _UnreadableError(_mark(event), (), TOO_DEEP)
 
     def _refuse_tag(self, event: events.ScalarEvent | events.CollectionStartEvent) -> None:
         if event.tag is not None and not (self._extended and event.tag in _STANDARD_TAGS):

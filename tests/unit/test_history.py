@@ -75,7 +75,6 @@ def test_undecodable_bytes_from_a_log_are_read_back_unchanged(tmp_path: Path) ->
         _LINE.replace("1.0", '"soon"'),
         _LINE.replace("{}", "[]"),
         _LINE[:-9],
-        "[" * 100_000,
         "",
     ],
 )

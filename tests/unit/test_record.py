@@ -66,7 +66,7 @@ def test_invalid_record_is_bad_input_that_names_the_file_and_the_problem(record:
     cases = {
         "": "not a JSON document",
         "{": "not a JSON document",
-        "[" * 100_000: "not a JSON document",
+        "[" * 100_000: "nested more than 100 levels deep",
         "[]": "not a record",
         "{}": "not a record",
         record.to_json()[:500]: "not a JSON document",

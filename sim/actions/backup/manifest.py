@@ -14,6 +14,7 @@ from sim.actions.backup.content import Content
 from sim.actions.backup.keys import BackupKey
 from sim.actions.backup.places import Place
 from sim.errors import BadInput
+from sim.nesting import parse_stored_json
 from sim.servers.protocols.dump_protocol import LogPosition
 
 _FORMAT = "sim-backup"
@@ -88,7 +89,7 @@ def read_manifest(place: Place, key: BackupKey, backup_id: str) -> Manifest:
             next_step="sim backup --list",
         )
     try:
-        document = json.loads(text)
+        document = parse_stored_json(text, f"The manifest of backup {backup_id} in {place.name}")
         schema, told, signature = document["schema"], document["manifest"], document["signature"]
         if schema != _SCHEMA:
             raise BadInput(f"Backup {backup_id} has format {schema}; this version of sim reads format {_SCHEMA}.")

@@ -27,6 +27,7 @@ from sim.backends.images.lock import Lock
 from sim.backends.images.reference import short_reference
 from sim.backends.images.store import local_images
 from sim.errors import BadInput, RigError
+from sim.nesting import parse_stored_json
 from sim.topology.resolved_image import ResolvedImage
 
 if TYPE_CHECKING:
@@ -186,7 +187,7 @@ def _manifest(file: tarfile.TarFile, source: Path) -> Mapping[str, Any]:
     if reader is None or member.size > _LARGEST_MANIFEST_BYTES:
         raise _foreign(source, "its manifest is not one")
     try:
-        manifest = json.loads(reader.read())
+        manifest = parse_stored_json(reader.read(), source)
         known = manifest["format"] == _FORMAT and manifest["schema"] == _SCHEMA
         sound = all(isinstance(i["name"], str) and isinstance(i["digest"], str) for i in manifest["images"])
     except (ValueError, KeyError, TypeError) as error:

@@ -15,7 +15,8 @@ from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest
 from sim.manifests.read.partial_builds import build_without
 from sim.manifests.read.repository import Repository
 from sim.manifests.read.values import mapping
-from sim.topology.marked_yaml import Plain
+from sim.nesting import TooDeepError
+from sim.topology.marked_yaml import Plain, nests_too_deeply
 from sim.topology.policy.files import SUFFIXES, ManifestErrors, read_text
 from sim.topology.policy.kustomizations import BuildInputs
 from sim.topology.policy.kustomize import CRASHED, ORIGIN, OUTSIDE_ITS_FOLDER, Build, Recipe, build, origin_file
@@ -64,6 +65,7 @@ def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, file
     if not built.error:
         found = _read(built, inputs, files, prepare)
         return replace(found, failures=[*found.failures, *absent], entries=entries)
+    _require_shallow_sources(inputs, files)
     failure = _failure(built, inputs, files)
     if built.error == CRASHED:
         failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="install a newer kubectl or kustomize")
@@ -102,8 +104,19 @@ class _Files:
         return self._parsed[file]
 
 
+def _require_shallow_sources(inputs: BuildInputs, files: _Files) -> None:
+    """Raises TooDeepError with the first file that exceeds the limit. Kustomize names none."""
+    for file in inputs.files:
+        if nests_too_deeply(files.text(file)):
+            files.parsed(file).within_limit(file)
+            raise TooDeepError(file)
+
+
 def _read(output: Build, inputs: BuildInputs, files: _Files, prepare: Prepare) -> ManifestSet:
     parsed = parse_objects(output.text, prepare)
+    if parsed.too_deep_line:
+        _require_shallow_sources(inputs, files)
+        raise TooDeepError(f"What {inputs.first} builds")
     origins = [_pop_origin(document) for document in parsed.objects]
     tracer = _Tracer(inputs, files, frozenset(filter(None, origins)))
     manifests = [

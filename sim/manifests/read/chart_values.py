@@ -8,9 +8,10 @@ from pathlib import Path
 
 from sim.manifests.read.manifest_set import Cause, Location, Unread
 from sim.manifests.read.values import mapping
-from sim.topology.marked_yaml import MarkedDocument, read_marked_documents
+from sim.nesting import TooDeepError
+from sim.topology.marked_yaml import MarkedDocument, nests_too_deeply, read_marked_documents
 from sim.topology.plain import at, entries
-from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, read_text
+from sim.topology.policy.files import MAX_VALUES, ManifestErrors, read_text
 from sim.topology.validation.problems import spell_path
 
 _NAMED = re.compile(r"(?<=[.\"])[\w-]+")  # .Values.name, or index .Values "name"
@@ -33,7 +34,7 @@ def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
     own = folder / "values.yaml"
     for file in (own, *(file.resolve() for file in given)):
         text = text_of(file)
-        for document in read_marked_documents(text, max_values=MAX_VALUES, max_depth=MAX_DEPTH, extended=True):
+        for document in read_marked_documents(text, max_values=MAX_VALUES, extended=True):
             for problem in (problem for problem in document.problems if problem.message.startswith("duplicate key")):
                 yield Unread(
                     Cause.IGNORED, Location(file, problem.mark.line), f"{spell_path(problem.path)}: {problem.message}"
@@ -54,13 +55,25 @@ def _keys_of_dependencies(folder: Path) -> Iterator[str]:
             yield from (path.strip().partition(".")[0] for path in str(dependency.get("condition") or "").split(","))
 
 
+def require_shallow_values(folder: Path, given: Sequence[Path]) -> None:
+    """Checks the files that helm parses for the chart and its unpacked dependencies. Raises TooDeepError."""
+    charts = (folder, *sorted(file.parent for file in folder.glob("charts/**/Chart.yaml")))
+    own = (chart / name for chart in charts for name in ("Chart.yaml", "values.yaml", "values.schema.json"))
+    for file in (*own, *given):
+        if nests_too_deeply(text_of(file)):
+            raise TooDeepError(file)
+
+
 def document_of(file: Path) -> MarkedDocument:
-    """The first one; empty for a file that cannot be read."""
-    return document_in(text_of(file))
+    """The first one; empty for a file that cannot be read. Raises TooDeepError."""
+    document = document_in(text_of(file))
+    if document.too_deep_at:
+        raise TooDeepError(f"{file}:{document.too_deep_at.line}")
+    return document
 
 
 def document_in(text: str) -> MarkedDocument:
-    documents = read_marked_documents(text, max_values=MAX_VALUES, max_depth=MAX_DEPTH, extended=True)
+    documents = read_marked_documents(text, max_values=MAX_VALUES, extended=True)
     return next(documents, MarkedDocument())
 
 

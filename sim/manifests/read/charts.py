@@ -15,7 +15,7 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.manifests.read.chart_dependencies import Chart, with_dependencies
-from sim.manifests.read.chart_values import document_of, ignored_values, text_of
+from sim.manifests.read.chart_values import document_of, ignored_values, require_shallow_values, text_of
 from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.manifest_set import Beyond, Cause, Location, Manifest, ManifestSet, Release, Unread
 from sim.manifests.read.pipelines import given_by_pipeline, is_misspelt_value, left_empty, line_at
@@ -25,6 +25,7 @@ from sim.manifests.read.renderings import Renderings
 from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
 from sim.manifests.read.templates import Templates
 from sim.manifests.read.values import mapping
+from sim.nesting import TooDeepError
 from sim.support.programs import program_path
 
 TIMEOUT_S = 120
@@ -84,9 +85,14 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         if sign.search(text_of(own.file)):
             note = f"skipped, because it is {what}: {folder.name}"
             return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
+    require_shallow_values(folder, options.values)
     try:
         with _complete_chart(folder, options) as chart:
+            for dependency in chart.local.values():
+                require_shallow_values(dependency, ())
             rendered, demanded = _render_chart(folder, chart.folder, options, namespace)
+    except TooDeepError:
+        raise
     except BadInput as error:
         message = f"a Helm chart, which must be rendered first: {error.what}"
         failure = Unread(Cause.NOT_BUILT, own, message, error.next_step)
@@ -100,6 +106,8 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     release = Release(options.release, tuple(file.resolve() for file in options.values), options.has_settings, settings)
     parsed = parse_objects(rendered.stdout)
     templates = Templates(folder, rendered.stdout, chart.local)
+    if parsed.too_deep_line:
+        raise TooDeepError(f"What {templates.file(parsed.too_deep_line - 1)} renders")
     renderings = _renderings(folder, options, namespace, rendered.stdout)
     manifests = [
         Manifest(

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import math
 import re
+from base64 import b64decode
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
+from sim.manifests.read.base64_values import base64_values, is_base64
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.recognising import is_meant_as_object
-from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
+from sim.nesting import TooDeepError
+from sim.topology.marked_yaml import MarkedDocument, Plain, nests_too_deeply, read_marked_documents
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.fields import Field
-from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, document_texts
+from sim.topology.policy.files import MAX_VALUES, document_texts
 from sim.topology.policy.merging import KEY, merge_keys
 from sim.topology.policy.scalars import unquoted
 from sim.topology.validation.problems import Problem, spell_path
@@ -72,12 +75,20 @@ class ParsedText:
     """The objects and the errors of one text.
 
     ``others`` counts documents that are valid YAML but no Kubernetes objects, such as a chart's values.
+    ``too_deep_line``: the first at which the limit on nesting is exceeded, or 0.
     """
 
     objects: list[Parsed] = field(default_factory=list)
     errors: list[ParseError] = field(default_factory=list)
     others: int = 0
     documents: int = 0
+    too_deep_line: int = 0
+
+    def within_limit(self, file: object) -> ParsedText:
+        """Returns itself. Raises TooDeepError: sim's limit is no mistake of the manifests, and so no finding."""
+        if self.too_deep_line:
+            raise TooDeepError(f"{file}:{self.too_deep_line}")
+        return self
 
 
 def parse_objects(text: str, prepare: Prepare = str) -> ParsedText:
@@ -87,10 +98,12 @@ def parse_objects(text: str, prepare: Prepare = str) -> ParsedText:
     limit = max(MAX_VALUES, len(text) // 2)
     left = limit
     for part in map(prepare, document_texts(text)):
-        for marked in read_marked_documents(part, max_values=left, max_depth=MAX_DEPTH, extended=True):
+        for marked in read_marked_documents(part, max_values=left, extended=True):
             left -= len(marked.positions) // 2  # the limit counts keys, too, so this never takes too much
             if marked.data is not None or marked.problems:
                 found.documents += 1
+            if marked.too_deep_at:
+                found.too_deep_line = found.too_deep_line or offset + marked.too_deep_at.line
             if all(_DUPLICATE_KEY.match(problem.message) for problem in marked.problems):
                 _take_objects(marked, part, offset, found)
             found.errors += (_error(problem, offset, part, limit) for problem in marked.problems)
@@ -109,11 +122,19 @@ def _take_objects(marked: MarkedDocument, text: str, offset: int, found: ParsedT
         if isinstance(item.data, dict) and is_meant_as_object(item.data):
             known = _identify(item)
             if known is not None:
-                found.objects.append(
-                    Parsed(id=known, data=item.data, top=item, offset=offset, text=text, number=found.documents)
-                )
+                parsed = Parsed(id=known, data=item.data, top=item, offset=offset, text=text, number=found.documents)
+                found.objects.append(parsed)
+                found.too_deep_line = found.too_deep_line or _too_deep_line_in_base64(parsed)
         elif item.given:
             found.others += 1
+
+
+def _too_deep_line_in_base64(parsed: Parsed) -> int:
+    """The line of a value that encodes JSON or YAML beyond the limit, or 0. The parser has checked the others."""
+    for path, value in base64_values(parsed.id, parsed.data):
+        if isinstance(value, str) and is_base64(value) and nests_too_deeply(b64decode(value).decode(errors="replace")):
+            return parsed.line(path)
+    return 0
 
 
 def _error(problem: Problem, offset: int, text: str, limit: int) -> ParseError:

@@ -22,10 +22,13 @@ FieldPath = tuple[str | int, ...]
 
 @dataclass(frozen=True, slots=True, order=True)
 class Location:
-    """A line of a file. ``file`` is absolute; lines count from one."""
+    """A line of a file. ``file`` is absolute; lines count from one, and 0 is an unknown one."""
 
     file: Path
     line: int = 1
+
+    def __str__(self) -> str:
+        return f"{self.file}:{self.line}" if self.line else str(self.file)
 
     def relative_to(self, base: Path) -> str:
         """The file's name for people: relative to ``base`` if it is below it."""
@@ -34,7 +37,7 @@ class Location:
 
 class Cause(StrEnum):
     INVALID = "invalid"
-    """Not YAML, not a Kubernetes object, or past a limit of size, nesting or aliases."""
+    """Not YAML, not a Kubernetes object, or past a limit of size or aliases."""
     NOT_BUILT = "not-built"
     """kustomize or helm failed."""
     DUPLICATE = "duplicate"

@@ -40,8 +40,8 @@ def read_paths(
     """Everything under ``paths``. Objects without a namespace get ``namespace``, as with ``kubectl -n``.
 
     What does not build or parse is in the result's ``unread``, and the rest is read. Raises BadInput only for a wrong
-    argument: a path that does not exist or has too many files, a Component, or values without a chart. Raises
-    RigError when kubectl or helm is needed and cannot be had.
+    argument: a path that does not exist or has too many files, a Component, values without a chart, or nesting beyond
+    the limit. Raises RigError when kubectl or helm is needed and cannot be had.
     """
     charts = charts or ChartOptions()
     roots = existing(paths, charts)
@@ -162,7 +162,7 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
         return ManifestSet([file], (), failures, entries=entries)
     if file != named and (not may_be_manifest(text) or is_patch(file, text)):
         return ManifestSet([file], (), notes=[_OTHER_DOCUMENTS] if _CONTENT.search(text) else [])
-    parsed = parse_objects(text, prepare)
+    parsed = parse_objects(text, prepare).within_limit(file)
     manifests = [
         Manifest(
             id=document.id,

@@ -13,7 +13,7 @@ from itertools import islice
 from pathlib import Path
 
 from sim.errors import BadInput
-from sim.manifests.read.chart_values import document_of, text_of
+from sim.manifests.read.chart_values import document_in, text_of
 from sim.manifests.read.recognising import is_never_deployed
 from sim.topology.plain import at
 from sim.topology.policy.files import found_files
@@ -112,7 +112,7 @@ class Repository:
             files = found_files(self.root, bounded=False, skip=is_never_deployed)
             folders = {file.parent for file in files if file.name == CHART_FILE}
             for folder in sorted(folder for folder in folders if folders.isdisjoint(folder.parents)):
-                found[str(at(document_of(folder / CHART_FILE).data, "name"))].append(folder)
+                found[str(at(document_in(text_of(folder / CHART_FILE)).data, "name"))].append(folder)
         return dict(found)
 
 

@@ -46,7 +46,7 @@ def read_stream(name: str, text: str, repository: Repository, base: Path, prepar
     Raises BadInput if it has none.
     """
     stream = base / name
-    parsed = parse_objects(text, prepare)
+    parsed = parse_objects(text, prepare).within_limit(name)
     if not parsed.objects and not parsed.errors:
         what = "has no Kubernetes objects" if text.strip() else "is empty"
         raise BadInput(f"{name} {what}.", next_step="run the renderer alone, and read its error")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import shlex
 from collections.abc import Iterator
@@ -15,6 +14,7 @@ from sim.errors import BadInput
 from sim.manifests.read.documents import parse_objects
 from sim.manifests.target.model import Target
 from sim.manifests.target.stripping import Object, in_target, is_needed, stripped
+from sim.nesting import parse_json
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.settings.target_settings import MAX_NODES, TargetSettings
 from sim.topology.object_id import ObjectId
@@ -51,7 +51,7 @@ def read_target(settings: TargetSettings) -> Target:
         objects={known: stripped(known, item) for known, item in items.items() if _counts(known, item)},
         pools=settings.pools,
         saved_at=_last_heartbeat(items) or datetime.fromtimestamp(file.stat().st_mtime, UTC),
-        applied_replicas=dict(_applied_replicas(items)),
+        applied_replicas=dict(_applied_replicas(items, file)),
     )
 
 
@@ -64,7 +64,7 @@ def _identified(file: Path) -> Iterator[tuple[ObjectId, Object]]:
         items = _items(file)
     except OSError as error:
         raise _unusable(file, f"cannot be read: {error.strerror}") from None
-    except (UndecodableError, ValueError, RecursionError):
+    except (UndecodableError, ValueError):
         raise _unusable(file, "is not valid JSON or YAML") from None
     for item in items:
         match item:
@@ -83,13 +83,13 @@ def _items(file: Path) -> list[Any]:
         raise _unusable(file, f"has {size_mb:.0f} MB, and sim reads at most {MAX_JSON_MB} MB")
     text = decode_text(file.read_bytes())
     if re.match(r'\s*\{\s*"', text):
-        document = json.loads(text)
+        document = parse_json(text, file)
         return entries(document.get("items", [document]))
     if size_mb > MAX_YAML_MB:
         raise _unusable(file, f"has {size_mb:.0f} MB, and sim reads at most {MAX_YAML_MB} MB of YAML")
     if _SECRET_IN_YAML.search(text):  # parsing takes much longer
         raise _unusable(file, _CONFIDENTIAL)
-    parsed = parse_objects(text)
+    parsed = parse_objects(text).within_limit(file)
     if parsed.errors:
         raise _unusable(file, f"cannot be read as YAML at line {parsed.errors[0].line}")
     return [found.data for found in parsed.objects]
@@ -117,10 +117,10 @@ def _last_heartbeat(items: dict[ObjectId, Object]) -> datetime | None:
     return max(times, default=None)
 
 
-def _applied_replicas(items: dict[ObjectId, Object]) -> Iterator[tuple[ObjectId, int]]:
+def _applied_replicas(items: dict[ObjectId, Object], file: Path) -> Iterator[tuple[ObjectId, int]]:
     for known, item in items.items():
         if known.kind in {"Deployment", "StatefulSet"}:
-            with suppress(ValueError, RecursionError):
-                applied = json.loads(str(at(item, "metadata", "annotations", _LAST_APPLIED)))
+            with suppress(ValueError):
+                applied = parse_json(str(at(item, "metadata", "annotations", _LAST_APPLIED)), file)
                 if isinstance(replicas := at(applied, "spec", "replicas"), int):
                     yield known, replicas

@@ -18,6 +18,7 @@ from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.placeholders import substituted
 from sim.manifests.read.repository import Repository
 from sim.manifests.units.target import Deployer, Scope, Target, as_one_setting, elsewhere, folder_of, read_recipe
+from sim.nesting import require_shallow_settings
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at, entries, mapping, texts
 from sim.topology.policy.files import found_files
@@ -113,6 +114,7 @@ def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, h
             else str(parameter.get("value") or "")
         )
         setting = f"{parameter.get('name')}={text if text.startswith('{') else as_one_setting(text)}"
+        require_shallow_settings(setting, application.locate(*path, "helm", "parameters"))
         inline.append(("--set-string" if parameter.get("forceString") else "--set", setting))
     options = replace(
         scope.charts,

@@ -41,6 +41,7 @@ from sim.manifests.units.part import Guess, Part, Root, variant_of
 from sim.manifests.units.parts import read_parts
 from sim.manifests.units.roots import grouped_as_deployed
 from sim.manifests.units.target import Scope
+from sim.nesting import require_shallow_settings
 from sim.result import NOWHERE, Place
 from sim.support.wording import some
 from sim.topology.object_id import ObjectId
@@ -122,6 +123,8 @@ def find_units(
 ) -> list[Unit]:
     """At least one, which may be empty. Only a single path is searched. Raises BadInput as ``read_paths`` does."""
     roots, base, named = existing(paths, charts), base.resolve(), named or Named()
+    for setting in charts.settings:
+        require_shallow_settings(setting, "A name of --set")
     if not (roots or named.releases or named.streams):
         return [Unit("", ManifestSet((), ()), base)]
     variables = {**named.variables, **dict(setting.split("=", 1) for setting in charts.settings if "=" in setting)}

@@ -17,6 +17,7 @@ from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.placeholders import substituted, undefined_for_flux
 from sim.manifests.units.target import Deployer, Scope, Target, as_one_setting, elsewhere, folder_of, read_recipe
 from sim.manifests.units.version_ranges import is_in_range, numbers_of
+from sim.nesting import require_shallow_settings
 from sim.support.wording import listed
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at, entries, labels, mapping, texts
@@ -160,6 +161,7 @@ def _release(by: Manifest, scope: Scope) -> list[Target | Unread]:
         is_complete &= text is not None or at(source, "optional") is True
         if text is not None:
             path = at(source, "targetPath")
+            require_shallow_settings(f"{path}=", by.locate("spec", "valuesFrom"))
             inline.append(("--set", f"{path}={as_one_setting(text)}") if path else ("", text))
     target = str(spec.get("targetNamespace") or "")
     options = replace(

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from sim.nesting import TooDeepError, is_setting_too_deep
 from sim.support.settings.keys import TEXT, TEXTS, Key, table_of
 from sim.support.settings.target_settings import TARGET, TargetSettings, parse_target
 from sim.support.settings.toml_lines import KeyPath
@@ -119,12 +120,15 @@ def _deployment(name: str, table: Mapping[str, Any], where: KeyPath) -> NamedDep
 
 
 def _release(table: Mapping[str, Any], where: KeyPath) -> HelmRelease:
+    settings = dict(_by_dotted_name(table.get("set", {})))
+    if any(is_setting_too_deep(name, value) for name, value in settings.items()):
+        raise TooDeepError(where.at("set").place)
     return HelmRelease(
         chart=where.beside(table["chart"]),
         name=table["name"],
         namespace=table.get("namespace", ""),
         values=tuple(map(where.beside, table.get("values", ()))),
-        settings=dict(_by_dotted_name(table.get("set", {}))),
+        settings=settings,
     )
 
 

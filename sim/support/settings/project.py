@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from sim.errors import BadInput
+from sim.nesting import TooDeepError
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.settings import image_build
 from sim.support.settings.deployments import DEPLOYMENT_KEYS, NamedDeployment, parse_deployments
@@ -26,6 +27,7 @@ from sim.support.settings.supply_settings import SUPPLY_KEYS, SupplySettings, pa
 from sim.support.settings.syncs import SYNCS_SCHEMA, Sync, parse_syncs
 from sim.support.settings.target_settings import TARGET, TargetSettings, parse_target
 from sim.support.settings.toml_lines import KeyPath
+from sim.support.settings.toml_parsing import parse_toml
 
 FILE, PYPROJECT = "sim.toml", "pyproject.toml"
 STACK_VARIABLE = "SIM_STACK"
@@ -210,12 +212,14 @@ def read_project(file: Path) -> Project | None:
     text = ""
     try:
         text = decode_text(file.read_bytes())
-        document = tomllib.loads(text)
+        document = parse_toml(text, file)
     except OSError as error:
         raise BadInput(f"{file}: cannot be read: {error.strerror}.") from error
-    except (UndecodableError, tomllib.TOMLDecodeError, RecursionError) as error:
+    except (UndecodableError, tomllib.TOMLDecodeError, TooDeepError) as error:
         if file.name == PYPROJECT and not _MENTIONS_SIM.search(text):
             return None  # it is some other tool's problem
+        if isinstance(error, TooDeepError):
+            raise
         raise BadInput(
             f"{file}: not valid TOML: {getattr(error, 'message', error)}.", next_step=_repair(text)
         ) from error

@@ -17,7 +17,6 @@ MAX_FILE_BYTES = 64 * 2**20
 # The most values in a document, or half its number of characters if that is more. Without aliases no text can
 # hold more values than that.
 MAX_VALUES = 100_000
-MAX_DEPTH = 100
 _HIDDEN_MANIFESTS = frozenset({".k8s", ".kubernetes", ".helm", ".chart", ".charts", ".kustomize", ".deploy"})
 MAX_FILES = 5_000
 DEPLOYED_AS_ONE = "name a folder (of a kustomize repository, an overlay) that is deployed as one"

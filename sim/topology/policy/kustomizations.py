@@ -16,9 +16,10 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.nesting import TooDeepError
 from sim.topology.marked_yaml import read_marked_documents
 from sim.topology.policy.fields import Field
-from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, found_files, holds_deciding_kind, read_text
+from sim.topology.policy.files import MAX_VALUES, ManifestErrors, found_files, holds_deciding_kind, read_text
 from sim.topology.policy.kustomize import build_yourself
 from sim.topology.policy.merging import KEY, merge_keys
 from sim.topology.validation.problems import Problem, shown
@@ -196,9 +197,9 @@ def _read(file: Path) -> _Kustomization:
     """Read a kustomization's references. Syntax errors are ignored here, because kustomize reports them better."""
     found = _Kustomization(file)
     text = read_text(file, ManifestErrors(file)) or ""
-    for marked in read_marked_documents(
-        text, max_values=max(MAX_VALUES, len(text)), max_depth=MAX_DEPTH, extended=True
-    ):
+    for marked in read_marked_documents(text, max_values=max(MAX_VALUES, len(text)), extended=True):
+        if marked.too_deep_at:
+            raise TooDeepError(f"{file}:{marked.too_deep_at.line}")
         if f"{KEY}:" in text:
             merge_keys(marked)
         if marked.problems or marked.data is None:

@@ -59,7 +59,7 @@ def _matches(text: str, pattern: str) -> bool:
 def parse_acceptances(text: str, file: str) -> list[Acceptance]:
     """Reads the entries of the file. Raises BadInput with the line of each mistake."""
     acceptances, mistakes = [], []
-    for document in read_marked_documents(text, max_values=100_000, max_depth=10):
+    for document in read_marked_documents(text, max_values=100_000):
         if document.data is not None and not document.problems:
             acceptances += [_acceptance(entry, file) for entry in Field(document, (), document.data).items()]
         for problem in document.problems:

@@ -16,6 +16,7 @@ import msgspec
 from sim.errors import BadInput
 from sim.history import read_history
 from sim.manifests.units.guesses import Guessed, without_guessed_errors
+from sim.nesting import parse_stored_json
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.result import Result, StepRun, unfinished
 from sim.topology.load import parse_topology
@@ -211,7 +212,7 @@ def read_folder(folder: Path) -> tuple[Saved, list[StepRun], Evidence | None]:
             next_step=f"run sim verify again; its index.html and sim verify PATH --against {folder} still work",
         )
     with _damage_as_bad_input(folder):
-        document = json.loads(file.read_bytes())
+        document = parse_stored_json(file.read_bytes(), file)
         if document["schema"] != _SCHEMA:
             raise BadInput(f"{file} was written by a newer sim.", next_step="run sim judge from that version")
         saved = msgspec.convert(document["saved"], Saved)

@@ -81,7 +81,6 @@ def test_unquoted_words_are_read_as_kubectl_reads_them(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "cause"),
     [
-        (_settings("a", f"data: {'[' * 200}{']' * 200}\n"), "nested more than 100 levels"),
         (
             _settings("a", "a0: &a0 [x]\n" + "".join(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}]\n" for n in range(30))),
             "once aliases are expanded",
@@ -90,7 +89,7 @@ def test_unquoted_words_are_read_as_kubectl_reads_them(tmp_path: Path) -> None:
         (_settings("{{ .Release.Name }}"), "a Helm template, which must be rendered first"),
         (_settings("a") + "---\n" + _settings("a", "data: {b: c}\n"), "a second ConfigMap a"),
     ],
-    ids=["nesting", "aliases", "version", "template", "duplicate"],
+    ids=["aliases", "version", "template", "duplicate"],
 )
 def test_what_is_not_read_names_its_cause(tmp_path: Path, text: str, cause: str) -> None:
     (unread,) = read_paths([_write(tmp_path, {"a.yaml": text})]).unread

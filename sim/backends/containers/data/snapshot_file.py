@@ -25,6 +25,7 @@ from pydantic import TypeAdapter, ValidationError
 from sim import __version__
 from sim.backends.containers.saved.state import StackState
 from sim.errors import BadInput, RigError
+from sim.nesting import parse_stored_json
 
 _FORMAT = "sim-snapshot"
 OF_DOCUMENTED, OF_MANIFESTS = 1, 2
@@ -196,7 +197,7 @@ def opened(source: Path) -> Iterator[SnapshotFile]:
 
 def _header(source: Path, archive: zipfile.ZipFile) -> dict[str, Any]:
     try:
-        told: dict[str, Any] = json.loads(archive.read(_STATE))
+        told: dict[str, Any] = parse_stored_json(archive.read(_STATE), source)
         kind, schema = told["format"], told["schema"]
     except (KeyError, TypeError, ValueError, OSError, *_DAMAGED) as error:
         raise _refused(source, f"it has no readable {_STATE}") from error

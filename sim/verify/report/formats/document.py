@@ -11,6 +11,7 @@ import msgspec
 
 from sim import __version__
 from sim.errors import BadInput
+from sim.nesting import parse_stored_json
 from sim.report.groups import Alike
 from sim.result import Result, Step, StepRun
 from sim.verdict import Status
@@ -142,7 +143,7 @@ def _result(result: Result) -> dict[str, Any]:
 def stored_steps(file: Path) -> list[StepRun]:
     """The steps of an earlier report. Raises BadInput."""
     try:
-        document = json.loads(file.read_bytes())
+        document = parse_stored_json(file.read_bytes(), file)
         if (document["format"], document["schema"]) != (FORMAT, SCHEMA):
             raise BadInput(
                 f"{file} is not a report of this version of 'sim verify'.", next_step="name the old manifests"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import subprocess
 import sys
@@ -67,8 +68,9 @@ def test_bad_input(line, said):
 
 def test_nesting_has_the_limit_of_a_file():
     write({"deep.yaml": app("web") + made("v1", "ConfigMap", "deep") + "data: " + "[" * 5000 + "]" * 5000})
-    piped, named = (_errors(_shell(f"sim verify {source} {_STATIC} < deep.yaml")) for source in ("-", "deep.yaml"))
-    assert piped == [("<stdin>", named[0][1])]
+    piped, named = (_shell(f"sim verify {source} {_STATIC} < deep.yaml") for source in ("-", "deep.yaml"))
+    assert (piped.returncode, named.returncode) == (2, 2)
+    assert re.match(r"<stdin>:\d+: nested more than 100 levels deep", piped.stderr.removeprefix("Error: "))
 
 
 @pytest.mark.parametrize("is_here", [True, False])

@@ -368,7 +368,7 @@ EDITS = (
     Broken("alias without an anchor", "name: ecommerce\n", "name: «*nowhere\n", "", ("*nowhere has no anchor",)),
     Broken("alias inside itself", "name: ecommerce\n", "name: &loop [«*loop]\n", "", ("inside its own anchor",)),
     # Well below 1000 levels, where libyaml has a limit of its own, which it would report first because it reads ahead.
-    Broken("too many levels", "name: ecommerce\n", f"name: {'[' * 31}«{'[' * 500}\n", "", ("32 levels",)),
+    Broken("too many levels", "name: ecommerce\n", f"name: {'[' * 99}«{'[' * 500}\n", "", ("100 levels",)),
     Broken("list as a key", "name: ecommerce\n", "? «[a]\n: b\nname: ecommerce\n", "", ("as a key: expected text",)),
     Broken("control character", "name: ecommerce\n", "name: e«\x1bcommerce\n", "", ("control character U+001B",)),
 )
