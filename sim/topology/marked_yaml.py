@@ -36,6 +36,7 @@ _FALSE = frozenset({"no", "off", "false"})
 _LOADER: type[yaml.SafeLoader | yaml.CSafeLoader] = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 
+_BEYOND_LIBYAML = "exceeded maximum nesting depth"  # it reads ahead, so its own higher limit may be met first
 _STANDARD_TAGS = frozenset(f"tag:yaml.org,2002:{name}" for name in ("str", "seq", "map"))
 _START = Mark(1, 1)
 
@@ -125,6 +126,9 @@ def read_marked_documents(
         problem = error.problem
     except yaml.MarkedYAMLError as error:
         problem = _syntax_problem(error, text)
+        if error.problem == _BEYOND_LIBYAML:
+            reader.document.too_deep_at = problem.mark
+            problem = Problem(problem.mark, (), TOO_DEEP)
     except (yaml.YAMLError, ValueError, OverflowError) as error:
         # PyYAML passes on some of Python's own exceptions, for example for an escape beyond the Unicode range.
         problem = Problem(_START, (), f"not valid YAML: {shown(str(error), quoted=False, width=_REASON_WIDTH)}")
@@ -159,7 +163,7 @@ def _strings_within_limit(text: str) -> list[str]:
                     values += value.values() if isinstance(value, dict) else value
             return [value for value in values if isinstance(value, str)]
     depth = 0
-    with suppress(yaml.YAMLError, ValueError, OverflowError, _UnreadableError):  # any other text
+    try:
         parsed = yaml.parse(text, Loader=_LOADER)
         for event in _expanded(parsed, max(MAX_VALUES, len(text))) if "*" in text and "&" in text else parsed:
             depth += _depth_change(event)
@@ -167,6 +171,9 @@ def _strings_within_limit(text: str) -> list[str]:
                 raise TooDeepError("a string")
             if depth and isinstance(event, events.ScalarEvent):
                 strings.append(event.value)
+    except (yaml.YAMLError, ValueError, OverflowError, _UnreadableError) as error:  # any other text
+        if getattr(error, "problem", "") == _BEYOND_LIBYAML:
+            raise TooDeepError("a string") from None
     return strings
 
 

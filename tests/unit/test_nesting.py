@@ -115,7 +115,7 @@ _INPUTS = {
         "own.yaml",
     ),
     "template": lambda depth: (
-        chart("web", f"{app('web')}{_WIDGET}spec: {'[' * min(depth - 1, 900)}{']' * min(depth - 1, 900)}\n"),
+        chart("web", f"{app('web')}{_WIDGET}spec: {'[' * (depth - 1)}{']' * (depth - 1)}\n"),
         ["web"],
         "all.yaml",
     ),
@@ -127,6 +127,11 @@ _INPUTS = {
     "--set": lambda depth: ({"web.yaml": app("web")}, [".", "--set", f"b=1,{_key(depth)}=1"], "--set"),
     "json in a ConfigMap": lambda depth: ({"web.yaml": _web_with(_json(depth))}, ["."], "web.yaml"),
     "yaml in a ConfigMap": lambda depth: ({"web.yaml": _web_with(f"a:\n{'- ' * (depth - 1)}b")}, ["."], "web.yaml"),
+    "yaml lists in a ConfigMap": lambda depth: (
+        {"web.yaml": _web_with(f"a: {'[' * (depth - 1)}{']' * (depth - 1)}")},
+        ["."],
+        "web.yaml",
+    ),
     "json in json in a ConfigMap": lambda depth: (
         {"web.yaml": _web_with(json.dumps({"inner": _json(depth)}))},
         ["."],

@@ -46,6 +46,7 @@ _SCAFFOLD = re.compile(r"^(?:name|version): *(?:%%\w+%%|\{\{|<\w+>|\$\{)", re.MU
 _VERSION_TO_COME = re.compile(r"""^version: *(?:''|""|["']?[A-Z_$@]+["']?)?[ \r]*$""", re.MULTILINE)
 """A pipeline fills it in when it packs the chart."""
 _SYNTAX_ERROR = re.compile(r"parse error at|cannot load|validation: chart|failed to parse")
+_BEYOND_HELM = "exceeded max depth"
 _MOST_MADE_UP = 20
 DEFAULT_RELEASE = "release-name"
 _ADVICE = re.compile(r"\s*Use --debug flag.*")
@@ -100,6 +101,8 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     entries = frozenset(path / CHART_FILE for path in (folder, *chart.local.values()))
     if rendered.returncode:
         failure = _failure(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
+        if _BEYOND_HELM in rendered.stderr:
+            raise TooDeepError(f"What {failure.location.file} renders")
         failure = _explain_failure(failure, chart, options, has_made_up=bool(demanded))
         return ManifestSet([folder], (), [failure], entries=entries)
     settings = " ".join((*options.settings, *(text for flag, text in options.inline if flag == "--set-json")))

@@ -75,7 +75,7 @@ def test_very_deeply_nested_file_is_bad_input() -> None:
     """The YAML parser has a limit on nesting, and so has sim; either may apply first."""
     message = refusal_message(f"name: {'[' * 100_000}\n")
     assert message.startswith("broken.yaml:1:")
-    assert "100 levels" in message or "nesting" in message
+    assert "100 levels" in message
 
 
 @pytest.mark.parametrize(("content", "says"), [case[1:] for case in BYTES], ids=[case[0] for case in BYTES])

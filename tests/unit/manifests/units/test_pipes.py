@@ -70,7 +70,7 @@ def test_nesting_has_the_limit_of_a_file():
     write({"deep.yaml": app("web") + made("v1", "ConfigMap", "deep") + "data: " + "[" * 5000 + "]" * 5000})
     piped, named = (_shell(f"sim verify {source} {_STATIC} < deep.yaml") for source in ("-", "deep.yaml"))
     assert (piped.returncode, named.returncode) == (2, 2)
-    assert re.match(r"<stdin>:\d+: nested more than 100 levels deep", piped.stderr.removeprefix("Error: "))
+    assert re.search(r"<stdin>:\d+: nested more than 100 levels deep", piped.stderr)
 
 
 @pytest.mark.parametrize("is_here", [True, False])
