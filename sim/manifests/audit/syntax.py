@@ -1,14 +1,17 @@
-"""Reads network policies, and on the way checks what can be checked of workloads and namespaces without a server."""
+"""Reads network policies, and on the way checks what can be checked of other objects without a server."""
 
 from __future__ import annotations
 
 import difflib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from sim.facts import Facts, Problem
 from sim.manifests.audit.remark import Remark
+from sim.manifests.read.base64_values import base64_values, is_base64
+from sim.manifests.read.encrypted import is_unknown_value
 from sim.manifests.read.manifest_set import Manifest, ManifestSet
+from sim.manifests.read.placeholders import MADE_UP, has_placeholder
 from sim.servers.discovered.container import FieldPath
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
@@ -56,7 +59,31 @@ def check_syntax(found: ManifestSet) -> Syntax:
             facts = _facts_about(path, problem.message, manifest, is_served=is_served)
             refused.append(Remark(known, f"{spell_path(path)}: {problem.message}", path, facts=facts))
         top.document.problems.clear()  # the members of a List share their document
+        refused += _not_base64(manifest)
     return Syntax(policies, refused)
+
+
+def _not_base64(manifest: Manifest) -> Iterator[Remark]:
+    """No remark quotes the value: it is a password, most likely."""
+    for path, value in base64_values(manifest.id, manifest.data):
+        if value is None or isinstance(value, list):  # Go reads these as no bytes, and as a list of bytes
+            continue
+        if isinstance(value, str) and (is_base64(value) or is_unknown_value(value) or MADE_UP.search(value)):
+            continue
+        is_placeholder = isinstance(value, str) and has_placeholder(value)
+        if is_placeholder:
+            error = "a placeholder, which is not base64 unless something replaces it before it is applied"
+        else:
+            error = "not base64" if isinstance(value, str) else "not a string: expected base64 in quotes"
+        plain_field = "stringData" if manifest.id.kind == "Secret" else "data"
+        yield Remark(
+            manifest.id,
+            f"{spell_path(path)}: {error}",
+            path,
+            doubtful=is_placeholder,
+            facts=Facts(field=spell_path(path), quotes=(error,)),
+            fix=f"Encode the value (printf %s VALUE | base64), or move it to {plain_field}.",
+        )
 
 
 def _kind_meant_by(object_id: ObjectId) -> str | None:

@@ -62,7 +62,7 @@ def _generate(secret: dict[str, Plain]) -> None:
     for field in ("data", "stringData"):
         values = secret.get(field)
         for key, value in values.items() if isinstance(values, dict) else ():
-            if isinstance(values, dict) and isinstance(value, str) and _is_unknown(value):
+            if isinstance(values, dict) and isinstance(value, str) and is_unknown_value(value):
                 text = PARSED_BY_API_SERVER.get(key, generated_password())
                 values[key] = base64.b64encode(text.encode()).decode() if field == "data" else text
                 generated.append(key)
@@ -70,6 +70,7 @@ def _generate(secret: dict[str, Plain]) -> None:
         metadata["annotations"] = {**mapping(metadata.get("annotations")), GENERATED: ",".join(generated)}
 
 
-def _is_unknown(value: str) -> bool:
+def is_unknown_value(value: str) -> bool:
+    """Whether it is encrypted, or a variable that gets its value when it is deployed."""
     placeholder = PLACEHOLDER.fullmatch(value.strip())
     return value.startswith((_CIPHERTEXT, _IN_BASE64)) or bool(placeholder and placeholder[1])

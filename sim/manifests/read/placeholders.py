@@ -15,6 +15,8 @@ from sim.topology.plain import at
 PLACEHOLDER = re.compile(r"(?<!\$)\$(?:\{([A-Za-z_]\w*)(?::?[-=]([^{}\n]*))?\}|([A-Z][A-Z0-9_]+\b))")
 _IN_OTHER_STYLES = re.compile(r"\{\{ ?([A-Za-z_]\w*) ?\}\}|<([A-Za-z][\w -]{0,60})>|\b__([A-Z]\w*?)__|#\{(\w+)\}#")
 """Custom resources have templates of their own, so these count only in Kubernetes' own kinds."""
+_OF_SECRETS_TOOLS = re.compile(r"<path:.+>|ref\+\w+://.+|op://.+|\{\{.+\}\}|\$\(.+\)|\(\(.+\)\)")
+"""Of the Argo CD Vault Plugin, vals, 1Password, templates, Azure Pipelines and CredHub."""
 MADE_UP = re.compile(r"\bunset-[a-z0-9-]+|\b6100[0-9]\b")
 _OF_PROGRAMS = frozenset({"command", "args", "annotations", "data", "stringData", "binaryData", "value"})
 """A shell, or the program itself, may expand a variable there. Any text is valid in these."""
@@ -44,6 +46,13 @@ def made_up(name: str) -> str:
 
 def is_made_up(text: str) -> bool:
     return text.startswith("unset-") and bool(MADE_UP.fullmatch(text))
+
+
+def has_placeholder(text: str) -> bool:
+    """Whether a pipeline, a plugin or a secrets tool is meant to replace it, or a ``${NAME}`` in it."""
+    whole = text.strip()
+    in_any_style = any(style.fullmatch(whole) for style in (PLACEHOLDER, _IN_OTHER_STYLES, _OF_SECRETS_TOOLS))
+    return in_any_style or any(found[1] for found in PLACEHOLDER.finditer(text))
 
 
 def substituted(variables: Mapping[str, str], text: str, *, as_flux: bool = False) -> str:
