@@ -103,11 +103,12 @@ def _audit(
         notes.append(f"an API server may reject more: {why_not}")
     if answers is not None and answers.unchecked and REFUSED in failed:
         notes.append(answers.gaps)
+    undecided = {result.rule for result in unread if result.status is Status.UNKNOWN} - failed
     return Audit(
         root=found.paths[0],
         base=base,
         kinds=Counter(known.kind for known in found.objects),
-        judged=tuple(rule for rule in RULES if rule not in not_checked),
+        judged=tuple(rule for rule in RULES if rule not in not_checked and rule not in undecided),
         findings=_in_order(findings),
         notes=notes,
         not_checked=not_checked,
@@ -138,10 +139,11 @@ def _unread(unread: Unread, base: Path) -> Result:
         return rule.unknown(
             "", message, place=place, mend=unread.next_step, origin=Origin.SIM, beyond_fidelity=True, facts=facts
         )
-    if unread.cause is Cause.GUESSED:
-        return rule.unknown("", message, place=place, mend=rule.mend, origin=Origin.SIM_SETTING, facts=facts)
+    mend = unread.next_step or rule.mend
+    if unread.cause in {Cause.GUESSED, Cause.NAMESPACE_UNKNOWN}:
+        return rule.unknown("", message, place=place, mend=mend, origin=Origin.SIM_SETTING, facts=facts)
     severity = Severity.WARNING if unread.doubtful else rule.severity
-    return rule.failed("", message, place=place, mend=unread.next_step or rule.mend, severity=severity, facts=facts)
+    return rule.failed("", message, place=place, mend=mend, severity=severity, facts=facts)
 
 
 def _result_with_place(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Result:

@@ -9,6 +9,7 @@ from functools import cached_property, reduce
 from operator import or_
 from pathlib import Path
 
+from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.objects import Objects
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
@@ -42,6 +43,8 @@ class Cause(StrEnum):
     """kustomize or helm failed."""
     DUPLICATE = "duplicate"
     """Two different objects have one name; the later one counts, as with ``kubectl apply``."""
+    NAMESPACE_UNKNOWN = "namespace-unknown"
+    """The same, but they are of two Helm releases in a pipe, which does not show the namespaces that they go to."""
     IGNORED = "ignored"
     """A value or a key that has no effect on what helm renders."""
     UNAVAILABLE = "unavailable"
@@ -117,6 +120,27 @@ class Release:
     given: str = field(default="", repr=False)
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PipedSource:
+    """Where an object in Helm's output comes from.
+
+    ``rendering``: the pipe, and which release in it. ``release``: its name, if a label of the object has it.
+    """
+
+    rendering: tuple[str, int]
+    chart: str
+    template: str
+    release: str
+
+    def __str__(self) -> str:
+        template = f"{self.chart}/{self.template}"
+        return f"{template} of release {self.release}" if self.release else template
+
+    def is_of_another_release(self, other: PipedSource) -> bool:
+        is_named_otherwise = bool(self.release and other.release) and self.release != other.release
+        return is_named_otherwise or self.rendering != other.rendering
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class Manifest:
     """One object. ``data`` is the JSON that kubectl would send; do not change it.
@@ -140,6 +164,7 @@ class Manifest:
     """The Argo CD Application that renders its chart."""
     release: Release | None = field(default=None, repr=False)
     is_piped: bool = False
+    piped_source: PipedSource | None = field(default=None, repr=False)
 
     def locate(self, *path: str | int) -> Location:
         """Returns where the field is written: in a file, a patch or a template.
@@ -200,6 +225,11 @@ class ManifestSet:
         return found
 
     @cached_property
+    def of_unknown_namespace(self) -> frozenset[Manifest]:
+        """The objects that conflict only if their Helm releases go to one namespace, which a pipe does not show."""
+        return frozenset(manifest for pair in self.conflicts if _may_be_in_two_namespaces(*pair) for manifest in pair)
+
+    @cached_property
     def unread(self) -> Sequence[Unread]:
         """Everything that keeps ``manifests`` from being all that the paths hold."""
         # Folders that are applied one by one often each declare their namespace.
@@ -254,18 +284,40 @@ def _has_generated_name(manifest: Manifest) -> bool:
     return not manifest.top.child("metadata").child("name").given
 
 
+def _are_of_two_releases(earlier: Manifest, later: Manifest) -> bool:
+    if earlier.piped_source and later.piped_source:
+        return earlier.piped_source.is_of_another_release(later.piped_source)
+    return bool(earlier.release and later.release and earlier.release.name != later.release.name)
+
+
+def _may_be_in_two_namespaces(earlier: Manifest, later: Manifest) -> bool:
+    lacks_a_namespace = not (earlier.id.namespace and later.id.namespace) and not is_cluster_wide(later.id.kind)
+    return lacks_a_namespace and later.is_piped and _are_of_two_releases(earlier, later)
+
+
 def _duplicate(earlier: Manifest, later: Manifest, *, doubtful: bool) -> Unread:
     first = earlier.locate()
     second = later.locate("metadata", "name")
-    if first.file == second.file and earlier.part != later.part:
+    if _may_be_in_two_namespaces(earlier, later):
+        message = (
+            f"{later.id} is in {earlier.piped_source} and in {later.piped_source}. The pipe does not show whether they"
+            " go to different namespaces, and only the later one was checked"
+        )
+        next_step = (
+            "name each release with its namespace in sim.toml (sim docs deployments), or give --namespace if they"
+            " share one"
+        )
+        return Unread(Cause.NAMESPACE_UNKNOWN, second, message, next_step)
+    if earlier.piped_source and not first.line:
+        where = f"in {earlier.piped_source}"
+    elif first.file == second.file and earlier.part != later.part:
         where = f"that {earlier.part.name}/ builds"
     else:
         where = f"in {'/'.join(first.file.parts[-2:])}:{first.line}"
+    next_step = "remove one of them, or name only what is deployed together"
+    if _are_of_two_releases(earlier, later):
+        next_step = "Helm does not install a release over another's object: rename one, as with fullnameOverride"
+        if not is_cluster_wide(later.id.kind):
+            next_step += ", or name each release with a namespace of its own in sim.toml"
     message = f"a second {later.id}, unlike the first {where}"
-    return Unread(
-        cause=Cause.DUPLICATE,
-        location=second,
-        message=message,
-        next_step="remove one of them, or name only what is deployed together",
-        doubtful=doubtful,
-    )
+    return Unread(Cause.DUPLICATE, second, message, next_step, doubtful=doubtful)

@@ -9,6 +9,7 @@ from sim.errors import BadInput
 from sim.manifests.read.documents import Parsed, Prepare, parse_objects
 from sim.manifests.read.manifest_set import FieldPath, Location, Manifest, ManifestSet
 from sim.manifests.read.paths import failure_of
+from sim.manifests.read.piped_releases import sources_in
 from sim.manifests.read.repository import Repository
 from sim.manifests.read.templates import SOURCE, Templates
 from sim.support.decoding import UndecodableError, decode_text
@@ -71,8 +72,9 @@ def read_stream(name: str, text: str, repository: Repository, base: Path, prepar
             top=document.top,
             origin=partial(locate, document),
             is_piped=True,
+            piped_source=source,
         )
-        for document in parsed.objects
+        for document, source in zip(parsed.objects, sources_in(name, parsed.objects), strict=True)
         if not str(at(document.data, "metadata", "annotations", "helm.sh/hook")).startswith("test")
     ]
     return ManifestSet([stream], manifests, [failure_of(stream, error, is_named=True) for error in parsed.errors])

@@ -17,7 +17,7 @@ _WORD = re.compile(r"[a-z0-9][a-z0-9-]*")
 
 @dataclass(frozen=True, slots=True)
 class Guessed:
-    """What a unit has from charts that were rendered with a guess.
+    """What a unit has from charts that were rendered with a guess, or that collides in a namespace that sim guessed.
 
     ``written``: its other objects. ``words``: the charts' names, and the names and label values that only they define.
     ``places``: where they fail to render.
@@ -30,15 +30,17 @@ class Guessed:
     @classmethod
     def of(cls, unit: Unit) -> Guessed | None:
         charts = {guess.chart for guess in unit.guesses}
-        if not charts:
+        rendered = {manifest for manifest in unit.manifests.read if manifest.part in charts}
+        rendered |= unit.manifests.of_unknown_namespace
+        if not charts and not rendered:
             return None
-        rendered = [manifest for manifest in unit.manifests.read if manifest.part in charts]
-        written = [manifest for manifest in unit.manifests.read if manifest.part not in charts]
+        written = [manifest for manifest in unit.manifests.read if manifest not in rendered]
         words = {word for manifest in rendered for word in defined_words(manifest)} | {chart.name for chart in charts}
+        colliding = {word for manifest in unit.manifests.of_unknown_namespace for word in defined_words(manifest)}
         failures = (failure.location for failure in unit.manifests.unread if not failure.is_syntax_error)
         return cls(
             written=frozenset(str(manifest.id) for manifest in written),
-            words=frozenset(words.difference(*map(defined_words, written))),
+            words=frozenset(words.difference(*map(defined_words, written)) | colliding),
             places=frozenset(
                 Place(location.relative_to(unit.base), location.line)
                 for location in failures

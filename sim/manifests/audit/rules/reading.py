@@ -24,8 +24,8 @@ REFUSED = Rule(
     "The API server rejects a manifest",
     finds="A file is not valid YAML, or a strict server-side dry run rejects an object: an unknown field, a wrong "
     "type, an invalid quantity, a volumeMount without a volume. A duplicate key in a plain file is a warning, "
-    "because kubectl uses the last value. Without an API server, only YAML, names, labels, selectors, ports and "
-    "NetworkPolicies are checked, and the rule never counts as passed.",
+    "because kubectl uses the last value. Without an API server, only YAML, names, labels, selectors, ports, "
+    "base64 and NetworkPolicies are checked, and the rule never counts as passed.",
     reason="`kubectl apply` applies the other objects and fails on this one, which leaves the release half deployed.",
     mend="Correct the reported field; `kubectl explain KIND.FIELD` shows its name and type.",
     check=lambda audited: audited.syntax.refused,
@@ -34,8 +34,10 @@ DUPLICATED = Rule(
     "object-duplicated",
     Severity.ERROR,
     "Two different objects have the same name",
-    finds="Two objects have the same kind, namespace and name, but different content.",
-    reason="With `kubectl apply` the later one silently overwrites the earlier one. Kustomize refuses to build them.",
+    finds="Two objects have the same kind, namespace and name, but different content. For two Helm releases in a pipe "
+    "that shows no namespace, the result is UNKNOWN.",
+    reason="With `kubectl apply` the later one silently overwrites the earlier one. Kustomize refuses to build them, "
+    "and Helm to install the second release.",
     mend="Change metadata.name of one of them, or remove it.",
 )
 SERVER_WARNING = Rule(
@@ -101,5 +103,6 @@ RULE_OF_CAUSE: Mapping[Cause, result.Rule] = {
     Cause.NOT_BUILT: NOT_BUILT,
     Cause.INVALID: REFUSED,
     Cause.DUPLICATE: DUPLICATED,
+    Cause.NAMESPACE_UNKNOWN: DUPLICATED,
 }
 RULES = (NOT_BUILT, REFUSED, DUPLICATED, SERVER_WARNING, VALUE_IGNORED, CONTRADICTION)
