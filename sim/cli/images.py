@@ -13,6 +13,7 @@ import click
 from sim.backends.images.lock import LOCK_FILE, Lock, digests_by_file, load_lock, with_digests
 from sim.cli import options
 from sim.errors import BadInput, RigError, SimError
+from sim.support.whole_files import write_whole
 
 if TYPE_CHECKING:
     from sim.topology.resolved_image import ResolvedImage
@@ -154,7 +155,7 @@ def lock_digests(*, components: tuple[str, ...], lock_path: Path) -> None:
 
 def _write(path: Path, text: str) -> None:
     try:
-        path.write_text(text)
+        write_whole(path, text.encode())
     except OSError as error:
         raise BadInput(f"{path} cannot be written.", evidence=str(error), next_step="--lock FILE") from error
 

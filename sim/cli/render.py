@@ -20,10 +20,12 @@ from sim.cli.terminal.spinner import say
 from sim.errors import BadInput
 from sim.manifests.render.compose import project_subnet, render_compose, render_secrets
 from sim.manifests.render.documented import documented_images
+from sim.manifests.render.edited_files import keep_if_edited
 from sim.manifests.render.policies import policy_files
 from sim.manifests.render.prometheus import render_prometheus
 from sim.report.scenario_table import render_scenarios
 from sim.support.settings import project
+from sim.support.whole_files import write_whole
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import Plan
@@ -31,7 +33,10 @@ from sim.topology.plan.model import Plan
 
 @click.group()
 def render() -> None:
-    """Generate files from the topology: Compose, Kustomize, Prometheus, dashboards, NetworkPolicies."""
+    """Generate files from the topology: Compose, Kustomize, Prometheus, dashboards, NetworkPolicies.
+
+    A file that you wrote or edited is kept as NAME.orig; kustomize refuses to write instead.
+    """
 
 
 @render.command()
@@ -56,8 +61,8 @@ def compose(*, directory: Path, topology_path: Path | None, environment: Environ
     wanted = StackOptions(topology_path, environment)
     images = images_for(document.topology, wanted, say) if local else documented_images(document.topology)
     plan = planner(document, wanted, images)(project_subnet(document.topology, environment))
-    _write(
-        directory / "compose.yaml", render_compose(plan, document.topology, initialised=local, folder=directory), 0o644
+    _write_rendered(
+        directory / "compose.yaml", render_compose(plan, document.topology, initialised=local, folder=directory)
     )
     _keep_secrets(directory / ".env", plan)
 
@@ -72,7 +77,7 @@ def prometheus(*, directory: Path, topology_path: Path | None, environment: Envi
     images = documented_images(document.topology)
     plan = planner(document, StackOptions(topology_path, environment), images)(ANY_SUBNET)
     for name, content in render_prometheus(plan).items():
-        _write(directory / name, content, 0o644)
+        _write_rendered(directory / name, content)
 
 
 @render.command()
@@ -86,7 +91,7 @@ def boards(*, directory: Path, topology_path: Path | None) -> None:
     from sim.topology.boards.grafana import board_files  # noqa: PLC0415 - only this command needs them
 
     for name, content in board_files(read_topology_file(topology_path).topology).items():
-        _write(directory / name, content, 0o644)
+        _write_rendered(directory / name, content)
 
 
 @render.command()
@@ -99,7 +104,7 @@ def policies(*, directory: Path, topology_path: Path | None, environment: Enviro
     images = documented_images(document.topology)
     plan = planner(document, StackOptions(topology_path, environment), images)(ANY_SUBNET)
     for name, content in policy_files(plan.policies).items():
-        _write(directory / name, content, 0o644)
+        _write_rendered(directory / name, content)
 
 
 @render.command()
@@ -161,7 +166,7 @@ def contract(*, directory: Path, topology_path: Path | None) -> None:
     """Write CONTRACT.md: the requirements for an image that replaces a service."""
     from sim.manifests.render.contract_page import render_contract  # noqa: PLC0415 - only this command reads every route
 
-    _write(directory / "CONTRACT.md", render_contract(read_topology_file(topology_path).topology), 0o644)
+    _write_rendered(directory / "CONTRACT.md", render_contract(read_topology_file(topology_path).topology))
 
 
 @render.command(hidden=True)
@@ -218,11 +223,21 @@ def _keep_secrets(path: Path, plan: Plan) -> None:
         _write(path, f"{kept}{gap}{render_secrets({name: fresh[name] for name in missing})}", 0o600)
 
 
+def _write_rendered(path: Path, content: str) -> None:
+    """Writes a file whose name one of the user's may have."""
+    try:
+        copy = keep_if_edited(path, content.encode())
+    except OSError as error:
+        raise BadInput(f"{path} cannot be kept ({error.strerror}).", next_step="name another folder") from error
+    if copy:
+        say(f"kept {path} as {copy.name}: it may have your edits")
+    _write(path, content, 0o644)
+
+
 def _write(path: Path, content: str, mode: int) -> None:
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "w", encoding="utf-8") as file:
-            file.write(content)
+        write_whole(path, content.encode(), mode)
     except OSError as error:
         raise BadInput(f"{path} cannot be written ({error.strerror}).", next_step="name a writable folder") from error
     say(f"wrote {path}")

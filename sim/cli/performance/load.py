@@ -28,6 +28,7 @@ from sim.cli.terminal.spinner import Spinner, say, spinner
 from sim.clock import SystemClock
 from sim.errors import EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.servers.gateway.client import UrlGateway
+from sim.support.whole_files import write_whole
 from sim.topology.quantities import parse_duration_s
 
 _MOST_REQUESTS = 2_000_000
@@ -305,6 +306,6 @@ def _of_stack(stack: str | None) -> _Gateway:
 
 def _write_histogram(path: Path, report: LoadReport) -> None:
     try:
-        path.write_text(report.latencies.percentiles_text(), encoding="utf-8")
+        write_whole(path, report.latencies.percentiles_text().encode())
     except OSError as error:
         raise BadInput(f"{path} cannot be written ({error.strerror}).", next_step="--hdr with another file") from error

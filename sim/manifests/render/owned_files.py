@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.support.whole_files import write_whole
 
 _SHOWN = 5
 
@@ -49,7 +50,7 @@ def _write(folder: Path, files: Mapping[str, str], mark: str) -> WrittenFiles:
     old = [path for top in tops for path in sorted(top.rglob("*.yaml")) if path not in wanted and _is_ours(path, mark)]
     for path, text in wanted.items():
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(f"{mark} {_sum(text)}\n{text}", encoding="utf-8")
+        write_whole(path, f"{mark} {_sum(text)}\n{text}".encode())
     for path in old:
         path.unlink()
     return WrittenFiles(len(wanted), tuple(old))

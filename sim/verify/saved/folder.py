@@ -19,6 +19,7 @@ from sim.manifests.units.guesses import Guessed, without_guessed_errors
 from sim.nesting import parse_stored_json
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.result import Result, StepRun, unfinished
+from sim.support.whole_files import write_whole
 from sim.topology.load import parse_topology
 from sim.verdict import Status
 from sim.verify.checks.acceptance import Acceptance, with_acceptances
@@ -183,7 +184,7 @@ def save_fixes(folder: Path, report: Report) -> None:
     document = json.loads((folder / EVIDENCE_FILE).read_bytes())
     added = {"fixes": report.fixes, "notes": report.notes, "patch_root": report.patch_root}
     document["saved"]["heading"] |= msgspec.to_builtins(added)
-    (folder / EVIDENCE_FILE).write_text(json.dumps(document) + "\n", encoding="utf-8")
+    write_whole(folder / EVIDENCE_FILE, json.dumps(document).encode() + b"\n")
 
 
 def _redacted(value: Any, redact: Callable[[str], str]) -> Any:
