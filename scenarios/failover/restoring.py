@@ -21,21 +21,30 @@ def with_restore(scenario: Scenario) -> Scenario:
     """The scenario, followed by restoring the platform. After an interrupt by the user this is skipped."""
 
     def run(context: ScenarioContext) -> None:
+        kept = _queues_with_the_users_dead_letters(context)
         try:
             scenario.run(context)
         except Exception:
-            _restore(context)
+            _restore(context, kept)
             raise
-        _restore(context)
+        _restore(context, kept)
 
     return replace(scenario, run=run, judge=check_restored(scenario.judge))
 
 
-def _restore(context: ScenarioContext) -> None:
+def _queues_with_the_users_dead_letters(context: ScenarioContext) -> frozenset[str]:
+    """On a stack that belongs to the user, a dead letter from before the drill may be the only copy of a message."""
+    if context.reset is not None or not context.plan.of_kind("rabbitmq"):
+        return frozenset()
+    depths = context.servers.broker().depths()
+    return frozenset(name for name, messages in depths.items() if messages and name.endswith(_DEAD_LETTERS))
+
+
+def _restore(context: ScenarioContext, kept: frozenset[str]) -> None:
     _see(context, SERVERS, lambda: _stopped(context))
     if context.plan.of_kind("rabbitmq"):
         _see(context, CLUSTER, lambda: _missing_members(context))
-        _see(context, QUEUES, lambda: _clean_queues(context))
+        _see(context, QUEUES, lambda: _clean_queues(context, kept))
     else:
         for what in (CLUSTER, QUEUES):
             context.record(ops.REST, what, Outcome.OK, message="this stack has no broker", took_s=0.0)
@@ -74,10 +83,13 @@ def _missing_members(context: ScenarioContext) -> str:
     return "; ".join(f"{node} does not see {', '.join(others)}" for node, others in missing.items() if others)
 
 
-def _clean_queues(context: ScenarioContext) -> str:
-    """Delete test queues, purge dead letters caused by drills, and report queues that services have yet to empty."""
+def _clean_queues(context: ScenarioContext, kept: frozenset[str]) -> str:
+    """Delete test queues, purge dead letters caused by drills, and report queues that services have yet to empty.
+
+    The queues in ``kept`` stay as they are.
+    """
     broker = context.servers.broker()
-    depths = broker.depths()
+    depths = {name: messages for name, messages in broker.depths().items() if name not in kept}
     for name, messages in depths.items():
         if name.startswith(_OURS):
             broker.delete_queue(name)
