@@ -36,6 +36,8 @@ class Live:
     """Runs as soon as the server is ready."""
     before_resume: Callable[[Sequence[ServerSpec], Container[str], EditFile], None] | None = None
     """Prepares the kind's servers for a start after an outage; it also gets the names of those that have exited."""
+    for_snapshot: Callable[[Connector, ServerSpec], tuple[ServerSpec, Mapping[str, str]]] | None = None
+    """Returns the server as a snapshot has it, and the further secrets with which a copy of its data starts."""
     set_up_on_resume: bool = False
     """What ``set_up`` does is lost when all servers of the kind stop, so a resume repeats it."""
     wait_for_cluster: Callable[[Any, Sequence[ServerSpec], Clock], None] | None = None

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import os
 import shlex
-from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -14,12 +14,13 @@ from click.core import ParameterSource
 from sim.backends.preparing import check_budget
 from sim.cli import options
 from sim.cli.stack.up import print_started
-from sim.cli.terminal.consent import yes_option
+from sim.cli.terminal.consent import require_consent, yes_option
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
 from sim.errors import BadInput
 from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
 from sim.topology.load import parse_topology
+from sim.topology.plain import mapping
 
 if TYPE_CHECKING:
     import docker
@@ -38,7 +39,8 @@ def snapshot() -> None:
 @snapshot.command()
 @click.argument("file", type=click.Path(path_type=Path))
 @options.stack_option
-def save(*, file: Path, stack: str | None) -> None:
+@click.option("--yes", is_flag=True, help="Do not ask before replacing a FILE that is no snapshot of this stack.")
+def save(*, file: Path, stack: str | None, yes: bool) -> None:
     """Save a running stack to FILE. It includes databases, queues, messages, cache, objects and passwords.
 
     The documented platform is paused while it is copied. The pods of your own manifests are stopped, and restart.
@@ -53,24 +55,44 @@ def save(*, file: Path, stack: str | None) -> None:
     if own := meant_manifests(stack):
         from sim.cli.manifests.snapshot import save_manifests  # noqa: PLC0415
 
+        _ask_before_replacing(file, own, yes=yes)
         save_manifests(own, file)
         _print_saved(file, f"stack {own}, {file.stat().st_size / _MIB:.0f} MiB")
         return
     found = open_stack(connect(), resolve_stack_id(stack))
+    _ask_before_replacing(file, found.id, found.saved.created_at, yes=yes)
     # The watchdog resumes the stack if this process is killed.
     with state.ownership(found.id), start_watchdog(found.id) as watchdog, spinner(f"saving stack {found.id}"):
         paused_s = save_stack(found, file)
         watchdog.release()
-    vaults = [vault.name for vault in found.plan.of_kind("vault")]
     summary = f"stack {found.id}, {file.stat().st_size / _MIB:.0f} MiB; it was paused for {paused_s:.1f} s"
-    _print_saved(file, summary, vaults)
+    _print_saved(file, summary)
 
 
-def _print_saved(file: Path, summary: str, vaults: Sequence[str] = ()) -> None:
+def _ask_before_replacing(file: Path, stack_id: str, created_at: str = "", *, yes: bool) -> None:
+    """Only an earlier snapshot of the same stack is replaced unasked. Raises BadInput.
+
+    ``created_at`` tells the stack from a removed one of its name, where its snapshots record that.
+    """
+    from sim.backends.containers.data.snapshot_file import opened  # noqa: PLC0415
+
+    if not os.path.isfile(file) or not file.stat().st_size:  # noqa: PTH113 - never raises
+        return
+    try:
+        with opened(file) as archive:
+            held = mapping(archive.header.get("stack"))
+    except BadInput:
+        risk = f"{file} exists, and is no snapshot that this sim can read"
+    else:
+        if held.get("id") == stack_id and (not created_at or held.get("created_at") == created_at):
+            return
+        risk = f"{file} has the data of another stack: {held.get('id')}, saved at {archive.saved_at}"
+    require_consent("Replacing that file", [risk], yes=yes, consent="--yes, or name another file")
+
+
+def _print_saved(file: Path, summary: str) -> None:
     click.echo(f"{file}: {summary}")
     click.echo("The file holds the stack's passwords: only you can read it (mode 0600).")
-    for vault in vaults:
-        click.echo(f"Not in it    what you wrote to {vault}: a new stack has only the entries that sim creates")
     click.echo(f"Restore it   sim snapshot restore {shlex.quote(str(file))}")
 
 

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import json
+from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from sim.errors import RigError
@@ -9,12 +12,13 @@ from sim.servers.connector import Connector
 from sim.servers.live import Live
 from sim.servers.vault import setup
 from sim.servers.vault.client import VaultServer
-from sim.servers.vault.plan import KEY_FILE
+from sim.servers.vault.plan import DATA_PATH, KEY_FILE
 from sim.servers.web import HttpAnswer, http_request
 from sim.topology.model import Topology
-from sim.topology.plan.model import ServerSpec
+from sim.topology.plan.model import FileSpec, ServerSpec
 
 _TIMEOUT_S = 15.0
+_KEY_SECRET = "VAULT_UNSEAL_KEY"  # noqa: S105 - its name
 _KEEP = f'umask 077 && printf \'{{"key": "%s"}}\' "$KEY" > {KEY_FILE}'
 
 
@@ -36,7 +40,18 @@ def client(stack: Connector, server: ServerSpec) -> VaultServer:
 
 
 def set_up(stack: Connector, server: ServerSpec, topology: Topology) -> None:
-    setup.set_up(client(stack, server), topology, stack.secrets, stack.clock)
+    if _KEY_SECRET not in stack.secrets:  # else it comes from a snapshot, with all that the set-up has made
+        setup.set_up(client(stack, server), topology, stack.secrets, stack.clock)
 
 
-LIVE = Live(client=client, set_up=set_up)
+def for_snapshot(stack: Connector, server: ServerSpec) -> tuple[ServerSpec, Mapping[str, str]]:
+    """Its storage is encrypted, so a copy needs the unseal key, which lies beside that directory."""
+    code, key = stack.execute(server.name, ("cat", KEY_FILE), {})
+    if code:
+        raise RigError(f"The unseal key of {server.name} cannot be read.", evidence=key[-300:])
+    others = (file for file in server.files if file.path != KEY_FILE)
+    files = (*others, FileSpec(KEY_FILE, f'{{"key": "${{{_KEY_SECRET}}}"}}'))
+    return replace(server, data_path=DATA_PATH, files=files), {_KEY_SECRET: json.loads(key)["key"]}
+
+
+LIVE = Live(client=client, set_up=set_up, for_snapshot=for_snapshot)

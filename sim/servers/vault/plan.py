@@ -16,6 +16,7 @@ NAMESPACE: Final = "vault"
 HEALTH: Final = "/v1/sys/health?uninitcode=200"
 KEY_FILE: Final = "/vault/unseal.json"
 
+DATA_PATH: Final = "/vault/file"
 _CONFIGURATION: Final = "/etc/vault/server.hcl"
 _USUAL_PORT: Final = 8200
 _PROGRAMS: Final = {"openbao": "bao"}
@@ -23,7 +24,7 @@ _CLUSTER_PORT: Final = 8201
 # performance_multiplier shortens the Raft election, which a single node also waits for.
 _SETTINGS: Final = """\
 storage "raft" {{
-  path = "/vault/file"
+  path = "{data_path}"
   node_id = "{name}"
   performance_multiplier = "1"
 }}
@@ -60,7 +61,8 @@ def plan_vault(draft: Draft) -> tuple[ServerSpec, ...]:
         name, "it unseals itself when it starts", "its key is stored in its container, not in a KMS", documented.section
     )
     program = _PROGRAMS.get(image.software, image.software)
-    settings = _SETTINGS.format(name=name, port=port, cluster_port=_CLUSTER_PORT) + _OWN_SETTINGS.get(program, "")
+    settings = _SETTINGS.format(data_path=DATA_PATH, name=name, port=port, cluster_port=_CLUSTER_PORT)
+    settings += _OWN_SETTINGS.get(program, "")
     requests, limits = draft.limits(documented.resources)
     server = ServerSpec(
         name=name,

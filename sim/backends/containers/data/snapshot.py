@@ -30,9 +30,12 @@ from sim.backends.containers.inventory import is_stopped
 from sim.backends.containers.lifecycle import StackSpec
 from sim.backends.containers.pod.pod_containers import PodContainers
 from sim.backends.containers.saved import active_faults
+from sim.backends.containers.saved.state import StackState
 from sim.backends.containers.stack import LiveStack, pod_settings
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.errors import BadInput, RigError
+from sim.servers.kinds import KINDS
+from sim.servers.live import live_of
 from sim.servers.mysql.backup.dumping import CLONE_FILE
 from sim.servers.rabbitmq.administration.flushing import flush_metadata
 from sim.topology.plan.model import Plan, ServerSpec
@@ -52,17 +55,32 @@ def save(stack: LiveStack, target: Path) -> float:
     Raises BadInput for a stack with a fault in force or a server that is not running.
     """
     _require_healthy(stack)
-    with write_snapshot(target, stack.saved) as file:
-        if stack.plan.of_kind("redis"):
-            stack.servers.cache().save()
+    saved = _as_saved(stack)
+    with write_snapshot(target, saved) as file:
         if nodes := stack.plan.of_kind("rabbitmq"):
             flush_metadata([node.name for node in nodes], stack.servers.connector.execute)
+        if stack.plan.of_kind("redis"):  # last: without an append-only file, later writes are not in the copy
+            stack.servers.cache().save()
         began_s = stack.clock.now_s()
         with _paused(stack):
-            for server in stack.plan.servers:
+            for server in saved.plan.servers:
                 if server.data_path:
                     _copy(stack, server, file)
         return stack.clock.now_s() - began_s
+
+
+def _as_saved(stack: LiveStack) -> StackState:
+    """The stack's state, with what its servers need to start from a copy of their data."""
+    servers = []
+    secrets = dict(stack.saved.secrets)
+    for server in stack.plan.servers:
+        if for_snapshot := live_of(KINDS[server.kind]).for_snapshot:
+            copy, further_secrets = for_snapshot(stack.servers.connector, server)
+            servers.append(copy)
+            secrets.update(further_secrets)
+        else:
+            servers.append(server)
+    return replace(stack.saved, plan=replace(stack.plan, servers=tuple(servers)), secrets=secrets)
 
 
 def _require_healthy(stack: LiveStack) -> None:
