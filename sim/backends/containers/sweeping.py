@@ -148,7 +148,7 @@ def _sweep_until_empty(client: docker.DockerClient, stack_id: str, deadline_s: f
             raise RigError(
                 f"Stack {stack_id} could not be removed within {deadline_s:.0f} s.",
                 evidence=f"still there: {', '.join(left) or 'a network or a volume'}",
-                next_step="sim sweep --all, or restart the engine",
+                next_step="the same command again, after a restart of the engine if need be",
             )
         time.sleep(_POLL_S)
 

@@ -121,7 +121,7 @@ def load(stack_id: str, root: Path | None = None) -> StackState:
         raise RigError(
             f"The saved state of stack {stack_id} cannot be read.",
             evidence=str(error)[:300],
-            next_step="sim sweep --all",
+            next_step=f"correct {path}; or sim down --stack {stack_id}, which deletes its data",
         ) from error
 
 
