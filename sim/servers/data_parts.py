@@ -71,6 +71,10 @@ class DataPart(ABC, Generic[_Client]):
     def restore(self) -> tuple[int, int]:
         """Restore the recorded contents; returns (items removed, items restored)."""
 
+    def has_changed(self) -> bool:
+        """Whether it has got data since the stack came up."""
+        return bool(self.differences())
+
     def release(self, spared: Collection[str]) -> Sequence[str]:
         """Between two tests: end what clients hold, such as locks and consumers; returns what was held.
 

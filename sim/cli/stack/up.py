@@ -55,9 +55,9 @@ _COMPARED_BY_PLAN = frozenset(
 @click.command(
     cls=GroupedHelp,
     groups={
-        "Your manifests": "--values --set --release --namespace --unit --build --pull --watch --yes",
+        "Your manifests": "--values --set --release --namespace --unit --build --pull --watch",
         "The documented platform": "--topology --env --only --with --on --limits --policies --no-policies --audit",
-        "Any stack": "--image --server-versions --stack --port --keep-on-failure --json",
+        "Any stack": "--image --server-versions --stack --port --keep-on-failure --yes --json",
     },
     common="--build --watch --pull --image --values --set --namespace --only --stack --port",
 )
@@ -131,7 +131,7 @@ def up(context: click.Context, /, *, yes: bool, watch: bool, **arguments: Any) -
         context.exit(print_workloads(resume_manifests(name), as_json=as_json))
     if not arguments["topology_path"] and (own := other_manifests(Path())):
         say(f"This starts the documented platform. For your manifests: sim up {shlex.quote(str(own))}")
-    _up_documented(context, **arguments)
+    _up_documented(context, yes=yes, **arguments)
 
 
 def _meant_deployment(stack_id: str) -> tuple[str, ...]:
@@ -188,6 +188,7 @@ def _up_documented(
     name: str,
     ports: tuple[str, ...],
     keep_on_failure: bool,
+    yes: bool,
     as_json: bool,
 ) -> None:
     with spinner("loading"):
@@ -222,7 +223,7 @@ def _up_documented(
 
         if ports:
             raise BadInput("On Kubernetes no pod's port is published.", next_step="kubectl port-forward, not --port")
-        context.exit(up_on_kubernetes(document, wanted, keep_on_failure=keep_on_failure, as_json=as_json))
+        context.exit(up_on_kubernetes(document, wanted, keep_on_failure=keep_on_failure, yes=yes, as_json=as_json))
     planned = check_names(document, wanted)
     if wanted.policies is not None:
         complete = complete_plan(document, chosen_environment(document.topology, environment))
@@ -377,5 +378,8 @@ def _running_stack(client: docker.DockerClient, order: StackSpec) -> LiveStack |
         )
     if not memory.ready or not _matches(memory, order):
         state_of = "is up with another configuration" if memory.ready else "failed to start and was kept for inspection"
-        raise BadInput(f"Stack {order.name!r} {state_of}.", next_step=f"sim down --stack {order.name}, or another name")
+        raise BadInput(
+            f"Stack {order.name!r} {state_of}.",
+            next_step=f"another --stack name; or sim down --stack {order.name}, which deletes its data",
+        )
     return open_stack(client, memory.id)

@@ -23,7 +23,8 @@ from sim.backends.kubernetes.lifecycle import (
 from sim.backends.kubernetes.operators.real.installing import installed_operators
 from sim.backends.kubernetes.operators.traefik import traefik_location
 from sim.backends.kubernetes.platform.planning import check_options, checked_plan, prepare_plan
-from sim.backends.kubernetes.platform.raising import heal_platform, open_platform, raise_platform
+from sim.backends.kubernetes.platform.raising import heal_platform, open_platform, platform_manifests, raise_platform
+from sim.backends.kubernetes.platform.risks import data_at_risk
 from sim.backends.kubernetes.platform.stack import ClusterStack, load_platform
 from sim.backends.kubernetes.ports.local_ports import local_port
 from sim.backends.kubernetes.resources import SERVICES
@@ -31,6 +32,7 @@ from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.preparing import StackOptions, TopologyFile
 from sim.cli.stack.status_view import print_secrets, server_lines, status_document
 from sim.cli.stack.welcome import SecureAddress
+from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput, SimError
@@ -43,7 +45,9 @@ if TYPE_CHECKING:
 _HTTPS = 443
 
 
-def up_on_kubernetes(document: TopologyFile, options: StackOptions, *, keep_on_failure: bool, as_json: bool) -> int:
+def up_on_kubernetes(
+    document: TopologyFile, options: StackOptions, *, keep_on_failure: bool, yes: bool, as_json: bool
+) -> int:
     """Returns the exit code."""
     check_options(options)
     planned = checked_plan(document, options)
@@ -58,7 +62,10 @@ def up_on_kubernetes(document: TopologyFile, options: StackOptions, *, keep_on_f
         earlier = load_platform(running.cluster)
         running.keep = running.keep or keep_on_failure
         if earlier is not None and earlier.state.ready:
-            heal_platform(open_platform(client, running))
+            present = open_platform(client, running)
+            heal_platform(present)
+            risks = data_at_risk(present, platform_manifests(present.cluster, plan).objects)
+            require_consent("Applying the overlay again", risks, yes=yes)
         say(f"applying the overlay {plan.environment}")
         try:
             with startup_progress(tuple(server.name for server in plan.servers)) as progress:
@@ -142,5 +149,5 @@ def _require_same(running: RunningCluster, document: TopologyFile, options: Stac
     if not (same and same_platform(cluster.topology, document.text)):
         raise BadInput(
             f"Cluster {cluster.id!r} is up with another {'topology' if same else 'configuration of the platform'}.",
-            next_step=f"sim cluster down --stack {cluster.id}, or another --stack name",
+            next_step=f"another --stack name; or sim cluster down --stack {cluster.id}, which deletes its data",
         )

@@ -12,7 +12,7 @@ from sim.errors import BadInput
 from sim.report.printable import one_line
 from sim.support.wrapping import wrapped
 
-yes_option = click.option("--yes", is_flag=True, help="Do not ask when a stack of sim up PATH may lose data.")
+yes_option = click.option("--yes", is_flag=True, help="Do not ask when a stack may lose data.")
 
 
 def require_consent(action: str, risks: Sequence[str], *, yes: bool, consent: str = "--yes") -> None:

@@ -89,6 +89,9 @@ class RedisServer:
         """Write all keys to the data directory; returns when they are there."""
         self._ask(lambda client: client.save())
 
+    def has_keys(self) -> bool:
+        return bool(self._ask(lambda client: client.info("keyspace")))
+
     def clear(self) -> int:
         """Delete the keys of every database. Returns how many."""
 

@@ -32,5 +32,8 @@ class CachePart(DataPart[RedisServer]):
     def differences(self) -> Sequence[str]:
         return (self.mark,) if self.mark and self.client.get(self.mark) is not None else ()
 
+    def has_changed(self) -> bool:
+        return self.client.has_keys()
+
     def restore(self) -> tuple[int, int]:
         return self.client.clear(), 0

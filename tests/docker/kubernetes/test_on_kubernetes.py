@@ -7,13 +7,18 @@ import secrets
 import subprocess
 from pathlib import Path
 
+import pytest
+
 from scenarios import SCENARIOS
 from sim.backends.containers.engine import connect
 from sim.backends.containers.sweeping import stacks_present
+from sim.backends.kubernetes.lifecycle import open_cluster
+from sim.backends.kubernetes.platform.raising import open_platform
 from sim.backends.kubernetes.probing.own_pods import ROLE
 from sim.checks.judging import judge_run
 from sim.record import RECORD_FILE, read_record
 from sim.report.summary import rerun_command
+from sim.servers.redis.client import RedisServer
 from sim.verdict import Fidelity, Status
 from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.shared_cluster import skip_without_cluster
@@ -73,3 +78,46 @@ def test_scenarios_run_in_a_named_context_and_leave_nothing(tmp_path: Path) -> N
     record = read_record(tmp_path / "reports" / "latest" / RECORD_FILE)
     assert {result.name: result.verdict for result in record.scenarios} == dict.fromkeys(_CHOSEN, Status.PASS)
     assert ([one.name for one in record.left_out], left) == (["failover/cache-entries"], "")
+
+
+def test_up_again_asks_before_it_replaces_a_pod_with_data_on_an_empty_dir(tmp_path: Path) -> None:
+    """An edit by hand stands for a new release of sim: both make the overlay differ from what runs."""
+    skip_without_cluster()
+    name, environment = f"again-{secrets.token_hex(3)}", {**os.environ, "XDG_STATE_HOME": str(tmp_path / "state")}
+    up = ("up", "--on", "kubernetes", "--only", "redis", "--stack", name)
+    kubectl = ("cluster", "kubectl", "--namespace", "e-commerce-dev")
+
+    def sim(*arguments: str, exit_code: int = 0) -> str:
+        done = subprocess.run(
+            [*SIM, *arguments],
+            env=environment,
+            input="",
+            capture_output=True,
+            text=True,
+            timeout=_TIMEOUT_S,
+            check=False,
+        )
+        assert done.returncode == exit_code, f"{done.stdout}\n{done.stderr}"
+        return " ".join((done.stdout + done.stderr).split())
+
+    def edit() -> None:
+        sim(*kubectl, "set", "resources", "deployment/redis", "--limits=memory=333Mi", "--requests=memory=33Mi")
+        sim(*kubectl, "rollout", "status", "deployment/redis")
+
+    def cache() -> RedisServer:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setenv("XDG_STATE_HOME", environment["XDG_STATE_HOME"])
+            return open_platform(connect(), open_cluster(name)).servers.cache()
+
+    with removed_afterwards(name, environment):
+        sim(*up)
+        edit()
+        sim(*up)  # it replaces the pod, which has no data
+        cache().set("mine", "kept")
+        sim(*up)  # it replaces no pod
+        assert cache().get("mine") == "kept"
+        edit()
+        cache().set("mine", "kept")
+        assert "redis keeps its data on an emptyDir volume" in sim(*up, exit_code=2)
+        assert cache().get("mine") == "kept"
+        sim(*up, "--yes")

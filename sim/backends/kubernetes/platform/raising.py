@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
@@ -22,7 +22,7 @@ from sim.backends.kubernetes.operators.secret_store import platform_secrets
 from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned_objects
 from sim.backends.kubernetes.platform.stack import ClusterStack, SavedPlatform, load_platform, save_platform
 from sim.backends.kubernetes.platform.starting import wait_for_jobs, wait_for_servers
-from sim.backends.kubernetes.resources import SECRETS, Object
+from sim.backends.kubernetes.resources import SECRETS
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.under_test import ClusterAccess
 from sim.backends.preparing import TopologyFile, complete_plan
@@ -64,16 +64,14 @@ def raise_platform(
         plan=plan,
         secrets=secrets,
     )
-    manifests = access.manifests(access.overlay(plan.environment))
-    objects = planned_objects(manifests.objects, plan, complete_plan(access.document, plan.environment))
-    objects += beside_the_overlay(plan, access.document.topology)
+    manifests = platform_manifests(access, plan)
     earlier = load_platform(cluster)
     save_platform(cluster, earlier or SavedPlatform(saved, images))
-    _apply(running, manifests, objects)
+    _apply(running, manifests)
     spans = wait_for_servers(ClusterStack(client, access, saved), progress)
     stack = ClusterStack(client, access, replace(saved, spans=spans, ready=True, secrets=_secrets(running, plan)))
     stack.follow_pods()
-    wait_for_jobs(stack, objects)
+    wait_for_jobs(stack, manifests.objects)
     stack.wait_for_cluster()
     state.save_authority(stack.saved)
     if earlier is None or not earlier.state.ready:
@@ -86,6 +84,13 @@ def raise_platform(
         freshness.save(stack.id, contents)
         save_platform(cluster, SavedPlatform(stack.saved, images))
     return stack
+
+
+def platform_manifests(access: ClusterAccess, plan: Plan) -> Manifests:
+    """What is applied for the plan."""
+    manifests = access.manifests(access.overlay(plan.environment))
+    objects = planned_objects(manifests.objects, plan, complete_plan(access.document, plan.environment))
+    return replace(manifests, objects=[*objects, *beside_the_overlay(plan, access.document.topology)])
 
 
 def saved_platform(running: RunningCluster) -> SavedPlatform:
@@ -120,17 +125,17 @@ def _access(running: RunningCluster, images: Mapping[str, str]) -> ClusterAccess
     return ClusterAccess(running, TopologyFile(text, parse_topology(text, "the cluster's topology")), images)
 
 
-def _apply(running: RunningCluster, manifests: Manifests, objects: Sequence[Object]) -> None:
+def _apply(running: RunningCluster, manifests: Manifests) -> None:
     applier = Applier(running.api, "sim")
     refusals = []
-    for wanted in in_order(objects):
+    for wanted in in_order(manifests.objects):
         try:
             applier.apply(wanted)
         except Refused as error:
             refusals.append((wanted, error.evidence))
     if refusals:
         raise BadInput(
-            f"The API server rejected {len(refusals)} of the overlay's {len(objects)} objects.",
+            f"The API server rejected {len(refusals)} of the overlay's {len(manifests.objects)} objects.",
             evidence="\n".join(manifests.refusal(*refusal) for refusal in refusals[:_SHOWN_REFUSALS]),
             next_step="sim render kustomize DIR writes these files; they follow from the topology",
         )
