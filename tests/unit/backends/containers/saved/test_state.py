@@ -108,7 +108,7 @@ def test_invalid_state_file_is_an_error_that_names_the_command_to_remove_it(home
     (home / "t1" / "stack.json").write_bytes(content)
     with pytest.raises(RigError, match="saved state of stack t1") as caught:
         state.load("t1")
-    assert "sim sweep --all" in caught.value.next_step
+    assert "sim down --stack t1" in caught.value.next_step
 
 
 def test_unknown_stack_is_bad_input() -> None:
