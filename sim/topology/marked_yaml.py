@@ -37,6 +37,9 @@ _LOADER: type[yaml.SafeLoader | yaml.CSafeLoader] = getattr(yaml, "CSafeLoader",
 
 
 _BEYOND_LIBYAML = "exceeded maximum nesting depth"  # it reads ahead, so its own higher limit may be met first
+# A bracket, or a column of indentation, opens at most two levels. Below both of these a text is within the limit.
+_FEW_BRACKETS = MAX_DEPTH // 5
+_DEEP_INDENTATION = re.compile(f" [ ?:-]{{{MAX_DEPTH // 5}}}")
 _STANDARD_TAGS = frozenset(f"tag:yaml.org,2002:{name}" for name in ("str", "seq", "map"))
 _START = Mark(1, 1)
 
@@ -178,8 +181,10 @@ def _strings_within_limit(text: str) -> list[str]:
 
 
 def _may_be_too_deep(text: str) -> bool:
-    """Each level needs an indicator of its own."""
-    return len(text) > MAX_DEPTH and sum(map(text.count, "[{:-?")) > MAX_DEPTH
+    """Spares most texts the parser. Each level needs an indicator, and a bracket, an alias or more indentation."""
+    if len(text) <= MAX_DEPTH or sum(map(text.count, "[{:-?")) <= MAX_DEPTH:
+        return False
+    return text.count("[") + text.count("{") > _FEW_BRACKETS or "*" in text or bool(_DEEP_INDENTATION.search(text))
 
 
 def plain_yaml(data: Plain) -> str:

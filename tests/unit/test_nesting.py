@@ -132,6 +132,11 @@ _INPUTS = {
         ["."],
         "web.yaml",
     ),
+    "indented yaml in a ConfigMap": lambda depth: (
+        {"web.yaml": _web_with("".join(f"{' ' * level}a:\n" for level in range(min(depth, 700))))},
+        ["."],
+        "web.yaml",
+    ),
     "json in json in a ConfigMap": lambda depth: (
         {"web.yaml": _web_with(json.dumps({"inner": _json(depth)}))},
         ["."],
