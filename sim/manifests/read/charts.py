@@ -15,7 +15,7 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.manifests.read.chart_dependencies import Chart, with_dependencies
-from sim.manifests.read.chart_values import document_of, ignored_values, text_of
+from sim.manifests.read.chart_values import document_of, ignored_values, require_shallow_values, text_of
 from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.manifest_set import Beyond, Cause, Location, Manifest, ManifestSet, Release, Unread
 from sim.manifests.read.pipelines import given_by_pipeline, is_misspelt_value, left_empty, line_at
@@ -25,6 +25,7 @@ from sim.manifests.read.renderings import Renderings
 from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
 from sim.manifests.read.templates import Templates
 from sim.manifests.read.values import mapping
+from sim.nesting import TooDeepError
 from sim.support.programs import program_path
 
 TIMEOUT_S = 120
@@ -45,6 +46,7 @@ _SCAFFOLD = re.compile(r"^(?:name|version): *(?:%%\w+%%|\{\{|<\w+>|\$\{)", re.MU
 _VERSION_TO_COME = re.compile(r"""^version: *(?:''|""|["']?[A-Z_$@]+["']?)?[ \r]*$""", re.MULTILINE)
 """A pipeline fills it in when it packs the chart."""
 _SYNTAX_ERROR = re.compile(r"parse error at|cannot load|validation: chart|failed to parse")
+_BEYOND_HELM = "exceeded max depth"
 _MOST_MADE_UP = 20
 DEFAULT_RELEASE = "release-name"
 _ADVICE = re.compile(r"\s*Use --debug flag.*")
@@ -84,9 +86,14 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         if sign.search(text_of(own.file)):
             note = f"skipped, because it is {what}: {folder.name}"
             return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
+    require_shallow_values(folder, options.values)
     try:
         with _complete_chart(folder, options) as chart:
+            for dependency in chart.local.values():
+                require_shallow_values(dependency, ())
             rendered, demanded = _render_chart(folder, chart.folder, options, namespace)
+    except TooDeepError:
+        raise
     except BadInput as error:
         message = f"a Helm chart, which must be rendered first: {error.what}"
         failure = Unread(Cause.NOT_BUILT, own, message, error.next_step)
@@ -94,12 +101,16 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     entries = frozenset(path / CHART_FILE for path in (folder, *chart.local.values()))
     if rendered.returncode:
         failure = _failure(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
+        if _BEYOND_HELM in rendered.stderr:
+            raise TooDeepError(f"What {failure.location.file} renders")
         failure = _explain_failure(failure, chart, options, has_made_up=bool(demanded))
         return ManifestSet([folder], (), [failure], entries=entries)
     settings = " ".join((*options.settings, *(text for flag, text in options.inline if flag == "--set-json")))
     release = Release(options.release, tuple(file.resolve() for file in options.values), options.has_settings, settings)
     parsed = parse_objects(rendered.stdout)
     templates = Templates(folder, rendered.stdout, chart.local)
+    if parsed.too_deep_line:
+        raise TooDeepError(f"What {templates.file(parsed.too_deep_line - 1)} renders")
     renderings = _renderings(folder, options, namespace, rendered.stdout)
     manifests = [
         Manifest(
