@@ -6,10 +6,12 @@ import ast
 import gc
 import signal
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import pytest
 from hypothesis import HealthCheck, settings
+
+from sim.support.redaction import GATE
 
 # On a busy machine a correct example takes longer than Hypothesis' default of 200 ms. The examples are seeded, so
 # that no run fails by chance.
@@ -35,6 +37,14 @@ def _parse_without_collecting(*args, **kwargs):
 
 
 ast.parse = _parse_without_collecting
+
+
+@pytest.fixture(autouse=True)
+def _empty_gate() -> Iterator[None]:
+    """Each test begins as a new process does. One test's password may be an everyday word of the next."""
+    GATE.forget()
+    yield
+    GATE.forget()
 
 
 def pytest_configure() -> None:

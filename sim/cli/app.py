@@ -25,7 +25,9 @@ from sim.cli.commands import COMMANDS, GROUPS, WITH_OWN_MANIFESTS
 from sim.cli.terminal.fitting import fit_to_terminal
 from sim.cli.terminal.spinner import heartbeat, spinner
 from sim.errors import EXIT_BAD_INPUT, EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, NeedsDocumentedPlatform, SimError
+from sim.support.gated_output import gated_streams
 from sim.support.open_files import raise_own_limit
+from sim.support.redaction import GATE
 
 _QUERIES = frozenset({"status", "env", "ls"})
 _ENDLESS = frozenset({"dashboard", "dev", "shell", "logs", "docs", "cluster"})
@@ -85,6 +87,11 @@ def main() -> NoReturn:
     keep_bytecode()
     raise_own_limit()
     atexit.register(gc.freeze)  # or Python would take every module apart just before the process ends
+    with gated_streams():
+        _run()
+
+
+def _run() -> NoReturn:
     try:
         command = " ".join(sys.argv[1:2])
         with (
@@ -131,7 +138,7 @@ def _without_garbage_collection() -> Iterator[None]:
 
 
 def _print_error(message: str) -> None:
-    text = fit_to_terminal(f"error: {message}", sys.stderr)
+    text = fit_to_terminal(f"error: {GATE.redact(message)}", sys.stderr)
     click.echo(text.replace("error:", click.style("error:", fg="red", bold=True), 1), err=True)
 
 
@@ -146,5 +153,5 @@ def _as_interrupt(_signal: int, _frame: FrameType | None) -> None:
 
 def _saved_traceback() -> Path:
     with tempfile.NamedTemporaryFile("w", prefix="sim-", suffix=".txt", delete=False) as file:
-        traceback.print_exc(file=file)
+        file.write(GATE.redact(traceback.format_exc()))
     return Path(file.name)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -20,6 +21,8 @@ from sim.manifests.audit.model import Severity
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.units.finding import Unit, find_units, has_manifests
 from sim.report.audit import WRITERS, audit_text
+from sim.report.redacted_results import redacted_results
+from sim.support.redaction import GATE
 from sim.support.settings.project import find_project
 from sim.topology.load import PACKAGED
 from sim.topology.model import EnvironmentName
@@ -74,6 +77,7 @@ def audit(
         found = audit_with_server(sources.with_arguments(paths, project).all_units(), server=server)
     else:
         found = _audit_topology(topology_path, environment, server=server)
+    found = _redacted(found)
     for form, path in (("sarif", sarif), ("junit", junit)):
         if path is not None:
             write_output(path, WRITERS[form](found))
@@ -86,6 +90,15 @@ def audit(
         return EXIT_PLATFORM_FAILED
     undecided = [result for result in found.unavailable if strict or not result.beyond_fidelity]
     return EXIT_UNKNOWN if not found.objects or undecided else EXIT_PASS
+
+
+def _redacted(found: Audit) -> Audit:
+    return replace(
+        found,
+        findings=redacted_results(found.findings),
+        unavailable=redacted_results(found.unavailable),
+        notes=tuple(map(GATE.redact, found.notes)),
+    )
 
 
 def audit_with_server(units: Sequence[Unit], *, server: bool | None) -> Audit:

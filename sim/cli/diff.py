@@ -12,6 +12,7 @@ from sim.cli import options
 from sim.cli.api_server import api_server, manifest_options
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
 from sim.manifests.diff.changes import ManifestChanges, compare_sets
+from sim.manifests.diff.redacted import redacted_changes
 from sim.manifests.diff.text import changes_text
 from sim.manifests.diff.updates import refused_updates
 from sim.manifests.read.charts import CHART_FILE, ChartOptions
@@ -46,7 +47,7 @@ def diff(
 
     Shows the objects and fields that differ, as a cluster would see them, and what follows: updates that will be
     rejected, connections that NetworkPolicies open or close, RBAC permissions granted or revoked, and how many pods a
-    drain may evict. Values of Secrets are not shown. Your cluster is not contacted.
+    drain may evict. Values of Secrets and other passwords are not shown. Your cluster is not contacted.
     """
     charts = [(path / CHART_FILE).is_file() or path.name == CHART_FILE for path in map(Path, (old, new))]
     before, after = (  # one side may be an export of what the chart has deployed
@@ -56,6 +57,7 @@ def diff(
     changes = compare_sets(before, after)
     if any(change.new for change in changes.objects):
         changes = _with_dry_run(changes, before, after, server=server)
+    changes = redacted_changes(changes)
     if as_json:
         click.echo(json.dumps({"schema": 1, **asdict(changes)}, indent=2, ensure_ascii=False))
     else:

@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from sim.errors import BadInput, RigError
+from sim.support.gated_output import unredacted
 
 _NAMED = {
     "readme": "README.md",
@@ -45,7 +46,8 @@ def docs(*, page: str | None) -> None:
                 click.echo(f"{name:<{width}}  {path}")
         click.echo(f"\nsim docs PAGE prints one, and sim docs RULE explains a rule. The files are in {folder}")
     elif page in known:
-        click.echo((folder / known[page]).read_text(encoding="utf-8"), nl=False)
+        with unredacted():  # the logins in its examples are no secrets
+            click.echo((folder / known[page]).read_text(encoding="utf-8"), nl=False)
     else:
         click.echo(_explain_rule(page, list(known)))
 

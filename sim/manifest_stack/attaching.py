@@ -62,7 +62,7 @@ def attached(running: RunningCluster, saved: SavedDeployment) -> Iterator[Deploy
             cluster=cluster,
             relay=undo.enter_context(relay_in(cluster)),
             view=view,
-            recorder=Recorder(History(), clock, clock.now_s(), saved.secrets),
+            recorder=Recorder(History(), clock, clock.now_s()),
             inventory=discover({}),
             provided={},
             say=_ignore,

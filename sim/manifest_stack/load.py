@@ -33,11 +33,10 @@ _WARM_UP_S = 3.0
 @contextmanager
 def flows_of(stack: ManifestStack, project: Project) -> Iterator[dict[str, Flow]]:
     """Yields those that work, by the name of their journey or their Service. Raises SimError."""
-    known_secrets = set(stack.deployment.secrets)
     with attached(stack.running, stack.deployment) as platform:
-        recorder = replace(platform.recorder, secrets=known_secrets, inventories=[platform.inventory])
+        recorder = platform.recorder
         balancer = Balancer(platform)
-        with closing(balancer.pool), tried_journeys(platform, recorder, project.journeys, known_secrets, None) as tried:
+        with closing(balancer.pool), tried_journeys(platform, recorder, project.journeys, None) as tried:
             for journey in JourneyTried.all_in(recorder.history):
                 if not journey.is_ok:
                     raise RigError(f"{journey.target} does not work: {journey.message}.", next_step=journey.fix)

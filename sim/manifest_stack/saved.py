@@ -17,6 +17,8 @@ from sim.errors import RigError
 from sim.manifests.discover.created import Created
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.observed import Observed
+from sim.manifests.discover.secrets import learn_objects
+from sim.support.redaction import GATE
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.sources import Sources
@@ -80,7 +82,7 @@ def describe_deployment(platform: Deployed) -> SavedDeployment:
         created=[(made.resource, list(made.objects), list(made.pods.items())) for made in inventory.created],
         observed=inventory.observed,
         operators=[(server, [operator.id for operator in own]) for server, own in platform.operators.items()],
-        secrets=frozenset(platform.recorder.secrets),
+        secrets=GATE.secrets,
         version=short_key([json.dumps(workloads, default=str)]),
     )
 
@@ -107,9 +109,12 @@ def load_deployment(stack_id: str) -> SavedDeployment:
     """Raises RigError."""
     file = state.folder(stack_id) / _FILE
     try:
-        return _SAVED.validate_json(file.read_bytes()) if file.exists() else _from_applied_objects(stack_id)
+        saved = _SAVED.validate_json(file.read_bytes()) if file.exists() else _from_applied_objects(stack_id)
     except (OSError, ValueError) as error:  # its text may quote a Secret
         raise RigError(f"{file} cannot be read.", next_step="remove that file, then sim up PATH") from error
+    GATE.learn(saved.secrets)
+    learn_objects(dict(saved.objects))
+    return saved
 
 
 def _from_applied_objects(stack_id: str) -> SavedDeployment:

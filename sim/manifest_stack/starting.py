@@ -34,8 +34,10 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.objects import GENERATED
 from sim.manifests.units.finding import Unit
+from sim.report.redacted_results import redacted_results
 from sim.result import Step
 from sim.support.generated import GENERATED_VALUES
+from sim.support.redaction import GATE
 from sim.topology.object_id import ObjectId
 from sim.topology.plan.resolver import server_called
 from sim.verdict import Status
@@ -48,7 +50,6 @@ from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.reuse import Earlier
 from sim.verify.events.start import ApplyRejected, ImageUnavailable, Start
 from sim.verify.options import LiveOptions
-from sim.verify.redaction import Redactor
 from sim.verify.sources import Sources
 from sim.verify.steps.results import judged
 
@@ -98,8 +99,7 @@ def started_stack(
         _refuse_unknown(required_names, context.inventory)
         with context.state.resources:
             context.once(deployed)
-            redactor = Redactor.of([context.inventory], context.state.secrets)
-            yield Started(ManifestStack(options.stack), list(map(redactor.text, dict.fromkeys(context.state.notes))))
+            yield Started(ManifestStack(options.stack), list(map(GATE.redact, dict.fromkeys(context.state.notes))))
 
 
 def refuse_unreadable(unit: Unit, sources: Sources) -> None:
@@ -139,7 +139,7 @@ def verification_of(  # noqa: PLR0917 - the fields that have no default
         environment="",
         documented=lambda _unit: None,
         hooks=hooks,
-        state=RunState(secrets=sources.secrets(units)),
+        state=RunState(),
     )
 
 
@@ -166,9 +166,8 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, built: Mappi
 
     def on_deployed(context: Verification, platform: Deployed) -> None:
         assert platform.cluster.kept  # noqa: S101 - only then is it called
-        redactor = Redactor.of([platform.inventory], context.state.secrets)
-        unapplied = {subject: redactor.text(why) for subject, why in _unapplied(platform).items()}
-        failures = _failures(context, platform, redactor) | unapplied
+        unapplied = {subject: GATE.redact(why) for subject, why in _unapplied(platform).items()}
+        failures = _failures(context, platform) | unapplied
         saved = replace(
             describe_deployment(platform),
             sources=sources,
@@ -216,21 +215,19 @@ def _unapplied(platform: Deployed) -> dict[str, str]:
     return unapplied
 
 
-def _failures(context: Verification, platform: Deployed, redactor: Redactor) -> dict[str, str]:
+def _failures(context: Verification, platform: Deployed) -> dict[str, str]:
     """Step 3's diagnosis of each workload that is not up, and of each image that was not built."""
     down = {event.target for event in Start.all_in(platform.recorder.history) if event.outcome is not Outcome.OK}
     down |= {event.target for event in ImageUnavailable.all_in(platform.recorder.history) if event.build_failed}
     failures = dict.fromkeys(sorted(down), "")
     results = judged(Step.STARTS, context, finished=True) if down else ()
-    for result in redactor.results(list(results)):
+    for result in redacted_results(results):
         if result.subject in down and result.status is not Status.PASS:
             lines = (result.message, *result.evidence, result.mend and f"Fix: {result.mend}")
             failures[result.subject] += "".join(f"{line}\n" for line in lines if line)
     for workload in (workload for workload in platform.workloads if str(workload.id) in down):
         cause, subject = platform.cause(workload), str(workload.id)
-        log = redactor.text(
-            "\n".join(platform.log_lines(workload, cause.pod, cause.container, previous=cause.previous))
-        )
+        log = GATE.redact("\n".join(platform.log_lines(workload, cause.pod, cause.container, previous=cause.previous)))
         # A supervisor's last words, such as gunicorn's, bury the error in the user's code.
         buried = (line for line in error_lines(log)[:_FIRST_ERRORS] if line.strip() not in failures[subject])
         failures[subject] += "".join(f"Earlier in its log: {line}\n" for line in buried)

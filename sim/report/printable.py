@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+from sim.support.redaction import GATE
+
 _ESCAPE_SEQUENCE = re.compile(r"\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)|[@-Z\\-_])")
 _UNPRINTABLE = re.compile(
     "[\x00-\x08\x0b-\x1f\x7f-\x9f"  # control characters except tab and newline
@@ -15,8 +17,12 @@ _MARK = "\N{REPLACEMENT CHARACTER}"
 
 
 def printable(text: str) -> str:
-    """``text`` without colour codes, with each remaining unprintable character replaced by a visible mark."""
-    return _UNPRINTABLE.sub(_MARK, _ESCAPE_SEQUENCE.sub("", text.replace("\r\n", "\n")))
+    """``text`` without colour codes, with each remaining unprintable character replaced by a visible mark.
+
+    It also passes the gate, which would not recognise a secret once a format has cut, wrapped or escaped it.
+    """
+    plain = GATE.safeguard(_ESCAPE_SEQUENCE.sub("", text))
+    return _UNPRINTABLE.sub(_MARK, plain.replace("\r\n", "\n"))
 
 
 def one_line(text: str) -> str:

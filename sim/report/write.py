@@ -20,7 +20,8 @@ from sim.record import HISTORY_FILE, RECORD_FILE, Record
 from sim.report.html import render_html
 from sim.report.run.histograms import write_histograms
 from sim.report.run.run_junit import render_junit
-from sim.support.redaction import redact, redact_file, redact_value
+from sim.support.gated_output import safeguard_file, write_gated
+from sim.support.redaction import GATE
 from sim.topology.model import Topology
 
 PAGE_FILE = "index.html"
@@ -61,14 +62,15 @@ def write_run(
 ) -> Record:
     """Writes ``record.json``, ``junit.xml``, ``index.html`` and ``logs/``; returns the record as written.
 
-    ``logs``: server → log, for servers that may explain a failure. ``secrets`` are removed from every text and never
-    stored. The history file is redacted too, so it must be closed before. Without ``topology`` the page has no diagram.
+    ``logs``: server → log, for servers that may explain a failure. ``secrets`` are those of the stacks, which other
+    processes may have run. The history file is redacted too, so it must be closed before. Without ``topology`` the page
+    has no diagram.
     """
-    hidden = tuple(secrets)
-    clean_logs = {name: redact(text, hidden) for name, text in logs.items()}
-    clean = redact_value(replace(record, failed_logs=tuple(sorted(clean_logs))), hidden)
+    GATE.learn(secrets)
+    clean_logs = {name: GATE.redact(text) for name, text in logs.items()}
+    clean = GATE.redact_all(replace(record, failed_logs=tuple(sorted(clean_logs))))
     try:
-        redact_file(directory / HISTORY_FILE, hidden)
+        safeguard_file(directory / HISTORY_FILE, strictly=True)
         if clean_logs:
             (directory / LOGS_FOLDER).mkdir(exist_ok=True)
         for name, text in clean_logs.items():
@@ -78,7 +80,7 @@ def write_run(
         _write(directory / RECORD_FILE, clean.to_json())
         _write(directory / JUNIT_FILE, render_junit(clean))
         page = render_html(clean, topology, observations, clean_logs, {name: log_path(name) for name in clean_logs})
-        _write(directory / PAGE_FILE, redact(page, hidden))
+        _write(directory / PAGE_FILE, GATE.safeguard(page, strictly=True))
     except OSError as error:
         raise RigError(
             f"the report could not be written to {directory} ({error.strerror}).", next_step="free some disk space"
@@ -123,5 +125,5 @@ def find_run(path: Path) -> Path:
 
 def _write(path: Path, text: str) -> None:
     beside = path.with_name(f".{path.name}.part")
-    beside.write_text(text, encoding="utf-8", errors="replace", newline="\n")
+    write_gated(beside, text)
     os.replace(beside, path)  # noqa: PTH105 - its atomicity is the point

@@ -22,7 +22,7 @@ from sim.run.live_verdict import LiveVerdict
 from sim.run.needed_servers import NeededServers
 from sim.scenario import Scenario, ScenarioContext
 from sim.support.contention import Meter, NoMeter
-from sim.support.redaction import redact
+from sim.support.redaction import GATE
 from sim.support.user_code import error_text
 from sim.topology.model import Topology
 from sim.topology.names import deployment_names
@@ -196,7 +196,7 @@ class ScenarioRunner:
         verdict = self.judged.pop(scenario.name, None)
         if verdict is None:
             verdict, _ = judge_attempt(scenario, latest_evidence(self._context(scenario)))
-        reason = redact(str(verdict.reason), tuple(self.stack.secrets.values()))
+        reason = GATE.redact(str(verdict.reason))
         return LiveVerdict(scenario.name, verdict.status, reason, verdict.beyond_fidelity, bool(verdict.contradiction))
 
     def _absent(self, scenario: Scenario) -> list[str]:

@@ -103,13 +103,11 @@ def _undecodable(content: bytes, error: UnicodeDecodeError, encoding: str) -> Un
     if encoding.startswith(("utf-16", "utf-32")):
         name = encoding[:6].upper()
         return UndecodableError(*place, f"not whole {name} text ({error.reason})", "save it again, as UTF-8")
-    start = max(content.rfind(white, 0, error.start) for white in (b" ", b"\t", b"\r", b"\n")) + 1
-    word = content[start:].split(maxsplit=1)[0][:_SHOWN_WIDTH].decode(encoding, errors="backslashreplace")
-    byte = f"byte 0x{content[error.start]:02x} in '{word}'"
+    # The line and the column are enough. The byte may be in a password, so nothing of the content is quoted.
     if encoding != "utf-8":
-        return UndecodableError(*place, f"not {encoding} text, which its first lines name ({byte})")
+        return UndecodableError(*place, f"not {encoding} text, which its first lines name")
     return UndecodableError(
         *place,
-        f"not UTF-8 text ({byte}), and nothing says which code page it is",
+        "not UTF-8 text, and nothing says which code page it is",
         "save it as UTF-8, or name the code page in the first line, such as '# coding: cp1252'",
     )

@@ -17,12 +17,15 @@ from contextlib import suppress
 from queue import SimpleQueue
 from typing import Any
 
+from sim.support.redaction import GATE
 from sim.testing import messages
 
 _POLL_S = 0.1
 _READ_BYTES = 1 << 16
 _INTERRUPTIBLE = frozenset({"start", "join", "begin_turn", "inject", "reset", "adopt_contents"})
 """Cleaning up always runs to its end."""
+_PRINTED = frozenset({"caveats", "last_reset", "beyond_checkpoints", "hint_at_manifests", "logs_of_turn"})
+"""The calls whose results are text for pytest's output. The others give names and credentials to the tests."""
 
 
 class Server:
@@ -36,7 +39,7 @@ class Server:
         self._interruptible = self._abandoned = False
 
     def say(self, text: str) -> None:
-        self._send(messages.SAY, text)
+        self._send(messages.SAY, GATE.redact(text))
 
     def serve(self, operations: Any) -> None:
         """Returns after ``close``, which is called here if the parent does not."""
@@ -55,9 +58,10 @@ class Server:
         try:
             self._interruptible = name in _INTERRUPTIBLE
             self._interrupt()
-            return messages.RESULT, getattr(operations, name)(*arguments)
+            result = getattr(operations, name)(*arguments)
+            return messages.RESULT, GATE.redact_all(result) if name in _PRINTED else result
         except Exception as error:  # noqa: BLE001 - raised again in the caller
-            return messages.ERROR, messages.describe(error, traceback.format_exc())
+            return messages.ERROR, _redacted_error(error)
         finally:
             self._interruptible = False
 
@@ -96,6 +100,12 @@ class Server:
         with self._writing, suppress(BrokenPipeError):
             while data and not self._abandoned:
                 data = data[os.write(self._answers, data) :]
+
+
+def _redacted_error(error: Exception) -> tuple[Any, ...]:
+    """The tests' process does not know the secrets."""
+    name, arguments, attributes = messages.describe(error, traceback.format_exc())
+    return name, GATE.redact_all(arguments), {key: GATE.redact_all(value) for key, value in attributes.items()}
 
 
 def _signal_main_thread(number: int) -> None:

@@ -18,6 +18,8 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TextIO, TypedDict
 
+from sim.support.gated_output import gated_streams
+from sim.support.redaction import GATE
 from sim.testing.locks import lock, try_lock
 
 if TYPE_CHECKING:
@@ -74,7 +76,7 @@ def main() -> None:
     alive = lock(folder / KEEPER, deadline_s=_LOCK_DEADLINE_S)
     if alive is None:
         raise SystemExit("another keeper has this folder")
-    with alive:
+    with alive, gated_streams():
         unused = _run_stack(folder)
         with unused:  # a process that joins now waits until all is removed, then starts a new stack
             shutil.rmtree(folder, ignore_errors=True)
@@ -93,7 +95,7 @@ def _run_stack(folder: Path) -> TextIO:
             write(folder / RESULT, {"stack": found.name})
             unused = _until_unused(folder)
     except SimError as error:
-        write(folder / RESULT, {"error": str(error)})
+        write(folder / RESULT, {"error": GATE.redact(str(error))})
     return unused or _until_unused(folder)
 
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from sim.backends.preparing import Say
 from sim.errors import RigError, SimError
-from sim.support.redaction import redact
+from sim.support.redaction import GATE
 from sim.support.settings.project import find_project, other_manifests
 from sim.testing import QUICK, shared
 from sim.testing.faults import ActiveFault
@@ -135,9 +135,9 @@ class Operations:
     def fail_migration(self, stack_id: str, baseline: str, reason: str, trace: str) -> None:
         """Record the failure for the run's other tests, and raise it without the stack's secrets."""
         assert self._shared is not None  # noqa: S101 - join comes first
-        secrets = self._stack(stack_id).secrets.values()
-        self._shared.fail_migration(baseline, redact(reason, secrets))
-        raise RigError(f"pytest_sim_migrate failed, so no test can use the servers.\n{redact(trace, secrets)}")
+        self._opened(stack_id)  # the gate learns its secrets
+        self._shared.fail_migration(baseline, GATE.redact(reason))
+        raise RigError(f"pytest_sim_migrate failed, so no test can use the servers.\n{trace}")
 
     def logs_of_turn(self, stack_id: str) -> dict[str, str]:
         return logs_since(self._stack(stack_id), self._turn_began_s)

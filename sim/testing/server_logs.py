@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from sim.errors import Unreachable
-from sim.support.redaction import redact
+from sim.support.redaction import GATE
 
 if TYPE_CHECKING:
     from sim.backends.containers.stack import LiveStack
@@ -23,7 +22,7 @@ def logs_since(stack: LiveStack, since_s: float) -> dict[str, str]:
             log = b"".join(stack.engine.log_stream(server, since_s=since_s, tail=MOST_LINES + 1))
         except Unreachable as error:
             log = error.what.encode()
-        lines = excerpt(log.decode(errors="replace"), stack.secrets.values())
+        lines = excerpt(log.decode(errors="replace"))
         if state != "running":
             lines.append(f"(container {state})")
         if lines:
@@ -31,8 +30,8 @@ def logs_since(stack: LiveStack, since_s: float) -> dict[str, str]:
     return found
 
 
-def excerpt(log: str, secrets: Iterable[str]) -> list[str]:
+def excerpt(log: str) -> list[str]:
     """The last lines, shortened. Secrets are redacted first: half of one would no longer be found."""
-    lines = redact(log, secrets).splitlines()
+    lines = GATE.redact(log).splitlines()
     shown = [line if len(line) <= _LINE_CHARACTERS else f"{line[:_LINE_CHARACTERS]}…" for line in lines[-MOST_LINES:]]
     return shown if len(lines) <= MOST_LINES else [f"(only the last {MOST_LINES} lines)", *shown]

@@ -64,10 +64,8 @@ class Hooks:
 class RunState:
     """What a verification accumulates while it runs."""
 
-    secrets: set[str] = field(default_factory=set, repr=False)
-    """The values to redact. Steps add those that they generate or read."""
     deployed_inventories: list[Inventory] = field(default_factory=list, repr=False)
-    """For redaction, with what operators have created: the name of a Service is no secret, although a Secret has it."""
+    """What runs, with what operators have created."""
     notes: list[str] = field(default_factory=list)
     replacements: list[Replacement] = field(default_factory=list)
     """What ran in place of something else."""
@@ -144,7 +142,6 @@ class Verification:
 
         supplies = supplies_for(unit, self.options.supply)
         self.state.supplies.append((unit, supplies))
-        self.state.secrets |= supplies.secrets
         return supplies
 
     @property

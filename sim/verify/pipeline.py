@@ -11,12 +11,14 @@ from typing import TYPE_CHECKING
 from sim.errors import RigError
 from sim.manifests.units.draft import draft_of
 from sim.manifests.units.guesses import Guessed
+from sim.report.redacted_results import redacted_results
 from sim.result import Result, Step, StepRun, has_live_step, unfinished
+from sim.support.gated_output import safeguard_folder
+from sim.support.redaction import GATE
 from sim.verify.checks.acceptance import Acceptance, notes_on
 from sim.verify.checks.judge import LIVE_STEPS, Evidence
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.context import Verification
-from sim.verify.redaction import Redactor
 from sim.verify.report.causes import cause_keys
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import workload_rows
@@ -69,7 +71,6 @@ class _Outcome:
     runs: Sequence[StepRun]
     old_runs: Sequence[StepRun]
     interrupted: bool
-    redactor: Redactor
 
 
 def verify(context: Verification, request: Request, tell: Callable[[Report], None]) -> Report:
@@ -92,7 +93,7 @@ def _prepare(context: Verification, request: Request, tell: Callable[[Report], N
     guessed = {unit.name: Guessed.of(unit) for unit in context.units}
     saved = Saved(_heading(context, request), (), request.acceptances, _today(), old=None, guessed=guessed)
     if shard := context.options.shard:
-        shards = describe_shard(context, shard, _redactor_of([context]).text)
+        shards = describe_shard(context, shard)
         saved = replace(saved, heading=replace(saved.heading, shards=shards))
         context = replace(context, steps=steps_of_shard(context.steps, shard))
     tracker = _tracker(context, request)
@@ -102,7 +103,7 @@ def _prepare(context: Verification, request: Request, tell: Callable[[Report], N
             context = narrowed.applied_to(context)
             context.state.replacements += narrowed.replacements
             saved = replace(saved, heading=replace(saved.heading, since=narrowed.since), carried=narrowed.carried)
-    hooks = replace(context.hooks, on_results=_reporting_hook(context, saved, tell))
+    hooks = replace(context.hooks, on_results=_reporting_hook(saved, tell))
     comparison = None
     if request.baseline:
         comparison = Comparison.of(context, request.baseline)
@@ -127,15 +128,14 @@ def _run(prepared: _Prepared) -> _Outcome:
     finally:
         if comparison:
             runs = [comparison.upgrade.added_to(run) for run in runs]
-        redactor = _redactor_of(comparison.sides if comparison else [context])
-        redactor.clean_folder(context.folder)
-    redacted = [replace(run, results=tuple(redactor.results(run.results))) for run in runs]
-    return _Outcome(redacted, old_runs, interrupted, redactor)
+        safeguard_folder(context.folder)
+    redacted = [replace(run, results=tuple(redacted_results(run.results))) for run in runs]
+    return _Outcome(redacted, old_runs, interrupted)
 
 
 def _conclude(prepared: _Prepared, outcome: _Outcome) -> Report:
     """Saves what ``sim judge`` and ``--since`` need, and returns the report. Raises RigError."""
-    context, redact = prepared.context, outcome.redactor.text
+    context = prepared.context
     today = _today()
     evidence = context.state.evidence() if context.state.evidence else None
     notes = list(_notes(prepared, outcome, evidence, today))
@@ -150,15 +150,15 @@ def _conclude(prepared: _Prepared, outcome: _Outcome) -> Report:
         today=today,
         old=_old_side(prepared, outcome),
         inputs=inputs,
-        why_no_inputs=redact(why_no_inputs),
+        why_no_inputs=GATE.redact(why_no_inputs),
     )
     try:
-        save(context.folder, saved, evidence, context.topology_text, redact)
+        save(context.folder, saved, evidence, context.topology_text)
     except OSError as error:
         raise RigError(
             f"the report could not be written to {context.folder} ({error.strerror}).", next_step="free some disk space"
         ) from error
-    return with_redacted_paths(saved.report(outcome.runs, evidence), redact)
+    return with_redacted_paths(saved.report(outcome.runs, evidence))
 
 
 def _heading(context: Verification, request: Request) -> Report:
@@ -194,24 +194,16 @@ def _tracker(context: Verification, request: Request) -> Tracker | None:
     return Tracker(context, request.sources, request.since)
 
 
-def _reporting_hook(
-    context: Verification, saved: Saved, tell: Callable[[Report], None]
-) -> Callable[[Step, Iterable[Result]], None]:
+def _reporting_hook(saved: Saved, tell: Callable[[Report], None]) -> Callable[[Step, Iterable[Result]], None]:
     """The hook that gives ``tell`` a redacted report of all results so far."""
     runs: dict[Step, StepRun] = {}
 
     def on_results(step: Step, results: Iterable[Result]) -> None:
         so_far = list(results)
-        runs[step] = StepRun(step, tuple(_redactor_of([context]).results(so_far)))
+        runs[step] = StepRun(step, tuple(redacted_results(so_far)))
         tell(saved.report(list(runs.values()), None))
 
     return on_results
-
-
-def _redactor_of(sides: Sequence[Verification]) -> Redactor:
-    inventories = [unit.inventory for side in sides for unit in side.units]
-    inventories += (each for side in sides for each in side.state.deployed_inventories if each.created)
-    return Redactor.of(inventories, set[str]().union(*(side.state.secrets for side in sides)))
 
 
 def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, today: date) -> Iterator[str]:
@@ -233,7 +225,7 @@ def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, to
 
 def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str], evidence: Evidence | None) -> Report:
     """The heading with what the run has added to it, redacted."""
-    heading, inventory, redact = prepared.saved.heading, prepared.context.units[0].inventory, outcome.redactor.text
+    heading, inventory, redact = prepared.saved.heading, prepared.context.units[0].inventory, GATE.redact
     replacements = prepared.context.state.replacements
     return replace(
         heading,
@@ -259,7 +251,7 @@ def _old_side(prepared: _Prepared, outcome: _Outcome) -> OldSide | None:
         return None
     return OldSide(
         name=prepared.comparison.baseline.name,
-        results=tuple(outcome.redactor.results(_results(settled(outcome.old_runs)))),
+        results=tuple(redacted_results(_results(settled(outcome.old_runs)))),
         new_is_whole=all(unit.manifests.is_whole for unit in prepared.context.units),
     )
 

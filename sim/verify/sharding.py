@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Callable
 
 from sim import __version__
 from sim.result import Step
+from sim.support.redaction import GATE
 from sim.support.shard_choice import ShardChoice
 from sim.verify.context import Verification
 from sim.verify.report.model import Shards
@@ -21,7 +21,7 @@ def steps_of_shard(steps: tuple[Step, ...], shard: ShardChoice) -> tuple[Step, .
     return tuple(step for step in steps if shard.number == 1 or step not in _OF_THE_FIRST_SHARD)
 
 
-def describe_shard(context: Verification, shard: ShardChoice, redact: Callable[[str], str]) -> Shards:
+def describe_shard(context: Verification, shard: ShardChoice) -> Shards:
     """The digests are of redacted text, so no password can be guessed from them."""
     options = context.options
     objects = context.units[0].inventory.objects
@@ -35,7 +35,7 @@ def describe_shard(context: Verification, shard: ShardChoice, redact: Callable[[
         ),
         "images": (dict(options.images), sorted(options.obtaining.builds), options.obtaining.pull),
     }
-    texts = {name: redact(json.dumps(value, default=str, sort_keys=True)) for name, value in compared.items()}
+    texts = {name: GATE.redact(json.dumps(value, default=str, sort_keys=True)) for name, value in compared.items()}
     digests = {name: hashlib.sha256(text.encode()).hexdigest()[:16] for name, text in texts.items()}
     return Shards(numbers=(shard.number,), count=shard.count, steps=context.steps, digests=digests)
 

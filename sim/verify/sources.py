@@ -16,16 +16,16 @@ from pathlib import Path
 import psutil
 
 from sim.errors import BadInput
-from sim.manifests.discover.embedded import names_a_secret
-from sim.manifests.discover.secrets import secrets_in_text
-from sim.manifests.read.chart_values import text_of
-from sim.manifests.read.charts import CHART_FILE, DEFAULT_RELEASE, ChartOptions
-from sim.manifests.read.manifest_set import Location, ManifestSet
+from sim.manifests.discover.chart_secrets import learn_named_values, values_of_setting
+from sim.manifests.discover.embedded import secrets_of_setting
+from sim.manifests.read.charts import DEFAULT_RELEASE, ChartOptions
+from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.paths import read_paths
 from sim.manifests.read.streams import STANDARD_INPUT, is_pipe, read_pipe
 from sim.manifests.units.finding import Unit, chosen, find_units, has_units_named
 from sim.manifests.units.named import Named
 from sim.support.programs import program_path
+from sim.support.redaction import GATE
 from sim.support.settings.deployments import NamedDeployment
 from sim.support.settings.project import Project, read_project
 from sim.topology.model import EnvironmentName, Topology
@@ -162,6 +162,7 @@ class Sources:
         return chosen(units, names)
 
     def all_units(self) -> list[Unit]:
+        self._learn_settings()
         charts = ChartOptions(self.values, self.release, lambda: program_path("helm"), self.settings, pull=self.pull)
         units = find_units(self.paths, charts, self.namespace or self.named.namespace, self.base, named=self.named)
         if has_units_named(self.units, units) or self.named != Named():
@@ -170,30 +171,14 @@ class Sources:
         released = find_units(self.paths, charts, self.namespace, self.base, as_released=True)
         return released if has_units_named(self.units, released) else units
 
-    def secrets(self, units: Sequence[Unit]) -> set[str]:
-        """The secrets that no inventory has: those of ``--set``, and those in files that could not be read."""
-        settings = [*(setting.partition("=")[::2] for setting in self.settings), *self.named.variables.items()]
-        settings += (setting for release in self.named.releases for setting in release.settings.items())
-        in_settings = {value for name, value in settings if value and isinstance(value, str) and names_a_secret(name)}
-        return in_settings | {secret for unit in units for secret in _unread_secrets(unit, self.named.streams)}
-
-
-def _unread_secrets(unit: Unit, streams: Mapping[str, str]) -> Iterator[str]:
-    """The secrets that discovery has not seen. The messages of YAML's parser, kustomize and helm may quote them."""
-    failures = unit.manifests.failures
-    texts = [streams.get(Location(file).relative_to(unit.base)) or text_of(file) for file in _unread_files(unit)]
-    texts += [failure.message for failure in failures if "literal sources" in failure.message]
-    for text in texts:
-        yield from filter(None, secrets_in_text(text))
-
-
-def _unread_files(unit: Unit) -> set[Path]:
-    """The files that failed, and the values of a chart that one of them is in."""
-    files = {failure.location.file for failure in unit.manifests.failures}
-    charts = {folder for file in files for folder in file.parents if (folder / CHART_FILE).is_file()}
-    if charts:
-        files |= {chart / "values.yaml" for chart in charts} | set(unit.values)
-    return files
+    def _learn_settings(self) -> None:
+        """They also fill in the placeholders of plain manifests, and the report's commands repeat them."""
+        GATE.learn_names([self.named.name])
+        learn_named_values(values_of_setting("--set", setting) for setting in self.settings)
+        variables = [setting.partition("=")[::2] for setting in self.settings]
+        for name, value in (*variables, *self.named.variables.items()):
+            if "." not in name:
+                GATE.learn(secrets_of_setting(name, value))
 
 
 def likely_environment(topology: Topology, unit: Unit) -> EnvironmentName:

@@ -38,6 +38,7 @@ from tests.bench.manifests import (
     copies,
     drilling,
     own_manifests,
+    redaction,
     repositories,
     target,
     watch,
@@ -48,6 +49,7 @@ _KINDS = ("initialising", "golden")
 _WITHOUT_ENGINE = {
     "audit": auditing.measure,
     "causes": causes.measure,
+    "redaction": redaction.measure,
     "repositories": repositories.measure,
     "policies": policies.measure,
     "load": load.measure,

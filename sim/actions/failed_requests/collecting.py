@@ -20,7 +20,7 @@ from sim.servers.exposition import samples
 from sim.servers.kinds import TRACED_KINDS, trace_stores
 from sim.servers.protocols.trace_protocol import Trace, TraceServer
 from sim.services.contract.signals import ERRORS_LABEL, GATEWAY_SIGNALS, TRAFFIC
-from sim.support.redaction import redact_value
+from sim.support.redaction import GATE
 from sim.support.waiting import poll
 
 MOST_SPANS: Final = 60
@@ -111,7 +111,7 @@ class FailureRecorder:
             for one in chosen
         )
         # Redact before truncating: a truncated secret would no longer be recognised.
-        return tuple(map(bounded, redact_value(found, self.stack.secrets.values())))
+        return tuple(map(bounded, GATE.redact_all(found)))
 
     def _traces(self, newest: FailedAnswer) -> tuple[Mapping[str, Trace], str]:
         """The newest failed traces by id, and the reason why others are missing."""

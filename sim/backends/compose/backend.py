@@ -11,6 +11,7 @@ from sim.backends.compose.capabilities import LACKS
 from sim.backends.interface import Backend, FoundStack
 from sim.backends.preparing import Say, StackOptions, planner, read_topology_file
 from sim.backends.stack_under_test import StackUnderTest
+from sim.support.redaction import GATE
 from sim.topology.model import Topology
 
 
@@ -40,4 +41,6 @@ class Compose(Backend):
 
         client = connect()
         project = find_project(client, found.name)
-        yield ComposeStack(client, project, found.plan, project.secrets(found.plan))
+        secrets = project.secrets(found.plan)
+        GATE.learn(secrets.values())
+        yield ComposeStack(client, project, found.plan, secrets)

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from sim.backends.images.reference import registry_of
-from sim.support.redaction import MARK, redact
+from sim.support.redaction import MARK, without_values
 
 # A status code stands alone: 429 and 401 also occur in ports, digests and sizes.
 _STATUS = r"(?:status(?: code)?|http|code):? "
@@ -92,7 +92,7 @@ def failure_of(reference: str, error: str, *, logged_in: bool) -> PullFailure:
 
 def without_credentials(text: str, secrets: Iterable[str] = ()) -> str:
     """A registry or a proxy may repeat the request in its answer, and the engine quotes URLs."""
-    text = _LOGIN_IN_URL.sub(f"{MARK}@", redact(text, secrets))
+    text = _LOGIN_IN_URL.sub(f"{MARK}@", without_values(text, secrets))
     return _AUTHORIZATION.sub(rf"\1 {MARK}", _QUERY_IN_URL.sub(rf"\1{MARK}", text))
 
 

@@ -48,6 +48,7 @@ from sim.servers.service.fake.shop import FakeShop
 from sim.servers.service.fake.storage import Storage
 from sim.servers.traefik.fake import NOT_AFTER, FakeIngress, FakeRequest
 from sim.servers.traefik.fake_acme import acme_sites
+from sim.support.redaction import GATE
 from sim.topology.model import Topology
 from sim.topology.plan.access import bucket_users
 from sim.topology.plan.model import Plan, ServerKind
@@ -79,6 +80,7 @@ class FakePlatform(FakeReportData):
         self.topology = topology
         self.plan = plan
         self.secrets = {name: f"fake-{rng.getrandbits(128):032x}" for name in plan.secret_names}
+        GATE.learn(self.secrets.values())
         self.processes = FakeProcesses(plan, clock, boot_s)
         self.databases = {s.name: fake_mysql.boot(s, self.substitute) for s in plan.of_kind("mysql")}
         self.broker = FakeBroker(plan.of_kind("rabbitmq"), self.processes, self.substitute, rng, election_s)

@@ -30,6 +30,7 @@ from sim.cli.dashboard.commands import Commands
 from sim.cli.dashboard.parts import PARTS, View, page
 from sim.errors import BadInput, SimError
 from sim.report.page import SHARED_STYLESHEET, TEMPLATES, page_environment
+from sim.support.redaction import GATE
 
 _OWN = Path(__file__).parent / "templates"
 _HOSTS = ("127.0.0.1", "localhost")
@@ -114,13 +115,13 @@ def _templates() -> Environment:
 
 
 def _render_page(name: str, context: Mapping[str, Any]) -> Response:
-    return HTMLResponse(_templates().get_template(f"{name}.html.j2").render(context))
+    return HTMLResponse(GATE.safeguard(_templates().get_template(f"{name}.html.j2").render(context)))
 
 
 def _problem(_request: Request, error: Exception) -> Response:
     """The error's message as the response body."""
-    return PlainTextResponse(str(error), 400 if isinstance(error, BadInput) else 503)
+    return PlainTextResponse(GATE.redact(str(error)), 400 if isinstance(error, BadInput) else 503)
 
 
 def _internal_error(_request: Request, error: Exception) -> Response:
-    return PlainTextResponse(f"Internal error in sim: {type(error).__name__}: {error}", 500)
+    return PlainTextResponse(GATE.redact(f"Internal error in sim: {type(error).__name__}: {error}"), 500)

@@ -14,6 +14,7 @@ from sim.report.run.failed_requests import readable, traced_view
 from sim.servers.kinds import TRACED_KINDS, trace_stores
 from sim.servers.protocols.log_protocol import LEVELS, at_least, level_of, trace_of
 from sim.servers.protocols.trace_protocol import TraceServer
+from sim.support.redaction import GATE
 from sim.topology.plan.resolver import pods_called
 
 _SHOWN_LINES = 200
@@ -74,7 +75,7 @@ def log_rows(lines: Iterable[LogLine], *, level: str = "", texts: Sequence[str] 
 
 
 def _row(line: LogLine) -> LogRow:
-    text = printable(line.text)
+    text = printable(GATE.redact(line.text))
     return LogRow(
         time=line.stamp[11:23],
         server=line.server,

@@ -33,6 +33,7 @@ from sim.record import HISTORY_FILE
 from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown
 from sim.report.write import new_run_directory
 from sim.result import Step
+from sim.support.gated_output import write_gated
 from sim.support.wrapping import wrapped
 from sim.verdict import Status
 from sim.verify.cluster.recorder import FAULT_BEGINS
@@ -108,8 +109,8 @@ def run_drill(stack_id: str, name: str, workloads: Sequence[str], *, seed: int |
     history = list(read_history(folder / HISTORY_FILE)) if (folder / HISTORY_FILE).exists() else []
     title = f"Runbook: {drill.name}"
     sections = drill_runbook(report, drill.name, history)
-    (folder / MARKDOWN_FILE).write_text(as_markdown(title, sections), encoding="utf-8")
-    (folder / HTML_FILE).write_text(as_html(title, sections), encoding="utf-8")
+    write_gated(folder / MARKDOWN_FILE, as_markdown(title, sections))
+    write_gated(folder / HTML_FILE, as_html(title, sections))
     print_report(report, folder / write.PAGE_FILE, everything=False, command=sources.command())
     click.echo(f"Runbook: {folder / MARKDOWN_FILE}")
     if report.interrupted:
@@ -142,7 +143,6 @@ def _verify_live(stack: ManifestStack, sources: Sources, drill: Drill, options: 
         attach = partial(describe_to, saved=stack.deployment, stack_id=stack.id)
         hooks = Hooks(on_progress=progress, attach=attach, on_observation=see)
         context = verification_of(sources, sources.read(), Step.SURVIVES, options, hooks, folder)
-        context.state.secrets |= stack.deployment.secrets
         with closing(view):
             return verify(context, request, tell=lambda _so_far: None)
 

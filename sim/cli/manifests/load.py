@@ -15,8 +15,8 @@ from sim.errors import BadInput
 from sim.manifest_stack.load import flows_of, send_mix
 from sim.manifest_stack.opening import open_manifests
 from sim.report.printable import printable
+from sim.support.redaction import GATE
 from sim.support.settings.project import find_project
-from sim.verify.redaction import Redactor
 
 
 def load_manifests(
@@ -33,8 +33,7 @@ def load_manifests(
         shares = equal if mix is None else parse_mix(mix, equal)
         progress.show(f"{segment.rate_per_s:g} requests a second for {segment.duration_s:g} s; Ctrl-C stops it")
         report = send_mix(flows, shares, segment, random.Random(seed), users)  # noqa: S311 - reproducible, not secret
-    redactor = Redactor.of([stack.workloads.inventory], stack.deployment.secrets)
     errors: Counter[str] = Counter()
     for reason, count in report.errors.items():
-        errors[printable(redactor.text(reason))] += count
+        errors[printable(GATE.redact(reason))] += count
     return replace(report, errors=errors), [name for name, share in shares.items() if share]

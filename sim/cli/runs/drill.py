@@ -29,6 +29,7 @@ from sim.run.pipeline import RunRequest, run_scenarios
 from sim.run.selection import select
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS, scenarios_for
+from sim.support.gated_output import write_gated
 from sim.support.wrapping import wrapped
 from sim.topology.load import parse_topology
 from sim.topology.programs import GATEWAY_KEY
@@ -225,5 +226,5 @@ def _write_runbook(directory: Path, record: Record, scenario: Scenario) -> None:
     seen = last_attempt([observation for observation in history if observation.scenario == scenario.name])
     sections = runbook(record, result, seen, parse_topology(read_text(path), str(path)))
     title = f"Runbook: {scenario.name}"
-    (directory / MARKDOWN_FILE).write_text(as_markdown(title, sections), encoding="utf-8")
-    (directory / HTML_FILE).write_text(as_html(title, sections), encoding="utf-8")
+    write_gated(directory / MARKDOWN_FILE, as_markdown(title, sections))
+    write_gated(directory / HTML_FILE, as_html(title, sections))

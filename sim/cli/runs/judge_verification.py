@@ -57,7 +57,7 @@ def merge_verifications(
     report = merged.report()
     folder = new_run_directory(reports, datetime.now(UTC))
     try:
-        save(folder, merged.saved, merged.evidence, merged.topology_text, redact=str)  # each shard has redacted its own
+        save(folder, merged.saved, merged.evidence, merged.topology_text)
     except OSError as error:
         raise RigError(f"The shards could not be merged into {folder}.", evidence=str(error)) from error
     files = write_report(report, folder)

@@ -10,6 +10,7 @@ import click
 
 from sim.cli import options
 from sim.errors import RigError, Unreachable
+from sim.support.gated_output import unredacted
 
 
 def _dotenv(variables: Mapping[str, str]) -> str:
@@ -62,7 +63,9 @@ def env(*, name: str | None, stack: str | None, output_format: str) -> None:
     from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415 - slow to load
 
     own = meant_manifests(stack)
-    click.echo(_FORMATS[output_format](_of_manifests(own, name) if own else _of_documented(stack, name)))
+    variables = _of_manifests(own, name) if own else _of_documented(stack, name)
+    with unredacted():
+        click.echo(_FORMATS[output_format](variables))
 
 
 def _of_manifests(stack_id: str, name: str | None) -> Mapping[str, str]:

@@ -11,6 +11,7 @@ from sim.cli import options
 from sim.errors import BadInput
 from sim.servers.kinds import TRACED_KINDS
 from sim.servers.protocols.log_protocol import LEVELS, at_least, in_order, level_of
+from sim.support.redaction import GATE
 
 if TYPE_CHECKING:
     from sim.backends.containers.output.log_streams import LogLine
@@ -48,7 +49,7 @@ def logs(
     """Print the logs of the named servers (default: all), merged by time.
 
     The trace ID is in the traceparent header and in the body of every error; sim trace ID shows how long each part
-    of that request took.
+    of that request took. Secrets are redacted.
     """
     from sim.backends.containers.development.local_output import output_file  # noqa: PLC0415
     from sim.backends.containers.output.log_streams import follow_logs, merge_logs, now_s  # noqa: PLC0415
@@ -62,7 +63,7 @@ def logs(
     servers = _chosen(names, found.plan_with_jobs, shop_only=trace is not None and found.is_documented)
     plain = not (follow or since or grep or trace or level or collected)
     if len(servers) == 1 and plain and not output_file(found.id, servers[0]).exists():
-        click.echo(found.engine.logs(servers[0], tail=tail or "all"), nl=False)
+        click.echo(GATE.redact(found.engine.logs(servers[0], tail=tail or "all")), nl=False)
         return
     now = now_s()
     wanted = _filter(grep, trace, level)
@@ -150,5 +151,5 @@ def _print(lines: Iterable[LogLine], servers: Sequence[str]) -> None:
     colours = {server: _COLOURS[number % len(_COLOURS)] for number, server in enumerate(servers)}
     for line in lines:
         name = "" if len(servers) == 1 else click.style(f"{line.server:<{width}} ", fg=colours.get(line.server))
-        for text in line.text.split("\n"):  # a collected stack trace is one entry
+        for text in GATE.redact(line.text).split("\n"):  # a collected stack trace is one entry
             click.echo(f"{name}{text}")

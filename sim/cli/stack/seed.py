@@ -20,6 +20,7 @@ from sim.cli.terminal.spinner import spinner
 from sim.clock import SystemClock
 from sim.errors import BadInput
 from sim.servers.service.environment import AUTH
+from sim.support.redaction import GATE
 
 _LARGEST_SEED = 2**63 - 1
 _WIDTH = 80
@@ -86,6 +87,7 @@ def seed(
     """
     if url and stack:
         raise BadInput("--stack and --url are mutually exclusive.", next_step="one of --stack and --url")
+    GATE.learn([password or ""])
     entrance = _at_url(url, email, password) if url else _of_stack(stack, email, password)
     check_gateway(entrance.url)
     with new_session() as session:

@@ -11,6 +11,7 @@ import click
 from sim.cli.stack.welcome import welcome
 from sim.record import ServerRow, plain
 from sim.servers.rabbitmq.balanced import balancer_ports
+from sim.support.gated_output import unredacted
 from sim.support.wrapping import wrapped
 
 if TYPE_CHECKING:
@@ -65,8 +66,9 @@ def print_status(stack: StackState, rows: tuple[ServerRow, ...], *, hints: list[
     click.echo("\n".join(server_lines(stack, rows)))
     if ports := balancer_ports(stack.plan):
         click.echo(f"Broker       amqp={ports['amqp']} management={ports['management']}, to any ready RabbitMQ node")
-    for hint in hints:
-        click.echo(hint)
+    with unredacted():  # those of sim up have logins to copy, which sim has generated for this stack
+        for hint in hints:
+            click.echo(hint)
     named = f" --stack {stack.id}"
     click.echo("Ports        on 127.0.0.1 only")
     click.echo(f"Credentials  sim status{named} --secrets")
@@ -92,4 +94,5 @@ def fault_warnings(stack_id: str) -> list[str]:
 
 def print_secrets(secrets: Mapping[str, str], *, as_json: bool) -> None:
     lines = (f"{name}={value}" for name, value in secrets.items())
-    click.echo(json.dumps(dict(secrets), indent=2) if as_json else "\n".join(lines))
+    with unredacted():
+        click.echo(json.dumps(dict(secrets), indent=2) if as_json else "\n".join(lines))

@@ -7,6 +7,8 @@ import shutil
 import textwrap
 from typing import TextIO
 
+from sim.support.redaction import GATE
+
 _COMMAND = re.compile(r"\bsim [a-z][^,;:()]*")
 _UNBROKEN = "\0"
 
@@ -16,7 +18,8 @@ def fit_to_terminal(text: str, stream: TextIO, indent: str = "  ") -> str:
     if not stream.isatty():
         return text
     columns = shutil.get_terminal_size().columns
-    return "\n".join(_wrap_line(line, columns, indent) if len(line) > columns else line for line in text.split("\n"))
+    lines = GATE.safeguard(text).split("\n")  # a line break inside a passphrase would hide it from the gate
+    return "\n".join(_wrap_line(line, columns, indent) if len(line) > columns else line for line in lines)
 
 
 def _wrap_line(line: str, columns: int, indent: str) -> str:

@@ -172,9 +172,7 @@ def _verification(options: VerifyOptions, plan: Plan, folder: Path, progress: Pr
         environment=compared.environment,
         documented=compared.documented,
         hooks=_hooks(options, plan, progress),
-        state=RunState(
-            secrets=plan.sources.secrets(plan.units), notes=list(_notes_on(plan.live, plan.units[0].inventory))
-        ),
+        state=RunState(notes=list(_notes_on(plan.live, plan.units[0].inventory))),
     )
 
 

@@ -56,10 +56,21 @@ def _compare(path: tuple[str, ...], old: Plain, new: Plain) -> Iterator[FieldCha
     if isinstance(old, dict) and isinstance(new, dict):
         for key in {**old, **new}:
             yield from _compare((*path, key), old.get(key), new.get(key))
-    elif isinstance(old, list) and isinstance(new, list):
+        return
+    if isinstance(old, list) and isinstance(new, list):
         yield from _compare_lists(path, old, new)
-    elif _text(old) != _text(new) and not (_is_quantity(path) and _same_quantity(old, new)):
+        return
+    old, new = _as_written(path, old), _as_written(path, new)
+    if _text(old) != _text(new) and not (_is_quantity(path) and _same_quantity(old, new)):
         yield FieldChange(_spelt(path), old, new)
+
+
+def _as_written(path: tuple[str, ...], value: Plain) -> Plain:
+    """A mapping that only one version has, without what the cluster has set in it; None if that was all."""
+    if not isinstance(value, dict):
+        return value
+    written = {key: item for key, item in value.items() if (*path, key) not in _SET_BY_CLUSTER}
+    return None if value and not written else written
 
 
 def _compare_lists(path: tuple[str, ...], old: list[Plain], new: list[Plain]) -> Iterator[FieldChange]:

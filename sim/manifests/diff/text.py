@@ -94,6 +94,8 @@ def _field(change: FieldChange) -> Iterator[str]:
         compared = difflib.unified_diff(change.old.splitlines(), change.new.splitlines(), lineterm="", n=0)
         lines = [line for line in compared if not line.startswith(("---", "+++", "@@"))]
         yield from (f"        {_clip(line)}" for line in lines[:_SHOWN_LINES])
+        if change.old == change.new:
+            yield "        only a redacted value differs"
         if len(lines) > _SHOWN_LINES:
             yield f"        … {len(lines) - _SHOWN_LINES} more lines"
         return

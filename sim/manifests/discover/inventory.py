@@ -18,7 +18,7 @@ from sim.manifests.discover.created import (
 from sim.manifests.discover.model import HostReference, Server, Service, Workload
 from sim.manifests.discover.observed import Observed, corrected_servers
 from sim.manifests.discover.operated import operated_servers
-from sim.manifests.discover.secrets import secret_values
+from sim.manifests.discover.secrets import learn_deployment
 from sim.manifests.discover.servers import servers_of
 from sim.manifests.discover.workloads import read_services, read_workloads
 from sim.manifests.read.manifest_set import Beyond
@@ -36,7 +36,7 @@ Locator = Callable[[ObjectId, FieldPath], Place]
 class Inventory:
     """The workloads, Services and servers of one deployment.
 
-    ``secrets`` are the values that no report may contain. ``operated``: servers of absent operators.
+    ``secrets`` are the values that discovery has told the gate of. ``operated``: servers of absent operators.
     """
 
     objects: Objects = field(repr=False)
@@ -129,7 +129,7 @@ def discover(
     named = by_name(services)
     namespaces = namespaces_of(objects)
     hosts = tuple(host for workload in workloads for host in host_references(workload, named, namespaces))
-    secrets = frozenset(filter(None, secret_values(objects, workloads, servers)))
+    secrets = learn_deployment(objects, workloads, services, servers)
     running = {server.workload.created_for for server in servers} | {workload.id for workload in workloads}
     operated = tuple(server for server in operated_servers(objects) if server.workload.id not in running)
     return Inventory(

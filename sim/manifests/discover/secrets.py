@@ -1,90 +1,155 @@
-"""The secret values in manifests, which no report may contain."""
+"""Finds the secrets of Kubernetes objects, and the names that must stay readable, and tells the gate of both."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 
 from sim.manifests.discover.containers import content_of
-from sim.manifests.discover.embedded import names_a_secret, passwords_in, secrets_inside
-from sim.manifests.discover.model import Server, Workload
+from sim.manifests.discover.embedded import passwords_in, secrets_inside, secrets_of_setting, without_names
+from sim.manifests.discover.model import Server, Service, Workload
+from sim.manifests.discover.secret_names import is_secret_field, may_be_secret, names_a_public_setting, only_names
+from sim.manifests.discover.supplied import MADE_UP_DOMAIN
 from sim.manifests.read.objects import Objects
+from sim.servers.kinds import STORES
+from sim.support.redaction import GATE
+from sim.support.secret_syntax import is_distinctive
+from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 
-__all__ = ["names_a_secret", "passwords_in", "secret_values", "secrets_in_text"]
-
-_ASSIGNMENT = re.compile(r"(?<![\w.-])([\w.-]+)(?:: +|=)(\S.*)")
-_KEY = re.compile(r"""([\s#{\[-]*)["']?(\w[\w./-]*)["']?:(?:\s|$)""")
-# The fields that only name something. Elsewhere, as in a chart's values, `key` and `secretKey` may hold a secret.
-_ONLY_NAMES = re.compile(
-    r"""(?: [a-z](?:Name|Namespace|Refs?|File|Path|Class) | :existing\w*Secret\w* | [pP]ullSecrets? | :topologyKey
-        | \.io/[\w-]*secret | :(?:labels|matchLabels|nodeSelector|selector):[^:]+
-        | :(?:tolerations|taints|\w*[eE]xpressions|matchFields|\w+Refs?|extract|existing\w*Secret):key
-        | :(?:secret|configMap):items:key
-        | ^:spec(?!.*:values).*:(?:data:secretKey|(?:username|password|credentials|\w+Secret):key)
-    ):$""",
-    re.VERBOSE,
-)
-_LITERALS = re.compile(r"literal sources \[(.*?)\]: ")  # as kustomize lists those of a generator
+_WITH_CONTENT = frozenset({"Secret", "ConfigMap"})
+_CONTENT = frozenset({"data", "stringData", "binaryData"})
+_NAME_FIELDS = frozenset({"name", "namespace", "kind", "apiVersion"})
+_NAME = re.compile(r"[\w.-]+")
+_MAY_HAVE_SETTINGS = re.compile(r"[=\s@]|://|\":")
+_SERVER_SETTING = re.compile(r"^[ \t]*(([\w-]+)[ =]+[\w-]+)[ \t\r]*$", re.MULTILINE)
+_MADE_UP_HOST = re.compile(rf"(?:http://)?(?:[a-z]+\.)?{re.escape(MADE_UP_DOMAIN)}")
 
 
-def secret_values(objects: Objects, workloads: Sequence[Workload], servers: Sequence[Server]) -> Iterator[str]:
-    """What Secrets hold, unless the manifests show it anyway; and passwords that are written elsewhere."""
-    shown = set(_plain_values(workloads))
-    for known, data in objects.items():
-        if known.kind in {"Secret", "ConfigMap"}:
-            for key, text in content_of(known.kind, data).items():
-                if names_a_secret(key) or (known.kind == "Secret" and text not in shown):
-                    yield from (text, text.strip())
-                searched = text if known.kind == "Secret" else _without_names(text)
-                yield from secrets_inside(searched, is_secret=known.kind == "Secret") - shown | set(passwords_in(text))
-    for container in (container for workload in workloads for container in workload.containers):
-        for name, value in container.variables.items():
-            yield from [value.text or ""] if names_a_secret(name) else ()
-            yield from () if value.from_secret else secrets_inside(value.text or "", is_secret=False)
-        yield from passwords_in(" ".join(word.text or "" for word in container.words))
-    for server in servers:
-        yield from (
-            password.text or ""
-            for password in (server.credentials.password, server.credentials.root_password)
-            if password
-        )
+@dataclass(slots=True)
+class Findings:
+    """What the fields of objects, or of a chart's values, hold. The other fields are those of :class:`.Gate`."""
+
+    secrets: set[str] = field(default_factory=set)
+    names: set[str] = field(default_factory=set)
+    public: set[str] = field(default_factory=set)
+
+    def add_object(self, object_id: ObjectId, data: Mapping[str, Plain]) -> None:
+        self.public.add(str(object_id))
+        if object_id.kind == "CustomResourceDefinition":  # large, and only a schema
+            return
+        if object_id.kind in _WITH_CONTENT:
+            for key, text in content_of(object_id.kind, data).items():
+                self._add_content(key, text, is_secret=object_id.kind == "Secret")
+            data = {key: value for key, value in data.items() if key not in _CONTENT}
+        self.add_fields(dict(data))
+
+    def add_fields(self, node: Plain, path: str = ":", name: str = "") -> None:
+        """``path`` has the keys that lead to the node, such as ``:spec:env:``, and ``name`` is the last of them."""
+        if isinstance(node, dict):
+            self.names.update(node)
+            self._add_named_value(node.get("name"), node.get("value"))
+            for key, child in node.items():
+                self.add_fields(child, f"{path}{key}:", str(key))
+        elif isinstance(node, list):
+            if all(isinstance(word, str | int) for word in node):  # an option and its value may be two entries
+                self._add_text(" ".join(map(str, node)))
+            for child in node:
+                self.add_fields(child, path, name)
+        elif isinstance(node, str) or type(node) is int:
+            self._add_field(path, name, str(node))
+
+    def tell_gate(self) -> None:
+        GATE.learn_names(self.names)
+        GATE.learn_public([*self.public, *STORES, *filter(_MADE_UP_HOST.fullmatch, self.secrets)])
+        GATE.learn(self.secrets)
+
+    def _add_content(self, key: str, text: str, *, is_secret: bool) -> None:
+        self.names.add(key)
+        if is_secret or may_be_secret(key, text):
+            self.secrets.update((text, text.strip()))
+        if is_secret:
+            self.secrets |= secrets_inside(text, is_secret=True)
+            self.public.update(_quoted_settings(text))
+        else:
+            self.secrets |= secrets_inside(without_names(text), is_secret=False)
+            self.secrets.update(passwords_in(text))
+
+    def _add_named_value(self, name: Plain, value: Plain) -> None:
+        """A variable, a probe's header, or a parameter of a chart."""
+        if isinstance(name, str) and (isinstance(value, str) or type(value) is int):
+            self.secrets |= secrets_of_setting(name, str(value))
+
+    def _add_field(self, path: str, name: str, text: str) -> None:
+        if is_secret_field(path, name, text):
+            self.secrets |= secrets_of_setting(name, text, is_known=True)
+        elif _MAY_HAVE_SETTINGS.search(text):
+            self._add_text(text)
+        elif name == "image":
+            self.public.add(text)
+        elif name in _NAME_FIELDS or only_names(path):
+            self.names.update(_NAME.findall(text))
+
+    def _add_text(self, text: str) -> None:
+        self.secrets |= secrets_inside(without_names(text), is_secret=False)
 
 
-def secrets_in_text(text: str) -> Iterator[str]:
-    """What looks like a secret in a file that did not parse or build, or in the message that says so and quotes it."""
-    yield from passwords_in(text)
-    for listed in _LITERALS.findall(text):
-        yield from (word.partition("=")[2] or word for word in listed.split())
-    for document in re.split(r"^---", text, flags=re.MULTILINE):
-        kinds = set(re.findall(r"""^kind: *["']?(\w+)""", document, re.MULTILINE))
-        is_config_map = kinds == {"ConfigMap"}
-        if is_config_map:
-            yield from secrets_inside(_without_names(document), is_secret=False)
-        for path, line in _lines_with_paths(document):
-            is_data = path.startswith((":data:", ":stringData:")) and not is_config_map
-            for name, value in _ASSIGNMENT.findall(line):
-                if is_data or (names_a_secret(name) and not _ONLY_NAMES.search(path)):
-                    yield from (value.strip("\"'"), value.strip("\"'*!&").partition(" ")[0].removesuffix(":"))
+def learn_objects(objects: Objects) -> set[str]:
+    """Tells the gate what Secrets hold, and the passwords that are written elsewhere. Returns them."""
+    findings = Findings()
+    for object_id, data in objects.items():
+        findings.add_object(object_id, data)
+    findings.tell_gate()
+    return findings.secrets - {""}
 
 
-def _without_names(text: str) -> str:
-    lines = _lines_with_paths(text)
-    return "\n".join(re.sub(r": +\S+$", ":", line) if _ONLY_NAMES.search(path) else line for path, line in lines)
+def learn_deployment(
+    objects: Objects, workloads: Sequence[Workload], services: Sequence[Service], servers: Sequence[Server]
+) -> frozenset[str]:
+    """The same, with what shows only once the objects are put together, such as the variables that a pod gets."""
+    passwords = set(_passwords_in_use(workloads, servers)) - {""}
+    shown = set(_shown_settings(workloads)) - passwords - set(_named_secrets(objects))
+    GATE.learn(passwords)
+    GATE.learn_names(shown)
+    GATE.learn_public(f"{service.host}:{port.number}" for service in services for port in service.ports)
+    GATE.learn_public(server.store.title for server in servers)
+    return frozenset((learn_objects(objects) - shown) | passwords)
 
 
-def _lines_with_paths(document: str) -> Iterator[tuple[str, str]]:
-    """Each line after the keys that lead to it, such as ``:spec:tolerations:key:``. The YAML may be broken."""
-    keys: dict[int, str] = {}
-    for line in document.splitlines():
-        if key := _KEY.match(line):
-            keys = {column: name for column, name in keys.items() if column < key.end(1)} | {key.end(1): key[2]}
-        path = f":{':'.join(keys.values())}:"
-        yield (path if key else f"{path}:"), line  # a line without a key is no part of a name above it
-
-
-def _plain_values(workloads: Sequence[Workload]) -> Iterator[str]:
+def _passwords_in_use(workloads: Sequence[Workload], servers: Sequence[Server]) -> Iterator[str]:
     for workload in workloads:
         for container in workload.containers:
             for name, variable in container.variables.items():
-                if variable.text is not None and not variable.from_secret and not names_a_secret(name):
-                    yield variable.text
+                if not variable.from_secret or may_be_secret(name, variable.text or ""):
+                    yield from secrets_of_setting(name, variable.text or "")
+            yield from secrets_inside(" ".join(word.text or "" for word in container.words), is_secret=False)
+    for server in servers:
+        for password in (server.credentials.password, server.credentials.root_password):
+            if password:
+                yield password.text or ""
+
+
+def _shown_settings(workloads: Sequence[Workload]) -> Iterator[str]:
+    """The hosts, users and plain words that variables show anyway. A Secret that has them too hides nothing."""
+    for workload in workloads:
+        for container in workload.containers:
+            for name, variable in container.variables.items():
+                text = variable.text
+                if text and not variable.from_secret and (names_a_public_setting(name) or not is_distinctive(text)):
+                    yield text
+
+
+def _named_secrets(objects: Objects) -> Iterator[str]:
+    for object_id, data in objects.items():
+        if object_id.kind in _WITH_CONTENT:
+            for key, text in content_of(object_id.kind, data).items():
+                if may_be_secret(key, text):
+                    yield text
+
+
+def _quoted_settings(text: str) -> Iterator[str]:
+    """The lines that set one of the servers' settings that findings quote."""
+    for line, setting in _SERVER_SETTING.findall(text):
+        if any(setting in store.tuning.names for store in STORES.values() if store.tuning):
+            yield line

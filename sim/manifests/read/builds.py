@@ -10,11 +10,13 @@ from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
 
+from sim.manifests.discover.unread_secrets import secrets_in_env_file, secrets_in_text
 from sim.manifests.read.documents import Parsed, ParsedText, Prepare, parse_objects
 from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread
 from sim.manifests.read.partial_builds import build_without
 from sim.manifests.read.repository import Repository
 from sim.manifests.read.values import mapping
+from sim.support.redaction import GATE
 from sim.topology.marked_yaml import Plain
 from sim.topology.policy.files import SUFFIXES, ManifestErrors, read_text
 from sim.topology.policy.kustomizations import BuildInputs
@@ -64,6 +66,7 @@ def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, file
     if not built.error:
         found = _read(built, inputs, files, prepare)
         return replace(found, failures=[*found.failures, *absent], entries=entries)
+    _learn_unbuilt_secrets(built.error, inputs, files)
     failure = _failure(built, inputs, files)
     if built.error == CRASHED:
         failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="install a newer kubectl or kustomize")
@@ -73,6 +76,17 @@ def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, file
         failure = replace(absent[0], message=f"{absent[0].message}, and the rest does not build without it", names=None)
         absent = absent[1:]
     return ManifestSet([folder], (), [failure, *absent], entries=entries)
+
+
+def _learn_unbuilt_secrets(error: str, inputs: BuildInputs, files: _Files) -> None:
+    """The error may quote any file of the build: a patch, a generator's literals or a line of its env file."""
+    if "literal sources" in error:
+        GATE.learn(secrets_in_text(error))
+    for file in (*inputs.kustomizations, *inputs.files):
+        if file.suffix in SUFFIXES or file in inputs.kustomizations:
+            GATE.learn(secrets_in_text(files.text(file)))
+        elif file.name in error:
+            GATE.learn(secrets_in_env_file(files.text(file)))
 
 
 def _problems(inputs: BuildInputs) -> Iterator[Unread]:

@@ -14,6 +14,13 @@ from functools import partial
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.manifests.discover.chart_secrets import (
+    learn_named_values,
+    learn_values_in_secrets,
+    values_of_file,
+    values_of_setting,
+)
+from sim.manifests.discover.unread_secrets import secrets_in_text
 from sim.manifests.read.chart_dependencies import Chart, with_dependencies
 from sim.manifests.read.chart_values import document_of, ignored_values, text_of
 from sim.manifests.read.documents import parse_objects
@@ -26,6 +33,8 @@ from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0
 from sim.manifests.read.templates import Templates
 from sim.manifests.read.values import mapping
 from sim.support.programs import program_path
+from sim.support.redaction import GATE
+from sim.topology.marked_yaml import Plain
 
 TIMEOUT_S = 120
 _SHOWN_ERROR = 700
@@ -84,6 +93,8 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         if sign.search(text_of(own.file)):
             note = f"skipped, because it is {what}: {folder.name}"
             return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
+    values = _values_of(folder, options)
+    learn_named_values(values)
     try:
         with _complete_chart(folder, options) as chart:
             rendered, demanded = _render_chart(folder, chart.folder, options, namespace)
@@ -93,12 +104,15 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         return ManifestSet([folder], (), [failure], entries=frozenset({own.file}))
     entries = frozenset(path / CHART_FILE for path in (folder, *chart.local.values()))
     if rendered.returncode:
+        for file in (folder / "values.yaml", *options.values):  # it may be no YAML
+            GATE.learn(secrets_in_text(text_of(file)))
         failure = _failure(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
         failure = _explain_failure(failure, chart, options, has_made_up=bool(demanded))
         return ManifestSet([folder], (), [failure], entries=entries)
     settings = " ".join((*options.settings, *(text for flag, text in options.inline if flag == "--set-json")))
     release = Release(options.release, tuple(file.resolve() for file in options.values), options.has_settings, settings)
     parsed = parse_objects(rendered.stdout)
+    learn_values_in_secrets(values, {document.id: document.data for document in parsed.objects})
     templates = Templates(folder, rendered.stdout, chart.local)
     renderings = _renderings(folder, options, namespace, rendered.stdout)
     manifests = [
@@ -139,6 +153,14 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     )
     note = f"Helm chart {folder.name}: templates rendered with {given}"
     return ManifestSet([folder], manifests, failures, [note], ignored=ignored, entries=entries, around=around)
+
+
+def _values_of(folder: Path, options: ChartOptions) -> list[Plain]:
+    """All that the chart is rendered with: its defaults, the files and the settings."""
+    values = [values_of_file(text_of(file)) for file in (folder / "values.yaml", *options.values)]
+    for flag, text in (*options.inline, *(("--set", setting) for setting in options.settings)):
+        values.append(values_of_setting(flag, text) if flag else values_of_file(text))
+    return values
 
 
 def _explain_failure(failure: Unread, chart: Chart, options: ChartOptions, *, has_made_up: bool) -> Unread:
@@ -300,5 +322,5 @@ def _failure(folder: Path, options: ChartOptions, stderr: str) -> Unread:
         files = (*(value.resolve() for value in options.values), folder / "values.yaml", folder / CHART_FILE)
         named = next((file for file in files if file.name in reason and file.is_file()), location.file)
         location = Location(named, int(line[1]) if line else 1)
-    message = f"helm: {reason[:_SHOWN_ERROR] or 'no reason given'}"
+    message = f"helm: {GATE.safeguard(reason)[:_SHOWN_ERROR] or 'no reason given'}"
     return Unread(Cause.NOT_BUILT, location, message, next_step, is_syntax_error=bool(_SYNTAX_ERROR.match(reason)))

@@ -7,8 +7,11 @@ import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
+from sim.manifests.discover.secrets import learn_objects
+from sim.manifests.discover.unread_secrets import secrets_in_text
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.recognising import is_meant_as_object
+from sim.support.redaction import GATE
 from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.fields import Field
@@ -81,7 +84,17 @@ class ParsedText:
 
 
 def parse_objects(text: str, prepare: Prepare = str) -> ParsedText:
-    """Never raises. The limit on values holds for the whole text, so that aliases cannot multiply the work."""
+    """Never raises. The gate knows the text's secrets afterwards, also those of a document with errors."""
+    parsed = _parse_documents(text, prepare)
+    for found in parsed.objects:
+        learn_objects({found.id: found.data})
+    for document in {error.text for error in parsed.errors if not error.repeated_key}:
+        GATE.learn(secrets_in_text(document))
+    return parsed
+
+
+def _parse_documents(text: str, prepare: Prepare) -> ParsedText:
+    """The limit on values holds for the whole text, so that aliases cannot multiply the work."""
     found = ParsedText()
     offset = 0
     limit = max(MAX_VALUES, len(text) // 2)

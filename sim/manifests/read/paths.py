@@ -18,6 +18,7 @@ from sim.manifests.read.documents import Parsed, ParseError, Prepare, parse_obje
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread, join_sets
 from sim.manifests.read.recognising import is_patch, may_be_manifest
+from sim.support.redaction import GATE
 from sim.support.wording import some
 from sim.topology.policy.files import ManifestErrors, found_files, read_text
 from sim.topology.policy.kustomizations import BuildInputs, kustomization_in, sources_of
@@ -61,6 +62,7 @@ def existing(paths: Sequence[Path], charts: ChartOptions) -> list[Path]:
 def deployed_together(roots: Sequence[Path], parts: Sequence[ManifestSet], charts: ChartOptions) -> ManifestSet:
     """Joins the parts into one deployment. Raises BadInput if there are values but no chart."""
     whole = join_sets(roots, parts)
+    GATE.learn_names(name for path in (*roots, *whole.entries, *charts.values) for name in path.parts)
     if charts.values and not any(entry.name == CHART_FILE for entry in whole.entries):
         raise BadInput("Values are given, but no Helm chart.", next_step=f"name the folder that has {CHART_FILE}")
     return replace(whole, ignored=list(_without_shared_values(whole)))

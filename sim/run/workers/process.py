@@ -45,6 +45,7 @@ from sim.run.workers.messages import (
     WorkerEnded,
 )
 from sim.scenario import Scenario
+from sim.support.gated_output import gated_streams
 from sim.support.waiting import poll
 from sim.topology.model import Topology
 
@@ -63,7 +64,8 @@ def main(table: Table) -> None:
     interruption = Interruption()
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, interruption.on_signal)
-    serve(table, sys.stdin.buffer, answers, interruption)
+    with gated_streams():
+        serve(table, sys.stdin.buffer, answers, interruption)
 
 
 class Interruption:

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 from sim.clock import Clock
 from sim.history import TIME_DECIMALS, History, Observation, Outcome
-from sim.manifests.discover.inventory import Inventory
+from sim.support.redaction import GATE
 from sim.verify.checks.telling_lines import shortened
 from sim.verify.events.event import COPY, DRILL_GROUP, FIRST_COPY, FREE_TEXT, Event, LaneId
 from sim.verify.events.start import LeftOut
-from sim.verify.redaction import Redactor
 
 FAULT_BEGINS = "fault-begins"
 _MAX_TEXT_LENGTH = 600
@@ -22,19 +20,15 @@ _MAX_TEXT_LENGTH = 600
 class Recorder:
     """Appends redacted observations to the history.
 
-    ``part`` is the step or drill that they belong to. ``secrets`` grow while it runs.
+    ``part`` is the step or drill that they belong to.
     """
 
     history: History
     clock: Clock
     origin_s: float
-    secrets: Collection[str] = field(repr=False)
     part: str = ""
-    inventories: Sequence[Inventory] = field(default=(), repr=False)
     drill_group: int = 0
     copy: int = FIRST_COPY
-    _redacted: dict[str, str] = field(default_factory=dict, repr=False)
-    """A server that is down repeats one message thousands of times."""
 
     @property
     def lane(self) -> LaneId:
@@ -46,7 +40,7 @@ class Recorder:
 
     def of(self, part: str) -> Recorder:
         """A recorder for another step or drill."""
-        return replace(self, part=part, _redacted={})
+        return replace(self, part=part)
 
     def observations(self, *parts: str) -> tuple[Observation, ...]:
         return tuple(observation for observation in self.history if observation.scenario in parts)
@@ -54,7 +48,7 @@ class Recorder:
     def record(self, event: Event, *, at_s: float | None = None, actor: str = "rig") -> None:
         """Appends the event. ``at_s``: the time of the clock at which it happened, if that is not now."""
         t_s = self._since_origin_s(self.clock.now_s() if at_s is None else at_s)
-        detail = self._with_lane(event.to_detail(self._redact))
+        detail = self._with_lane(event.to_detail(_quoted))
         self.history.append(Observation(t_s, self.part, actor, event.op, event.target, event.outcome, detail))
 
     def announce(self, op: str, target: str) -> None:
@@ -73,7 +67,7 @@ class Recorder:
     ) -> None:
         """Appends a line of the ledger writers, which ``sim run`` shares. All other code uses :meth:`record`."""
         for key in FREE_TEXT.intersection(detail):
-            detail[key] = self._redact(detail[key])
+            detail[key] = _quoted(detail[key])
         t_s = self._since_origin_s(now_s)
         self.history.append(Observation(t_s, self.part, actor, op, target, outcome, self._with_lane(detail)))
 
@@ -85,12 +79,9 @@ class Recorder:
             detail = detail | {COPY: self.copy}
         return detail | {DRILL_GROUP: self.drill_group} if self.drill_group else detail
 
-    def _redact(self, text: str) -> str:
-        if not text:
-            return text
-        if text not in self._redacted:
-            self._redacted[text] = shortened(Redactor.of(self.inventories, self.secrets).text(text), _MAX_TEXT_LENGTH)
-        return self._redacted[text]
+
+def _quoted(text: str) -> str:
+    return text and shortened(GATE.redact(text), _MAX_TEXT_LENGTH)
 
 
 def outcome_of(worked: object) -> Outcome:

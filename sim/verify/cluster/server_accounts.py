@@ -6,7 +6,8 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from sim.manifests.discover.embedded import names_a_secret, passwords_in, secrets_inside
+from sim.manifests.discover.embedded import passwords_in, secrets_inside
+from sim.manifests.discover.secret_names import names_a_secret
 from sim.servers.discovered.container import Container, Value, text_of
 from sim.servers.discovered.login import Credentials
 from sim.verify.cluster.server_processes import RunningServer

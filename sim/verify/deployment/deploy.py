@@ -69,9 +69,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         cluster.image_for(cluster.probe_image)  # now, or the kubelet's pull may give up on a busy machine
         state.origin_s = state.origin_s or state.clock.now_s()
         state.deployed_inventories.append(context.inventory)
-        recorder = Recorder(
-            history, state.clock, state.origin_s, state.secrets, ops.STARTS, state.deployed_inventories, copy=state.copy
-        )
+        recorder = Recorder(history, state.clock, state.origin_s, ops.STARTS, copy=state.copy)
         platform = Deployed(
             cluster=cluster,
             relay=undo.enter_context(relay_in(cluster)),
@@ -101,7 +99,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         if not context.hooks.is_for_developer:  # the start has waited for the ports of the pods that are new
             try_services(platform)
         if cluster.capabilities.deploys_workloads:
-            inspect_servers(platform, state.secrets)
+            inspect_servers(platform)
         state.is_deployed = True
         if cluster.kept:
             context.hooks.on_deployed(context, platform)

@@ -15,6 +15,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.discover.observed import Observed, with_sources
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.login import Credentials, Login
+from sim.support.redaction import GATE
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.accepted.accounts import client_accounts
@@ -30,8 +31,8 @@ _ANSWER_TIMEOUT_S = 10.0
 _LOOK_INTERVAL_S = 5.0
 
 
-def inspect_servers(platform: Deployed, secrets: set[str]) -> None:
-    """Asks each running server, and adds every password that it reads on the way to ``secrets``."""
+def inspect_servers(platform: Deployed) -> None:
+    """Asks each running server, and tells the gate of every password that it reads on the way."""
     try:
         servers = running_servers(platform, platform.without_supplied_servers().running())
     except SimError as error:
@@ -45,14 +46,13 @@ def inspect_servers(platform: Deployed, secrets: set[str]) -> None:
         for cluster in clusters_of(platform.inventory)
         for follower in cluster.followers
     }
-    inspector = _Inspector(platform, secrets, followed)
+    inspector = _Inspector(platform, followed)
     for are_followers in (False, True):  # a follower has the accounts of its primary
         due = [running for running in servers if (running.guess.workload.id in followed) is are_followers]
         with ThreadPoolExecutor(_MAX_PARALLEL_SERVERS, thread_name_prefix="inspection") as pool:
             observed = list(pool.map(inspector.inspect, due))
         platform.cluster.raise_if_stopped()
         platform.inventory = platform.inventory.with_observed(observed)
-    platform.recorder = platform.recorder.of(platform.recorder.part)  # it forgets what it has redacted without them
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,17 +60,16 @@ class _Inspector:
     """``followed``: for each workload of replicas, that of its primary."""
 
     platform: Deployed
-    secrets: set[str] = field(repr=False)
     followed: Mapping[ObjectId, ObjectId]
 
     def inspect(self, running: RunningServer) -> Observed:
         server = running.guess
-        self.secrets.update(candidates_for(running).secrets)
+        GATE.learn(candidates_for(running).secrets)
         answer = self._answer_of(running)
         observed = observed_of(running, answer)
         if answer is None or (account := answer.account) is None or server.store.ledger is None:
             return observed
-        self.secrets.update(filter(None, map(text_of, (account.password, account.root_password))))
+        GATE.learn(filter(None, map(text_of, (account.password, account.root_password))))
         if observed.credentials:
             objects, namespace = self.platform.inventory.objects, server.workload.namespace
             observed = replace(observed, credentials=with_sources(observed.credentials, objects, namespace))
@@ -111,7 +110,7 @@ class _Inspector:
             candidates = candidates_for(running, partial(platform.cluster.process_reader().match_files, running.place))
         except SimError:
             candidates = candidates_for(running)
-        self.secrets.update(candidates.secrets)
+        GATE.learn(candidates.secrets)
         return [*candidates.accounts, *of_clients]
 
     def _login(self, pod: Object, port: int, account: Credentials) -> Login:

@@ -28,7 +28,6 @@ from sim.verify.deployment.install_order import stages_of
 from sim.verify.deployment.operators.starting import Operators
 from sim.verify.deployment.service_ports import may_listen_soon
 from sim.verify.deployment.start_record import start_of, with_surroundings
-from sim.verify.events import operations as ops
 from sim.verify.events.start import ClusterUsed
 
 _JOB_DELETION_TIMEOUT_S = 120.0
@@ -227,11 +226,9 @@ class Startup:
         return is_alone and rollout.overdue(platform.view, workload, time.time()) > platform.patience()
 
     def _read_secrets(self) -> None:
-        """Adds the Secrets that the pods use to the inventory and to what is redacted: operators have made some."""
+        """Adds the Secrets that the pods use to the inventory, and so to the gate: operators have made some."""
         platform = self.platform
         pods = [pod for workload in platform.workloads for pod in platform.view.pods(workload)]
         secrets = secrets_of(platform.cluster.api, pods)
         platform.inventory = platform.inventory.with_objects(secrets)
         platform.read_secrets = {(namespace_of(secret), name_of(secret)) for secret in secrets}
-        self.context.state.secrets |= platform.inventory.secrets
-        platform.recorder = platform.recorder.of(ops.STARTS)  # it forgets what it has redacted without them

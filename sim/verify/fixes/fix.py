@@ -11,13 +11,13 @@ from sim.errors import RigError, SimError
 from sim.manifests.read.repository import Repository
 from sim.report.groups import Alike
 from sim.result import Result, has_live_step
+from sim.support.redaction import GATE
 from sim.verify.context import Verification
 from sim.verify.fixes.candidates import Candidate
 from sim.verify.fixes.policies import suggested_policies
 from sim.verify.fixes.proof import Prover
 from sim.verify.fixes.rules.table import FIXES
 from sim.verify.fixes.tree import Tree
-from sim.verify.redaction import Redactor
 from sim.verify.report.causes import summary_of
 from sim.verify.report.fixes import PATCH_FILE, POLICIES_FILE, Fix, FixState
 from sim.verify.report.model import Report
@@ -41,11 +41,10 @@ def with_fixes(report: Report, context: Verification, sources: Sources) -> Repor
 
     This comes after the folder's redaction: the patch has no secret, and must stay as it is.
     """
-    redactor = Redactor.of([unit.inventory for unit in context.units], context.state.secrets)
     output = _Output()
     try:
         _suggest_policies(report, context, output)
-        _prove_edits(report, context, sources, redactor, output)
+        _prove_edits(report, context, sources, output)
     except KeyboardInterrupt:
         report = replace(report, interrupted=True)
         note = "--fix was interrupted"
@@ -54,12 +53,12 @@ def with_fixes(report: Report, context: Verification, sources: Sources) -> Repor
     except OSError as error:
         note = f"--fix did not finish: {error}"
     except Exception as error:  # noqa: BLE001 - a defect here must not cost the report
-        output.files[_TRACEBACK_FILE] = redactor.text(traceback.format_exc())
+        output.files[_TRACEBACK_FILE] = GATE.redact(traceback.format_exc())
         note = f"--fix did not finish: internal error in sim: {type(error).__name__}. Report it with {_TRACEBACK_FILE}"
     else:
         note = "" if output.files.get(PATCH_FILE) else "--fix has nothing to patch"
     if note:
-        report = replace(report, notes=(*report.notes, redactor.text(note)))
+        report = replace(report, notes=(*report.notes, GATE.redact(note)))
     report = replace(report, fixes=tuple(output.fixes), patch_root=_patch_root(sources))
     _write(context.folder, report, output.files)
     return report
@@ -72,14 +71,14 @@ def _suggest_policies(report: Report, context: Verification, output: _Output) ->
         output.files[POLICIES_FILE] = text
 
 
-def _prove_edits(report: Report, context: Verification, sources: Sources, redactor: Redactor, output: _Output) -> None:
+def _prove_edits(report: Report, context: Verification, sources: Sources, output: _Output) -> None:
     """Tries the edits for the report's findings on a copy of the manifests. Their fixes go first in the output."""
     if not any(failure.rule.name in FIXES for failure in report.failures):
         return
     with scratch_folder() as scratch:
         context.say("proving the fixes: copying the manifests")
         tree = Tree(sources, context.units, scratch / "tree", context.folder.parent)
-        prover = Prover(context, sources, tree, scratch, redactor)
+        prover = Prover(context, sources, tree, scratch)
         try:
             prover.statically(report.failures)
             if has_live_step(context.steps) and context.options.capabilities.deploys_workloads:
@@ -87,10 +86,10 @@ def _prove_edits(report: Report, context: Verification, sources: Sources, redact
         finally:
             prover.leave_risks_to_user()
             output.files[PATCH_FILE] = prover.patch()
-            fixes = _as_fixes(prover.candidates, tree, lambda text: redactor.text(tree.as_given(text)))
+            fixes = _as_fixes(prover.candidates, tree, lambda text: GATE.redact(tree.as_given(text)))
             output.fixes = fixes + output.fixes
             if of_steps := [*scratch.glob("*-traceback.txt"), *scratch.glob("old/*-traceback.txt")]:
-                output.files[_TRACEBACK_FILE] = redactor.text(of_steps[0].read_text(encoding="utf-8"))
+                output.files[_TRACEBACK_FILE] = GATE.redact(of_steps[0].read_text(encoding="utf-8"))
 
 
 def _patch_root(sources: Sources) -> str:

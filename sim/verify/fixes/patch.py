@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from difflib import SequenceMatcher
 from itertools import pairwise, takewhile
 from typing import NamedTuple
 
-from sim.manifests.discover.embedded import names_a_secret, passwords_in
+from sim.manifests.discover.embedded import passwords_in
+from sim.manifests.discover.secret_names import may_name_a_secret
+from sim.support.redaction import GATE
 from sim.verify.fixes.change import NoPatchError
 
 _CONTEXT_LINES = 3
@@ -18,7 +20,6 @@ _VARIABLE = re.compile(r"""\bname["']?:\s*["']?([\w.-]+)""")
 _SECRET_OBJECT = re.compile(r"""\bkind["']?:\s*["']?Secret["']?\s*(?:[,}#]|$)""", re.MULTILINE)
 _OPENS_BLOCK = re.compile(r"""[ -]*["']?([\w.-]+)["']?:(?:\s+[&!|>]\S*)*(?:\s+#.*)?\s*$""")
 _SEPARATOR = re.compile(r"---(?:\s+#.*)?\s*")
-_WORD_STARTS = re.compile(r"(?<=[a-z])(?=[A-Z])")
 _PUNCTUATION = re.compile(r"""(?:[\s"',\[\]]|(?<!\S)-(?=\s))+""")
 _NO_SECRETS = frozenset(
     {"secretName", "secretKeyRef", "secretRef", "imagePullSecrets", "topologyKey", "automountServiceAccountToken"}
@@ -33,15 +34,15 @@ class _Difference(NamedTuple):
     new: range
 
 
-def file_patch(name: str, old: str, new: str, redact: Callable[[str], str]) -> str:
+def file_patch(name: str, old: str, new: str) -> str:
     """The diff of one file, which is new without an ``old`` text; empty if nothing differs.
 
     Raises NoPatchError if it would show a secret.
     """
     before = _lines(old)
     after = _lines(new)
-    secret_before = _secret_lines(before, redact)
-    secret_after = _secret_lines(after, redact)
+    secret_before = _secret_lines(before)
+    secret_after = _secret_lines(after)
     differences = _differences(before, after)
     if not differences:
         return ""
@@ -124,22 +125,22 @@ def _quoted(name: str) -> str:
     return json.dumps(name, ensure_ascii=False) if re.search(r'[\s"\\]', name) else name
 
 
-def _secret_lines(lines: Sequence[str], redact: Callable[[str], str]) -> set[int]:
+def _secret_lines(lines: Sequence[str]) -> set[int]:
     """The indexes of the lines that may hold a secret.
 
-    The redactor alone would miss a password that is an everyday word, and one that no unit deploys.
+    The gate alone would miss a password that is an everyday word, and one that no unit deploys.
     """
     return {
-        *_redacted_lines(lines, redact),
+        *_redacted_lines(lines),
         *_lines_of_secret_objects(lines),
         *_lines_with_passwords(lines),
         *_lines_under_secret_keys(lines),
     }
 
 
-def _redacted_lines(lines: Sequence[str], redact: Callable[[str], str]) -> Iterator[int]:
+def _redacted_lines(lines: Sequence[str]) -> Iterator[int]:
     joined = "\0".join(line.replace("\0", "") for line in lines)
-    redacted = redact(joined).split("\0")  # one call, because each is slow to begin
+    redacted = GATE.redact(joined).split("\0")
     for number, line in enumerate(lines):
         if number >= len(redacted) or redacted[number] != line:
             yield number
@@ -202,4 +203,4 @@ def _opens_secret_block(line: str) -> bool:
 
 
 def _is_secret(key: str) -> bool:
-    return key not in _NO_SECRETS and (names_a_secret(key) or names_a_secret(_WORD_STARTS.sub("_", key)))
+    return key not in _NO_SECRETS and may_name_a_secret(key)

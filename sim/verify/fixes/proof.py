@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 
 from sim.manifests.units.finding import Unit
+from sim.report.redacted_results import redacted_results
 from sim.result import Result, Severity, Step, StepRun
 from sim.verdict import Status
 from sim.verify.checks.predicted.confirmation import settled
@@ -36,7 +37,6 @@ from sim.verify.fixes.trial import (
     static_fault,
 )
 from sim.verify.fixes.upgrade_trial import UpgradeOutcome
-from sim.verify.redaction import Redactor
 from sim.verify.report.fixes import FixState
 from sim.verify.sources import Sources
 from sim.verify.steps.table import run_steps
@@ -50,12 +50,11 @@ _RunTrial = Callable[[Sequence[Candidate]], Trial]
 class Prover:
     """Finds the edits for findings, and proves them. ``candidates`` has what is known so far, also after Ctrl-C."""
 
-    def __init__(self, context: Verification, sources: Sources, tree: Tree, folder: Path, redactor: Redactor) -> None:
+    def __init__(self, context: Verification, sources: Sources, tree: Tree, folder: Path) -> None:
         self._context = context
         self._sources = sources
         self._tree = tree
         self._folder = folder
-        self._redactor = redactor
         self.candidates: list[Candidate] = []
 
     @property
@@ -196,7 +195,7 @@ class Prover:
         """The failures of step 1 in one unit of the copy, without an API server."""
         verification = replace(self._verification([unit], (Step.ACCEPTED,)), server=False)
         results = (result for run in run_steps(verification) for result in run.results)
-        return self._redactor.results([result for result in results if result.status is Status.FAIL])
+        return redacted_results([result for result in results if result.status is Status.FAIL])
 
     def _drills(self, measured: Sequence[Result]) -> tuple[str, ...]:
         """The drills that measure these findings again, among those that the user has chosen, and the upgrade."""
@@ -294,7 +293,7 @@ class Prover:
         return True
 
     def _file_patch(self, file: Path, text: str) -> str:
-        return file_patch(self._tree.name_of(file), self._tree.original(file), text, self._redactor.text)
+        return file_patch(self._tree.name_of(file), self._tree.original(file), text)
 
     def _run(self, candidates: Sequence[Candidate], steps: tuple[Step, ...]) -> Trial:
         """Verifies the copy with these candidates in it."""
@@ -325,9 +324,7 @@ class Prover:
 
     def _trial(self, copy: Verification, runs: Sequence[StepRun]) -> Trial:
         results = [result for run in settled(runs) for result in run.results]
-        if copy.state.secrets != self._context.state.secrets:  # a cluster has generated some
-            results = Redactor.of([unit.inventory for unit in copy.units], copy.state.secrets).results(results)
-        return Trial(copy.units, self._redactor.results(results))
+        return Trial(copy.units, redacted_results(results))
 
     def _verification(
         self, units: Sequence[Unit], steps: tuple[Step, ...], label: str = "proving the fixes"
@@ -344,7 +341,7 @@ class Prover:
             environment=original.environment,
             documented=lambda unit: original.documented(by_name.get(self._tree.as_given(unit.name), original.units[0])),
             hooks=Hooks(on_progress=lambda text: original.say(f"{label}: {text}")),
-            state=RunState(secrets=set(original.state.secrets)),
+            state=RunState(),
         )
 
 

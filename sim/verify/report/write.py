@@ -7,6 +7,7 @@ from pathlib import Path
 
 from sim.errors import RigError
 from sim.manifests.units.draft import DRAFT_FILE
+from sim.support.gated_output import write_gated
 from sim.verify.report.formats.document import render_json
 from sim.verify.report.formats.junit import render_junit
 from sim.verify.report.formats.markdown import render_markdown
@@ -41,7 +42,7 @@ def write_report(report: Report, folder: Path) -> dict[str, str]:
         files[DRAFT_FILE] = report.deployments_draft
     try:
         for name, text in files.items():
-            (folder / name).write_text(text, encoding="utf-8", errors="replace", newline="\n")
+            write_gated(folder / name, text)
     except OSError as error:
         raise RigError(
             f"the report could not be written to {folder} ({error.strerror}).", next_step="free some disk space"

@@ -18,6 +18,8 @@ from sim.history import read_history
 from sim.manifests.units.guesses import Guessed, without_guessed_errors
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.result import Result, StepRun, unfinished
+from sim.support.gated_output import write_gated
+from sim.support.redaction import GATE
 from sim.topology.load import parse_topology
 from sim.verdict import Status
 from sim.verify.checks.acceptance import Acceptance, with_acceptances
@@ -154,9 +156,9 @@ def _without_carried(results: Sequence[Result]) -> list[Result]:
     return [result for result in results if not result.carried_from]
 
 
-def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str, redact: Callable[[str], str]) -> None:
+def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str) -> None:
     """Writes the files that ``judge_folder`` reads, without secrets."""
-    redact = cache(redact)
+    redact = cache(GATE.redact)
     inventory = None
     if evidence is not None:
         _write_history(folder / HISTORY_FILE, evidence, redact)
@@ -164,9 +166,9 @@ def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str, r
         places = locator if isinstance(locator, Places) else Places()
         inventory = _redacted(to_document(evidence.inventory, places), redact)
         if topology:
-            (folder / TOPOLOGY_FILE).write_text(topology, encoding="utf-8")
+            write_gated(folder / TOPOLOGY_FILE, topology)
     document = {"schema": _SCHEMA, "has_facts": True, "saved": msgspec.to_builtins(saved), "inventory": inventory}
-    (folder / EVIDENCE_FILE).write_text(json.dumps(document) + "\n", encoding="utf-8")
+    write_gated(folder / EVIDENCE_FILE, json.dumps(document) + "\n")
 
 
 def _write_history(path: Path, evidence: Evidence, redact: Callable[[str], str]) -> None:
@@ -182,7 +184,7 @@ def save_fixes(folder: Path, report: Report) -> None:
     document = json.loads((folder / EVIDENCE_FILE).read_bytes())
     added = {"fixes": report.fixes, "notes": report.notes, "patch_root": report.patch_root}
     document["saved"]["heading"] |= msgspec.to_builtins(added)
-    (folder / EVIDENCE_FILE).write_text(json.dumps(document) + "\n", encoding="utf-8")
+    write_gated(folder / EVIDENCE_FILE, json.dumps(document) + "\n")
 
 
 def _redacted(value: Any, redact: Callable[[str], str]) -> Any:

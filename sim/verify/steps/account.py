@@ -9,6 +9,7 @@ from itertools import chain
 
 from sim.history import History
 from sim.result import Result, Step
+from sim.support.redaction import GATE
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.symptoms.attribution import Findings
 from sim.verify.checks.unconfirmed import excused_workloads
@@ -35,7 +36,7 @@ def working_journeys(context: Verification) -> Iterator[Journeys]:
     is_for_drills = Step.SURVIVES in context.steps and options.drills != (ops.UPGRADE,)
     recorder = platform.recorder.of(ops.SURVIVES if is_for_drills else ops.FAST)
     wanted = options.journeys if is_for_drills else options.project.journeys
-    with tried_journeys(platform, recorder, wanted, context.state.secrets, options.consent) as journeys:
+    with tried_journeys(platform, recorder, wanted, options.consent) as journeys:
         yield journeys
 
 
@@ -47,7 +48,7 @@ def working_routes(context: Verification) -> Iterator[Routes]:
     """
     platform = context.once(deployed)
     recorder = platform.recorder.of(accounting_step(context).value)
-    context.state.secrets.update(secrets_in_urls(context.options))
+    GATE.learn(secrets_in_urls(context.options))
     answers = first_answers(platform, reachable_routes(platform, context.options))
     answers = check_routes(platform, recorder, context.options, answers)
     record_refused_clients(platform, recorder, answers)

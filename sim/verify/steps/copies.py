@@ -143,7 +143,6 @@ def _state_of_copy(first: RunState, number: int) -> RunState:
         yields_cpu=True,
         histories=first.histories,
         origin_s=first.origin_s,
-        secrets=first.secrets,
         deployed_inventories=first.deployed_inventories,
         supplies=first.supplies,
         stopwatch=first.stopwatch.for_copy(number),
@@ -254,7 +253,7 @@ def _site_like(first: DrillSite, platform: Deployed, resources: ExitStack) -> Dr
     absent = {workload.id for workload in first.running} - {workload.id for workload in running}
     _require_none([workload_id.name for workload_id in absent], "did not run")
 
-    journeys = Journeys(platform, first.journeys.secrets, resources, consent=None)
+    journeys = Journeys(platform, resources, consent=None)
     _require_none([f"Journey {name}" for name in journeys.try_like(first.journeys, recorder)], "did not work")
 
     survey = survey_for_drills(platform, None, running, journeys.paths)

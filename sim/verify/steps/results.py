@@ -10,6 +10,8 @@ from functools import partial
 
 from sim.errors import SimError
 from sim.result import Origin, Result, Step, StepRun, unfinished
+from sim.support.gated_output import write_gated
+from sim.support.redaction import GATE
 from sim.verdict import Status
 from sim.verify.checks.judge import judge_step
 from sim.verify.checks.survives.journeys.rules import may_be_withdrawn
@@ -73,6 +75,6 @@ def results_of(step: Step, context: Verification, function: StepFunction) -> Ite
         yield unfinished(step).unknown("", error.what, *evidence, mend=error.next_step, origin=Origin.SIM)
     except Exception as error:  # noqa: BLE001 - a defect in one step must not cost the results of the others
         file = context.folder / f"{step}-traceback.txt"
-        file.write_text(traceback.format_exc(), encoding="utf-8", errors="replace")
+        write_gated(file, GATE.redact(traceback.format_exc()))
         message = f"internal error in sim: {type(error).__name__}: {error}"
         yield unfinished(step).unknown("", message, mend=f"report it with {file}", origin=Origin.SIM)

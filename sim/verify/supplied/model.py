@@ -16,7 +16,7 @@ class Supplies:
     """``inventory`` has the user's objects together with those that are supplied; None where nothing is.
 
     ``guesses``: for each workload, what it may fail on. ``withheld``: its variables with a host that is not supplied,
-    because it is probably misspelt. ``secrets``: the values to redact.
+    because it is probably misspelt.
     """
 
     inventory: Inventory | None = None
@@ -25,4 +25,3 @@ class Supplies:
     withheld: Mapping[ObjectId, Sequence[str]] = field(default_factory=dict)
     unused: Mapping[str, str] = field(default_factory=dict)
     """The names of the entries in the settings that have no effect, each with a sentence."""
-    secrets: frozenset[str] = field(default=frozenset(), repr=False)

@@ -17,6 +17,7 @@ from sim.manifests.discover.supplied import SUPPLIED_NAMESPACE
 from sim.manifests.read.values import entries
 from sim.manifests.units.finding import Unit
 from sim.servers.kinds import SUPPLIED_KINDS
+from sim.support.redaction import GATE
 from sim.support.settings.journeys import texts_in
 from sim.support.settings.supply_settings import SupplySettings
 from sim.support.wording import counted, listed
@@ -65,6 +66,7 @@ def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
 
     edits = Edits(written.objects, changed=dict(copies))
     supplied = _drafts_to_supply(drafts, has_servers=bool(servers))
+    GATE.learn(_given_values(supplied))
     edits.changed |= {draft.id: draft.as_object() for draft in supplied}
     rows = [
         *_add_servers(servers, complete, edits),
@@ -88,7 +90,6 @@ def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
         },
         withheld=withheld,
         unused=dict(_unused_entries(settings, drafts, servers)),
-        secrets=(inventory or written).secrets | _given_values(supplied),
     )
 
 

@@ -41,10 +41,6 @@ class Comparison:
         old = _old_verification(new, baseline.sources) if baseline.sources else None
         return cls(baseline, new, old, Upgrade(new, old, baseline.sources))
 
-    @property
-    def sides(self) -> list[Verification]:
-        return [self.new, self.old] if self.old else [self.new]
-
     def old_runs(self, new_runs: Sequence[StepRun]) -> Sequence[StepRun]:
         """The old side's results. Its steps run only if its objects differ from the new side's."""
         new = self.new
@@ -89,7 +85,7 @@ def _old_verification(new: Verification, sources: Sources) -> Verification:
         environment=new.environment,
         documented=lambda unit: new.documented(new.units[0] if unit is units[0] else unit),
         hooks=Hooks(on_progress=lambda text: new.say(f"old version: {text}")),
-        state=RunState(secrets=sources.secrets(units)),
+        state=RunState(),
     )
 
 

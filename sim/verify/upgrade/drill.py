@@ -60,7 +60,6 @@ def upgrade_over_old_data(
     fresh = new.once(deployed)
     # A copy forgets the roles and queue types that the other drills have read, which the new side need not share.
     before = replace(old.once(deployed))
-    new.state.secrets |= old.state.secrets
     recorder = fresh.recorder.of(ops.UPGRADE)
     adapted = adapt(released, supply_for(new, before.cluster, released))
     if before.cluster.capabilities.controls_nodes:
@@ -83,7 +82,7 @@ def upgrade_over_old_data(
         tries_server_side_apply=is_proof,
         recorder=recorder,
     )
-    transition = Transition(before, after, update, recorder, new.state.secrets)
+    transition = Transition(before, after, update, recorder)
     servers = UpgradedServers(transition, writes_to_every_server=is_proof)
     drill = _UpgradeDrill(old, new, transition, servers, never_start=not_started | rejected, when_fresh=when_fresh)
     drill.run(touched_servers(old.inventory, released))
@@ -120,7 +119,6 @@ class _UpgradeDrill:
             transition.before,
             transition.recorder,
             self.new.options.journeys,
-            transition.secrets,
             self.new.options.consent,
         ) as journeys:
             routes = find_routes(transition.before, transition.recorder, self.old.options)

@@ -9,19 +9,17 @@ from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import secrets_of
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events import operations as ops
 from sim.verify.upgrade.update import Update
 
 
 @dataclass(slots=True)
 class Transition:
-    """``before`` and ``after``: the cluster as each side's manifests see it. ``secrets``: what is redacted."""
+    """``before`` and ``after``: the cluster as each side's manifests see it."""
 
     before: Deployed
     after: Deployed
     update: Update
     recorder: Recorder
-    secrets: set[str]
     _old_pod_uids: set[str] = field(default_factory=set)
 
     def note_old_pods(self) -> None:
@@ -32,9 +30,7 @@ class Transition:
         return self._old_pod_uids.isdisjoint(map(uid_of, self.after.view.pods(workload)))
 
     def read_secrets(self) -> None:
-        """Adds the cluster's Secrets to ``after`` and to what is redacted: a hook may have created some."""
+        """Adds the cluster's Secrets to ``after``, and so to the gate: a hook may have created some."""
         after = self.after
         pods = [pod for workload in after.workloads for pod in after.view.pods(workload)]
         self.after = replace(after, inventory=after.inventory.with_objects(secrets_of(after.cluster.api, pods)))
-        self.secrets |= self.after.inventory.secrets
-        self.recorder = self.recorder.of(ops.UPGRADE)  # it forgets what it has redacted without them

@@ -9,8 +9,8 @@ import pytest
 
 from sim.manifests.discover.embedded import secrets_inside
 from sim.manifests.discover.inventory import discover
+from sim.support.redaction import GATE, Gate
 from sim.topology.object_id import ObjectId
-from sim.verify.redaction import Redactor
 
 _SECRET = "opens-nothing"
 
@@ -39,21 +39,22 @@ _VALUES = {
 }
 
 
-def _redactor(text: str) -> Redactor:
+def _gate(text: str) -> Gate:
     secret = {"metadata": {"name": "settings"}, "stringData": {"config": text}}
-    return Redactor.of([discover({ObjectId("shop", "Secret", "settings", ""): secret})])
+    discover({ObjectId("shop", "Secret", "settings", ""): secret})
+    return GATE
 
 
 @pytest.mark.parametrize("form", _VALUES)
 def test_a_password_inside_a_value_is_redacted(form: str) -> None:
-    logged = _redactor(_VALUES[form]).text(f"cannot reach books-db with {_SECRET}, ssl true")
+    logged = _gate(_VALUES[form]).redact(f"cannot reach books-db with {_SECRET}, ssl true")
     assert logged == "cannot reach books-db with [redacted], ssl true"
 
 
 @pytest.mark.parametrize("user", ["a", "ab", "abc"])
 def test_a_password_is_redacted_at_any_place_in_base64(user: str) -> None:
     header = _base64(f"{user}:{_SECRET}")
-    logged = _redactor(_SECRET).text(f"Basic {header}")
+    logged = _gate(_SECRET).redact(f"Basic {header}")
     assert len(logged.removeprefix("Basic ").replace("[redacted]", "").rstrip("=")) <= len(_base64(f"{user}:")) + 1
 
 
@@ -71,11 +72,11 @@ def test_aliases_do_not_multiply_the_work() -> None:
 
 
 def test_a_setting_about_passwords_is_no_secret_and_a_name_keeps_its_words() -> None:
-    redactor = _redactor(f"PASSWORD_COMPLEXITY=spec\nTOKEN_KEY=TOKEN\nPASSWORD_OLD={_SECRET}\n")
-    said = redactor.text(f"spec.env has API_TOKEN, password=TOKEN and {_SECRET}")
+    gate = _gate(f"PASSWORD_COMPLEXITY=spec\nTOKEN_KEY=TOKEN\nPASSWORD_OLD={_SECRET}\n")
+    said = gate.redact(f"spec.env has API_TOKEN, password=TOKEN and {_SECRET}")
     assert said == "spec.env has API_TOKEN, password=[redacted] and [redacted]"
 
 
 def test_a_line_of_a_secret_is_redacted_unless_findings_quote_that_setting() -> None:
-    redactor = _redactor("appendfsync everysec\nrename-command hidden\n")
-    assert redactor.text("appendfsync everysec; rename-command hidden") == "appendfsync everysec; [redacted]"
+    gate = _gate("appendfsync everysec\nrename-command hidden\n")
+    assert gate.redact("appendfsync everysec; rename-command hidden") == "appendfsync everysec; [redacted]"

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from sim.manifests.discover.secrets import secret_values, secrets_in_text
+from sim.manifests.discover.secrets import learn_objects
+from sim.manifests.discover.unread_secrets import secrets_in_text
 from sim.topology.object_id import ObjectId
 
 
@@ -63,4 +64,4 @@ def test_a_secret_is_still_found(text: str) -> None:
 def test_the_same_holds_for_the_values_in_a_config_map() -> None:
     values = "tolerations:\n- key: word\naffinity:\n  topologyKey: zone\napi:\n  key: sesame\n"
     config_map = {ObjectId("shop", "ConfigMap", "values"): {"data": {"values.yaml": values}}}
-    assert set(secret_values(config_map, [], [])) == {"sesame"}
+    assert learn_objects(config_map) == {"sesame"}

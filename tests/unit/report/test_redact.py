@@ -17,7 +17,8 @@ from sim.backends.containers.output.log_excerpt import log_excerpt
 from sim.history import History, Observation, Outcome, read_history
 from sim.record import HISTORY_FILE, Record
 from sim.report.write import write_run
-from sim.support.redaction import MARK, redact, redact_file, redact_value
+from sim.support.gated_output import safeguard_file
+from sim.support.redaction import GATE, MARK, Gate
 from sim.topology.model import Topology
 from sim.verdict import Status
 from tests.unit.samples.report_sample import SECRET, sample_logs, sample_observations, sample_record, sample_topology
@@ -29,6 +30,12 @@ ENCODINGS = {
     "html": html.escape(SECRET),
     "base64": base64.b64encode(SECRET.encode()).decode().rstrip("="),
 }
+
+
+def redact(text: str, secrets: list[str]) -> str:
+    gate = Gate()
+    gate.learn(secrets)
+    return gate.redact(text)
 
 
 @pytest.fixture(scope="module")
@@ -68,10 +75,11 @@ def test_every_string_of_a_record_is_redacted_and_nothing_else_changes(topology:
         scenarios=(replace(record.scenarios[0], reason=f"x {SECRET}", evidence=(SECRET,), numbers={SECRET: 1.0}),),
         departures=(replace(record.departures[0], what=SECRET),),
     )
-    clean = redact_value(tainted, [SECRET])
+    assert GATE.redact_all(record) == record
+    GATE.learn([SECRET])
+    clean = GATE.redact_all(tainted)
     assert SECRET not in clean.to_json()
     assert clean.scenarios[0].verdict is Status.PASS
-    assert redact_value(record, ["never-there"]) == record
 
 
 def test_secret_in_a_history_file_is_replaced_and_its_lines_stay_readable(tmp_path: Path) -> None:
@@ -80,9 +88,9 @@ def test_secret_in_a_history_file_is_replaced_and_its_lines_stay_readable(tmp_pa
     for detail in ({"dsn": f"mysql://u:{SECRET}@h"}, {"fine": "\udcff"}):
         history.append(Observation(1.0, "a/b", "rig", "login", "x", Outcome.OK, detail))
     history.close()
-    assert redact_file(path, [SECRET])
+    GATE.learn([SECRET])
+    safeguard_file(path)
     assert [o.detail for o in read_history(path)] == [{"dsn": f"mysql://u:{MARK}@h"}, {"fine": "\udcff"}]
-    assert not redact_file(path, [SECRET])
     assert [p.name for p in tmp_path.iterdir()] == ["h.jsonl"]
 
 

@@ -63,7 +63,7 @@ class Pods:
         self.inventory = inventory_of(self.manifest)
         (self.workload,) = self.inventory.workloads
         self.provided = {self.workload.id: {"main": Provided()}}
-        self.recorder = Recorder(History(), _Clock(), 0.0, (), "delete")
+        self.recorder = Recorder(History(), _Clock(), 0.0, "delete")
         self.cluster = SimpleNamespace(capabilities=ON_OWN_CLUSTER, file_reader=lambda: self)
         self.view = SimpleNamespace(pods=lambda _: list(map(self._pod, self.files)), wanted=lambda each: each.replicas)
 

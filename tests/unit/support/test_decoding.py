@@ -42,8 +42,8 @@ def test_encoding_declared_in_the_first_two_lines_is_used(declaration: str, enco
 @pytest.mark.parametrize(
     ("content", "place", "message"),
     [
-        (FRENCH.encode("cp1252"), (1, 9), r"byte 0xf4 in 'entrep\xf4t'"),
-        ("é: 1\nà: café\n".encode() + b"b: \xe9t\xe9\n", (3, 4), r"byte 0xe9 in '\xe9t\xe9'"),
+        (FRENCH.encode("cp1252"), (1, 9), "not UTF-8 text"),
+        ("é: 1\nà: café\n".encode() + b"b: \xe9t\xe9\n", (3, 4), "not UTF-8 text"),
         (b"# coding: klingon\na: \xe9\n", (1, 1), "no code page is called 'klingon'"),
         (b"# coding: ascii\na: \xe9\n", (2, 4), "not ascii text"),
         (b"# coding: rot13\na: \xe9\n", (1, 1), "no code page is called 'rot13'"),
@@ -62,6 +62,17 @@ def test_undecodable_text_is_refused_with_line_column_and_reason(
     assert message in refused.value.message
 
 
+@pytest.mark.parametrize("declaration", [b"", b"# coding: ascii\n"])
+def test_the_error_quotes_nothing_of_the_content(declaration: bytes) -> None:
+    """The byte may be in a password, so two files that differ only in their values get the same message."""
+    messages = set()
+    for password in ("sésame-ouvre", "tür-geh-auf"):
+        with pytest.raises(UndecodableError) as refused:
+            decode_text(declaration + f"password: {password}\n".encode("cp1252"))
+        messages.add(refused.value.message)
+    assert len(messages) == 1
+
+
 def test_topology_in_another_encoding_loads_the_same(tmp_path: Path) -> None:
     """One is UTF-16. The other has undeclared cp1252 bytes in a comment only, where no value can be misread."""
     packaged, file = load_topology(), tmp_path / "mine.yaml"
@@ -73,5 +84,5 @@ def test_topology_in_another_encoding_loads_the_same(tmp_path: Path) -> None:
 def test_topology_value_in_an_undeclared_encoding_is_refused(tmp_path: Path) -> None:
     file = tmp_path / "mine.yaml"
     file.write_bytes(topology_text().replace("More than 80 %", "Plus de 80 % occupés", 1).encode("cp1252"))
-    with pytest.raises(BadInput, match=r"mine\.yaml:\d+:\d+: not UTF-8 text \(byte 0xe9 in 'occup\\xe9s'\)"):
+    with pytest.raises(BadInput, match=r"mine\.yaml:\d+:\d+: not UTF-8 text, and nothing says"):
         load_topology(file)

@@ -106,9 +106,7 @@ def test_an_event_is_read_from_the_file_as_it_was_recorded(kind: type[Event], tm
     """With each outcome, and so with and without the inline records that depend on it."""
     example = _example(kind)
     history = History(tmp_path / HISTORY_FILE)
-    recorder = Recorder(
-        history, SystemClock(), 100.0, (), example.part, drill_group=example.drill_group, copy=example.copy
-    )
+    recorder = Recorder(history, SystemClock(), 100.0, example.part, drill_group=example.drill_group, copy=example.copy)
     recorded = []
     for outcome in Outcome:
         with_all_keys = Observation(0.0, "", "", kind.op, "", outcome, example.to_detail(redact=str))

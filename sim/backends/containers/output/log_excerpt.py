@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from sim.support.redaction import without_generated_passwords
+from sim.support.redaction import GATE
 
 TAIL_LINES = 12
 _MOST_ERRORS = 4
@@ -24,7 +24,7 @@ _REFUSED_RULE = re.compile(
 
 def log_excerpt(log: str) -> str:
     """The last lines of a log, preceded by earlier error lines: the cause often stands above the shutdown messages."""
-    log = without_generated_passwords(log)
+    log = GATE.redact(log)
     lines = [line if len(line) <= _WIDEST else f"{line[:_WIDEST]}…" for line in log.splitlines()]
     above, tail = lines[:-TAIL_LINES], lines[-TAIL_LINES:]
     return "\n".join((*_errors(above), *tail))

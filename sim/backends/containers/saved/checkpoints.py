@@ -13,6 +13,7 @@ from pydantic import TypeAdapter
 
 from sim.backends.containers.saved import state
 from sim.errors import RigError
+from sim.support.redaction import GATE
 
 FIRST_START, SET_ASIDE = "first-start", "set-aside"
 """The second has a developer's own data, and exists until the stack has that again."""
@@ -88,7 +89,7 @@ def _sync(path: Path) -> None:
 
 
 def leave_notes(stack_id: str, notes: Iterable[str]) -> None:
-    (state.folder(stack_id) / _NOTES).write_text("".join(f"{note}\n" for note in notes), encoding="utf-8")
+    (state.folder(stack_id) / _NOTES).write_text("".join(f"{GATE.redact(note)}\n" for note in notes), encoding="utf-8")
 
 
 def take_notes(stack_id: str) -> list[str]:

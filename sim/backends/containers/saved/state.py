@@ -22,6 +22,7 @@ from sim.backends.containers import labels
 from sim.clock import SystemClock
 from sim.errors import BadInput, RigError
 from sim.servers.traefik.certificate import authority_of
+from sim.support.redaction import GATE
 from sim.support.waiting import poll
 from sim.topology.plan.model import Plan
 
@@ -51,6 +52,11 @@ class StackState:
     spans: tuple[Span, ...] = ()
     enforce_limits: bool = True
     enforce_policies: bool = False
+
+    def __post_init__(self) -> None:
+        """Every kind of stack has one, however it was started or opened, so no command can miss its secrets."""
+        GATE.learn_names([self.id])
+        GATE.learn(self.secrets.values())
 
 
 _STATE = TypeAdapter(StackState)
@@ -120,9 +126,16 @@ def load(stack_id: str, root: Path | None = None) -> StackState:
     except (ValidationError, OSError) as error:
         raise RigError(
             f"The saved state of stack {stack_id} cannot be read.",
-            evidence=str(error)[:300],
+            evidence=_without_input(error)[:300],
             next_step="sim sweep --all",
         ) from error
+
+
+def _without_input(error: ValidationError | OSError) -> str:
+    """Pydantic quotes what it could not read, and the gate does not know that file's secrets."""
+    if isinstance(error, OSError):
+        return str(error)
+    return "; ".join(f"{'.'.join(map(str, each['loc']))}: {each['msg']}".removeprefix(": ") for each in error.errors())
 
 
 def remembered() -> tuple[str, ...]:

@@ -13,7 +13,7 @@ from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.platform.stack import ClusterStack
 from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
 from sim.errors import NotReady, SimError
-from sim.support.redaction import redact
+from sim.support.redaction import GATE
 from sim.support.waiting import wait_until
 from sim.topology.plan.model import ServerSpec
 
@@ -89,5 +89,5 @@ def _not_ready(stack: ClusterStack, server: ServerSpec, pod: Object | None, wait
     lines = [f"{restarts_of(pod)} restarts", "Events:", *last_events(api, server.namespace, name_of(pod))]
     if stack.engine.state(server.name).state != "missing":
         lines += ["Log:", *(f"  {line}" for line in stack.engine.logs(server.name, SHOWN_LOG_LINES).splitlines())]
-    evidence = redact("\n".join(lines), stack.secrets.values())
+    evidence = GATE.redact("\n".join(lines))
     return NotReady(server.name, waited_s, state_of(pod), evidence=evidence, next_step=next_step)

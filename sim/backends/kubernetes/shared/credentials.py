@@ -13,8 +13,10 @@ from sim.backends.kubernetes.operators.objects import secret_values
 from sim.backends.kubernetes.platform.view import PodView
 from sim.backends.kubernetes.resources import SECRETS, Object, name_of, namespace_of
 from sim.errors import Refused, RigError, SimError
-from sim.manifests.discover.embedded import names_a_secret, secrets_inside
+from sim.manifests.discover.embedded import secrets_inside
+from sim.manifests.discover.secret_names import may_be_secret
 from sim.servers.vault.entries import vault_places
+from sim.support.redaction import GATE
 from sim.topology.model import Topology
 from sim.topology.plan.model import PLACEHOLDER, Plan, ServerSpec
 
@@ -57,10 +59,11 @@ class PodSecrets:
                 return f"the Secret {name} does not exist any more"
             for key, text in secret_values(secret).items():
                 # Replacing every "true", or a database's name, would ruin the report.
-                is_whole = names_a_secret(key) or (len(text) >= _LONG and text not in self._public)
+                is_whole = may_be_secret(key, text) or (len(text) >= _LONG and text not in self._public)
                 for value in (*([text.strip()] if is_whole else ()), *secrets_inside(text, is_secret=True)):
                     self.values[f"{namespace}/{name}/{key} {len(self.values)}"] = value
             self._read.add((namespace, name))
+            GATE.learn(self.values.values())
         return ""
 
 

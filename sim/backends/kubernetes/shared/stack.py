@@ -35,6 +35,7 @@ from sim.errors import BadInput, RigError, Unreachable
 from sim.record import Host, ServerRow, StartupSpan
 from sim.servers.clients import LiveServers
 from sim.servers.endpoint import Endpoint
+from sim.support.redaction import GATE
 from sim.support.waiting import poll
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.verdict import Fidelity
@@ -117,6 +118,7 @@ class SharedStack:
         self.id, self.plan, self._consent = found.name, found.plan, consent
         view = self._view = _Inspection(cluster, relay, found.plan)
         planned = find_secrets(view, found.plan, found.file.topology)
+        GATE.learn(planned.values())
         self.secrets = ChainMap(view.secrets.values, dict(planned))
         self.safeguard = ContextSafeguard(cluster.gate, cluster.hold, planned)
         self.control = without(view, LACKS)

@@ -12,10 +12,10 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.scaling_advice import diverging_fix, single_writer_fix
 from sim.manifests.audit.storage_advice import persistence_fix, subdirectory_fix
 from sim.manifests.discover.containers import content_of
-from sim.manifests.discover.embedded import secrets_inside
+from sim.manifests.discover.embedded import passwords_in, secrets_inside
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import is_declared_cache
-from sim.manifests.discover.secrets import names_a_secret, passwords_in
+from sim.manifests.discover.secret_names import names_a_secret
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import generated_keys
 from sim.manifests.read.placeholders import is_made_up

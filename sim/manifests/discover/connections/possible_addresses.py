@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from ipaddress import ip_address
 
-from sim.manifests.discover.embedded import names_a_secret
+from sim.manifests.discover.secret_names import names_a_secret
 from sim.manifests.discover.settings import Setting, settings_of
 from sim.servers.discovered.container import Container
 

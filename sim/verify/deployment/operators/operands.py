@@ -142,7 +142,7 @@ class Operands:
         return self._images.get(image) or self.platform.cluster.image_for(image)
 
     def _read_secrets(self, resource: ObjectId, owned: Owned) -> None:
-        """Adds those that it owns or takes accounts from to the inventory, and to what is redacted."""
+        """Adds those that it owns or takes accounts from to the inventory, and so to what the gate knows."""
         platform, state, operator = self.platform, self.context.state, operator_of(resource)
         listed = platform.cluster.api.items(SECRETS, resource.created_in)
         names = {secret.name for secret in owned_among(listed, owned.live)}
@@ -151,7 +151,6 @@ class Operands:
         platform.inventory = platform.inventory.with_objects(
             each for each in listed if each["metadata"]["name"] in names
         )
-        state.secrets |= platform.inventory.secrets
         state.deployed_inventories[:] = [platform.inventory]
 
     def _note_replacements(self, workloads: Sequence[Workload]) -> None:

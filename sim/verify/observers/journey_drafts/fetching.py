@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import cache
@@ -12,6 +12,7 @@ from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpRespons
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.connections.ingress_routes import https_hosts
+from sim.support.redaction import GATE
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
@@ -21,7 +22,6 @@ from sim.verify.observers.http.http_requests import reachable_routes
 from sim.verify.observers.http.request_paths import Route
 from sim.verify.observers.journey_drafts.site import Site
 from sim.verify.options import LiveOptions
-from sim.verify.redaction import Redactor
 from sim.verify.report.journey_drafts import DRAFTS_FILE
 
 _TOTAL_TIMEOUT_S = 5.0
@@ -92,10 +92,7 @@ def _site(platform: Deployed, sender: HttpSender, route: Route, ends_s: float) -
 def _record(recorder: Recorder, route: Route, draft: Draft) -> None:
     if route.host != _service_host(route):
         draft = _with_host(draft, route.host)
-    redactor = Redactor.of(recorder.inventories, recorder.secrets)
-    recorder.record(
-        JourneyDrafted(target=str(route.service.id), outcome=Outcome.OK, draft=_redact(draft, redactor.text))
-    )
+    recorder.record(JourneyDrafted(target=str(route.service.id), outcome=Outcome.OK, draft=_redact(draft)))
 
 
 def _with_host(draft: Draft, host: str) -> Draft:
@@ -108,12 +105,12 @@ def _with_host(draft: Draft, host: str) -> Draft:
     return replace(draft, setup=setup, write=write, read=address(draft.read) if draft.read else None)
 
 
-def _redact(value: Any, redact: Callable[[str], str]) -> Any:
+def _redact(value: Any) -> Any:
     """A document's example, or a link, may hold one of the manifests' secrets."""
     if isinstance(value, Draft | DraftRequest):
-        return replace(value, **{name: _redact(inner, redact) for name, inner in vars(value).items()})
+        return replace(value, **{name: _redact(inner) for name, inner in vars(value).items()})
     if isinstance(value, dict):
-        return {_redact(key, redact): _redact(inner, redact) for key, inner in value.items()}
+        return {_redact(key): _redact(inner) for key, inner in value.items()}
     if isinstance(value, list | tuple):
-        return tuple(_redact(inner, redact) for inner in value)
-    return redact(value.encode(errors="replace").decode()) if isinstance(value, str) else value
+        return tuple(_redact(inner) for inner in value)
+    return GATE.redact(value.encode(errors="replace").decode()) if isinstance(value, str) else value

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from urllib.parse import quote, unquote, urljoin, urlsplit
 
+from sim.support.redaction import GATE
 from sim.support.settings.journeys import COOKIE, Journey, Request
 from sim.verify.observers.journeys.answers import Answer
 from sim.verify.observers.journeys.confidential import CONFIDENTIAL_NAME, quoted_error
@@ -25,7 +26,7 @@ _FAILURES = {"cut": "was cut off", "timeout": "timed out", "refused": "was refus
 
 @dataclass(slots=True)
 class Browser:
-    """``secrets`` are the values that the report must not have. It adds the cookies and tokens that it gets.
+    """``secrets`` are the journey's. It adds the cookies and tokens that it gets, and tells the gate of them.
 
     A cookie's attributes are ignored: it is meant for the public host and for TLS, which end before the Service.
     """
@@ -36,6 +37,7 @@ class Browser:
     approach: Approach = Approach.AS_VISITOR
     _cookies: dict[str, str] = field(default_factory=dict)
     _learnt_secrets: int = 0
+    _is_fork: bool = False
 
     def send(self, request: Request, values: Values, timeout_s: float, *, follows_redirects: bool = True) -> Answer:
         """Raises SimError when sim's own means fail."""
@@ -54,7 +56,8 @@ class Browser:
 
     def fork(self, site: Site, *, with_cookies: bool) -> Browser:
         """Returns a copy for one write beside others. What it learns goes with it."""
-        return replace(self, site=site, secrets=set(self.secrets), _cookies=dict(self._cookies) if with_cookies else {})
+        cookies = dict(self._cookies) if with_cookies else {}
+        return replace(self, site=site, secrets=set(self.secrets), _cookies=cookies, _is_fork=True)
 
     @property
     def cookie_values(self) -> dict[str, str]:
@@ -104,6 +107,8 @@ class Browser:
         if len(value) >= _MIN_TOKEN_LENGTH and value not in self.secrets and self._learnt_secrets < _MAX_LEARNT_SECRETS:
             self.secrets.add(value)
             self._learnt_secrets += 1
+            if not self._is_fork:
+                GATE.learn([value])
 
     def describe(self, request: Request, answer: Answer) -> str:
         """Says which request it was, and what came back."""

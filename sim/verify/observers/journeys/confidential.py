@@ -13,7 +13,7 @@ from sim.backends.kubernetes.probing.http_sender import HttpResponse
 from sim.errors import RigError
 from sim.manifests.discover.containers import Sources
 from sim.manifests.discover.inventory import Inventory
-from sim.support.redaction import MARK, redact
+from sim.support.redaction import GATE, MARK, without_values
 from sim.support.settings.journeys import PLACEHOLDER, SECRET, Journey, Request, texts_in
 from sim.verify.observers.journeys.path import destination_of
 
@@ -81,7 +81,8 @@ def quoted_error(response: HttpResponse, journey: Journey, secrets: Collection[s
     arguments = [word for command in journey.commands for word in command.words[1:]]
     plain_bodies = texts_in([*(request.body for request in journey.requests), *arguments])
     words = {word for body in plain_bodies for word in re.split(r"""[\s<>"'&=:,{}]+""", body)}
-    text = redact(response.text[:_SCANNED_CHARACTERS], {*secrets, *words})
-    text = _TOKEN_LIKE.sub(MARK, redact(html.unescape(_MARKUP.sub(" ", text)), {*secrets, *words}))
+    text = without_values(GATE.redact(response.text[:_SCANNED_CHARACTERS]), {*secrets, *words})
+    text = without_values(GATE.redact(html.unescape(_MARKUP.sub(" ", text))), {*secrets, *words})
+    text = _TOKEN_LIKE.sub(MARK, text)
     printable = "".join(character if character.isprintable() else " " for character in text)
     return " ".join(printable.split())[:_QUOTED_CHARACTERS]

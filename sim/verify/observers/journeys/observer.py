@@ -15,6 +15,7 @@ from sim.backends.kubernetes.shared.consent import Consent
 from sim.errors import BadInput, SimError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
+from sim.support.redaction import GATE
 from sim.support.settings.journeys import Journey
 from sim.support.waiting import poll
 from sim.support.wording import counted, listed
@@ -90,13 +91,12 @@ class WorkingJourney:
 
 @dataclass(slots=True)
 class Journeys(TurnObserver):
-    """All journeys that work. ``secrets`` are the run's, to which it adds their passwords and tokens.
+    """All journeys that work.
 
     ``consent`` is None where sim has deployed the workloads, and nothing that they send gets out.
     """
 
     platform: Deployed
-    secrets: set[str]
     resources: ExitStack
     consent: Consent | None
     _running: list[WorkingJourney] = field(default_factory=list)
@@ -128,7 +128,7 @@ class Journeys(TurnObserver):
     def try_all(self, journeys: Sequence[Journey], recorder: Recorder) -> None:
         """Tries each journey, and records whether it is used."""
         for journey in journeys:
-            self.secrets.update(secrets_of(journey))
+            GATE.learn(secrets_of(journey))
         if journeys:
             self.platform.say(f"trying {listed(f'journey {journey.name}' for journey in journeys)}")
         self._running = [running for running in self._in_parallel(partial(self._try, recorder), journeys) if running]
@@ -157,11 +157,11 @@ class Journeys(TurnObserver):
             return None
         sender = self.resources.enter_context(closing(HttpSender(platform.relay)))
         site = ClusterSite(platform, path, sender, self._interrupted)
-        writer = Writer(Session(Browser(site, journey, self.secrets)))
+        writer = Writer(Session(Browser(site, journey, secrets_of(journey))))
         diagnosis = Diagnosis(site, writer.session, began_s=site.clock.now_s())
         try:
             from_secrets = values_from_secrets(journey, platform.inventory)
-            self.secrets.update(from_secrets.values())
+            writer.session.browser.secrets.update(from_secrets.values())
             writer.session.from_secrets = from_secrets
             baseline = self._first_writes(writer, recorder, diagnosis)
         except SimError as error:
@@ -361,11 +361,11 @@ class Journeys(TurnObserver):
 
 @contextmanager
 def tried_journeys(
-    platform: Deployed, recorder: Recorder, journeys: Sequence[Journey], secrets: set[str], consent: Consent | None
+    platform: Deployed, recorder: Recorder, journeys: Sequence[Journey], consent: Consent | None
 ) -> Iterator[Journeys]:
     """Yields the observer of those journeys that work before any fault."""
     with ExitStack() as resources:
-        observer = Journeys(platform, secrets, resources, consent)
+        observer = Journeys(platform, resources, consent)
         observer.try_all(journeys, recorder)
         yield observer
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from sim.backends.kubernetes.shared.consent import ALLOWED, LABEL, Consent
 from sim.manifests.discover.connections.possible_addresses import PossibleAddress, service_names
-from sim.support.redaction import redact
+from sim.support.redaction import GATE
 from sim.support.wording import listed
 from sim.topology.object_id import ObjectId
 from sim.verify.observers.journeys.path import JourneyPath
@@ -140,7 +140,7 @@ class Reach:
             is_secret = setting.from_secret and not address.scheme and not destination.is_namespace
             # A host that is called like a namespace needs a name of its own.
             is_ambiguous = any(host == other.owner.namespace for other in self._surroundings.peers)
-            if is_secret or is_ambiguous or redact(destination.name, self._surroundings.secrets) != destination.name:
+            if is_secret or is_ambiguous or GATE.redact(destination.name) != destination.name:
                 names = frozenset({host, *destination.other_names})
                 destination = _setting(peer, setting.origin, "it names a host that is no Service there", names)
             links.destinations.append(destination)

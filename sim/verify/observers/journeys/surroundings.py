@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import cache, partial
 
 from sim.backends.kubernetes.api import KubernetesApi
@@ -56,7 +56,6 @@ class Surroundings:
     peers: Sequence[Peer]
     services: Mapping[ServiceName, Object]
     endpoints: Mapping[ServiceName, Sequence[str]]
-    secrets: frozenset[str] = field(repr=False)
 
 
 def read_surroundings(api: KubernetesApi, inventory: Inventory, consent: Consent) -> Surroundings:
@@ -97,8 +96,8 @@ def read_surroundings(api: KubernetesApi, inventory: Inventory, consent: Consent
         if service.created_in not in consent.namespaces
     }
     services |= {(namespace_of(service), name_of(service)): service["spec"] for service in listed(SERVICES)}
-    secrets = inventory.with_objects(all_sources).secrets
-    return Surroundings(peers, services, _manual_endpoints(listed(ENDPOINT_SLICES)), secrets)
+    inventory.with_objects(all_sources)  # the gate learns their secrets
+    return Surroundings(peers, services, _manual_endpoints(listed(ENDPOINT_SLICES)))
 
 
 def _peer(owner: ObjectId, pod: Object, sources: Sources) -> Peer:

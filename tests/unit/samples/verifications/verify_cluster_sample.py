@@ -88,7 +88,7 @@ class Sample:
         provided = {
             each.id: dict.fromkeys((one.name for one in each.containers), Provided()) for each in inventory.workloads
         }
-        recorder = Recorder(History(), self.time, 0.0, ())
+        recorder = Recorder(History(), self.time, 0.0)
         return Deployed(itself, itself, View(itself), recorder, inventory, provided, lambda _: None, self.notes.append)
 
     @property

@@ -212,7 +212,7 @@ def _alias_bomb() -> str:
         ("a.yaml", _alias_bomb().encode(), "more than 100000 values once aliases are expanded"),
         ("a.yaml", b"kind: Pod\nspec: " + b"[" * 200, "nested more than 100 levels deep"),
         ("a.yaml", b"kind: Pod\n\0", "a binary file (a zero byte at offset 10)"),
-        ("a.yaml", b"kind: Pod\nname: \xff\n", "a.yaml:2:1: not UTF-8 text (byte 0xff in"),
+        ("a.yaml", b"kind: Pod\nname: \xff\n", "a.yaml:2:1: not UTF-8 text, and nothing says"),
         ("a.json", b'{"kind": "NetworkPolicy", }}', "not valid YAML"),
         ("a.yaml", b"{{- if .x }}\nkind: NetworkPolicy\n{{ end }}\n", "a Helm template, which must be rendered first"),
         ("a.yaml", b"kind: Pod\nkind: Pod\n", "kind: duplicate key"),

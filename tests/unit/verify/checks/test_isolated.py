@@ -139,7 +139,7 @@ def test_a_job_that_succeeds_without_its_buckets_fails() -> None:
     script = "mc mb -p s3/products\nmc mb s3/sav --ignore-existing; mc mb s3/of-$NAME; echo done"
     job = deployment("set-up", "minio/mc", pod={"restartPolicy": "Never"}, command=["sh", "-c", script])
     completed, inventory = seen(ops.START, job, stand_ins=[], log="i/o timeout"), inventory_of(STORE, job)
-    recorder = Recorder(History(), SystemClock(), 0.0, ())
+    recorder = Recorder(History(), SystemClock(), 0.0)
     record_buckets_made(recorder, inventory)
     *_, result = judge_buckets([completed, *recorder.history, bucket("control"), bucket("products")], inventory, None)
     assert (result.message.endswith("do not exist: sav."), result.evidence) == (True, ("log: i/o timeout",))

@@ -11,6 +11,7 @@ import pytest
 from sim.backends.kubernetes.drilled import STAND_IN, Provided
 from sim.clock import SystemClock
 from sim.history import History, Outcome
+from sim.support.redaction import GATE
 from sim.verdict import Fidelity, Status
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.cluster.not_ready import cause_of
@@ -181,6 +182,7 @@ def test_a_volume_is_a_cause_only_while_the_pod_still_waits_and_no_other_ends() 
 
 
 def test_a_secret_in_a_log_never_reaches_the_history() -> None:
-    recorder = Recorder(History(), SystemClock(), 0.0, {"hunter22"})
+    GATE.learn(["hunter22"])
+    recorder = Recorder(History(), SystemClock(), 0.0)
     recorder.record(NotOperated(target="web", outcome=Outcome.FAILED, message="", log="password hunter22 refused"))
     assert [each.detail["log"] for each in recorder.history] == ["password [redacted] refused"]

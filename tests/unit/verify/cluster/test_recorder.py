@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from sim.clock import SystemClock
 from sim.history import History, Outcome, read_history
+from sim.support.redaction import GATE
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.clients import WorksAgain
 from sim.verify.events.drills import Held
@@ -14,9 +15,9 @@ from sim.verify.events.start import NotOperated
 
 
 def test_a_log_keeps_its_words_and_loses_its_secrets() -> None:
-    secrets = {"password"}
-    recorder = Recorder(History(), SystemClock(), 0.0, secrets, "starts")
-    secrets.add("made-later-7c1f")
+    GATE.learn(["password"])
+    recorder = Recorder(History(), SystemClock(), 0.0, "starts")
+    GATE.learn(["made-later-7c1f"])
     log = "Using a password: mysql -ppassword, made-later-7c1f"
     recorder.record(NotOperated(target="db", outcome=Outcome.FAILED, message="", log=log))
     (seen,) = recorder.observations("starts")
@@ -25,7 +26,7 @@ def test_a_log_keeps_its_words_and_loses_its_secrets() -> None:
 
 def test_a_run_judges_the_same_times_as_its_file_has(tmp_path):
     history = History(tmp_path / "history.jsonl")
-    recorder = Recorder(history, SystemClock(), 100.0, ())
+    recorder = Recorder(history, SystemClock(), 100.0)
     recorder.record_at(107.5940504, "write", "db", Outcome.OK)
     recorder.record(WorksAgain(target="web", outcome=Outcome.OK), at_s=107.5940504)
     history.close()
@@ -33,7 +34,8 @@ def test_a_run_judges_the_same_times_as_its_file_has(tmp_path):
 
 
 def test_free_text_is_redacted_in_inline_and_nested_records_and_in_the_ledger_writers_lines():
-    recorder = Recorder(History(), SystemClock(), 0.0, {"hunter22"})
+    GATE.learn(["hunter22"])
+    recorder = Recorder(History(), SystemClock(), 0.0)
     attempt = LoadFigures(duration_s=1, acknowledged=0, failed=1, p99_s=0, message="hunter22 is wrong")
     recorder.record(HttpLoad(target="web", outcome=Outcome.OK, load=replace(attempt, earlier=(attempt,))))
     recorder.record_at(0.0, "write", "db", Outcome.FAILED, message=attempt.message)
@@ -42,7 +44,8 @@ def test_free_text_is_redacted_in_inline_and_nested_records_and_in_the_ledger_wr
 
 
 def test_a_name_is_no_free_text_even_of_a_container_called_log():
-    recorder = Recorder(History(), SystemClock(), 0.0, {"hunter22"})
+    GATE.learn(["hunter22"])
+    recorder = Recorder(History(), SystemClock(), 0.0)
     clients = {"hunter22": {"log": 30.0}}
     recorder.record(Held(target="db", outcome=Outcome.OK, held_s=1, clients=clients))
     assert Held.first_in(recorder.history).clients == clients

@@ -48,7 +48,7 @@ class _Run:
         saved = replace(self.saved, steps=steps, heading=replace(self.saved.heading, shards=replace(shards, **heading)))
         folder = self.folder / str(number)
         folder.mkdir()
-        save(folder, saved, replace(self.evidence, observations=list(map(edit, [plan, *history]))), "", str)
+        save(folder, saved, replace(self.evidence, observations=list(map(edit, [plan, *history]))), "")
         write_report(judge_folder(folder), folder)
         return folder
 

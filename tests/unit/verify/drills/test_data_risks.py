@@ -16,6 +16,7 @@ from sim.result import Step
 from sim.servers.discovered.container import Container
 from sim.servers.discovered.persistence import Persistence, Risk
 from sim.servers.redis import ledger
+from sim.support.redaction import GATE
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.drills.plan import plan, with_evidence
 from sim.verify.drills.runner import record_skipped, with_answers
@@ -111,7 +112,7 @@ def test_a_server_without_a_usable_answer_is_spared_and_named(monkeypatch, error
 def test_what_a_server_says_is_redacted(monkeypatch):
     refusal = Refused("it refused (ERR).", "ERR", evidence="unknown command AUTH opens-nothing-51c2")
     cluster = _Cluster(monkeypatch, _SCRIPTED, {"it-0": refusal})
-    cluster.platform.recorder = replace(cluster.platform.recorder, secrets={"opens-nothing-51c2"})
+    GATE.learn(["opens-nothing-51c2"])
     _, (result,) = cluster.run()
     assert "unknown command AUTH" in result.evidence[0]
     assert "opens-nothing" not in repr(tuple(cluster.platform.recorder.history))

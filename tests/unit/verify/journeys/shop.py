@@ -158,7 +158,7 @@ class Drilled:
     def __init__(self, shop: Shop, workers: tuple[str, ...] = (WORKER,), copy: int = 1, **settings: Any) -> None:
         (journey,) = parse_journeys([{"name": "order", "write": WRITE, **settings}], Path("sim.toml"))
         self.shop, self.secrets = shop, set()
-        self.recorder = Recorder(History(), shop, 0.0, self.secrets, ops.SURVIVES, copy=copy)
+        self.recorder = Recorder(History(), shop, 0.0, ops.SURVIVES, copy=copy)
         self.has_stopped = False
         self.writer = Writer(Session(Browser(shop, journey, self.secrets)))
         self.baseline = try_journey(self.writer, self.recorder, has_workers=bool(workers), caches=())

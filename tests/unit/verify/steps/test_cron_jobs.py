@@ -67,7 +67,7 @@ def test_the_options_choose_among_those_that_are_not_suspended(options: dict[str
 def test_none_runs_where_the_data_may_be_the_users(options: dict[str, Any]) -> None:
     """Any use of this cluster would raise an error."""
     context = _verification(**options)
-    recorder = Recorder(History(), SystemClock(), 0.0, ())
+    recorder = Recorder(History(), SystemClock(), 0.0)
     unusable: Any = SimpleNamespace(endpoint=None)
     context.state.opened[deployed] = Deployed(
         unusable, unusable, unusable, recorder, _INVENTORY, {}, context.say, context.note

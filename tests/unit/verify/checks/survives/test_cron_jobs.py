@@ -66,7 +66,7 @@ _RUNNING = _failed("", "NotReady", definite=False)
 
 
 def _judged(*events: Event) -> list[Result]:
-    recorder = Recorder(History(), SystemClock(), 0.0, (), ops.CRON_JOBS)
+    recorder = Recorder(History(), SystemClock(), 0.0, ops.CRON_JOBS)
     for event in events:
         recorder.record(event)
     return list(judge_cron_jobs(tuple(recorder.history), _INVENTORY))

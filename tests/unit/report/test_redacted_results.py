@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from sim.facts import Facts
+from sim.report.redacted_results import redacted_results
 from sim.result import Rule, Severity, Step
-from sim.verify.redaction import Redactor
+from sim.support.redaction import GATE
 
 _ADDRESS = "db.corp.example.com:5433"
 
@@ -15,5 +16,6 @@ _ADDRESS = "db.corp.example.com:5433"
 def test_the_parts_of_a_secret_value_do_not_stay_in_the_facts(secret: str, is_kept: bool) -> None:
     facts = Facts(variable="DB_HOST", host="db.corp.example.com", values=("5433",))
     finding = Rule("any", Step.ACCEPTED, Severity.ERROR, "").failed("Pod web", f"DB_HOST names {_ADDRESS}", facts=facts)
-    (redacted,) = Redactor.of([], {secret}).results([finding])
+    GATE.learn([secret])
+    (redacted,) = redacted_results([finding])
     assert redacted.facts == (facts if is_kept else Facts(variable="DB_HOST", values=("",)))

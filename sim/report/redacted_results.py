@@ -1,0 +1,40 @@
+"""Passes what results quote through the gate, before any format cuts or escapes it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from sim.facts import Facts
+from sim.result import Result
+from sim.support.redaction import GATE
+
+
+def redacted_results(results: Iterable[Result]) -> list[Result]:
+    """The results without secrets. Subjects, rules and places come from names, and stay."""
+    return [_redacted(result) for result in results]
+
+
+def _redacted(result: Result) -> Result:
+    message = GATE.redact(result.message)
+    return replace(
+        result,
+        message=message,
+        aspect=GATE.redact(result.aspect),
+        mend=GATE.redact(result.mend),
+        found=GATE.redact(result.found),
+        evidence=tuple(map(GATE.redact, result.evidence)),
+        facts=_redacted_facts(result, message),
+    )
+
+
+def _redacted_facts(result: Result, redacted_message: str) -> Facts:
+    """Its facts without secrets. A text that redaction has removed from the message is dropped here too.
+
+    It may be only a part of a secret, such as the host in ``host:port``, which no search for the whole value finds.
+    """
+    replacements = {}
+    for text in result.facts.texts:
+        is_hidden = text in result.message and text not in redacted_message
+        replacements[text] = "" if is_hidden else GATE.redact(text)
+    return result.facts.with_texts(replacements)
