@@ -22,6 +22,7 @@ from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.workloads import read_workloads
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.units.finding import Unit, chosen, find_units, has_manifests
+from sim.support.gated_output import unredacted
 from sim.support.settings import project
 from sim.support.wrapping import wrapped
 from sim.topology.load import parse_topology
@@ -87,10 +88,11 @@ def init(*, paths: tuple[Path, ...], values: tuple[Path, ...], output: Path, for
             evidence="; ".join(drafted.left_out),
             next_step="name a Compose file, or manifests with Deployments",
         )
-    if output == _STANDARD_OUTPUT:
-        click.echo(drafted.text, nl=False)
-    else:
-        write_output(output, drafted.text)
+    with unredacted():  # the draft has passed the gate value by value; it needs the names of users and databases
+        if output == _STANDARD_OUTPUT:
+            click.echo(drafted.text, nl=False)
+        else:
+            write_output(output, drafted.text)
     parse_topology(drafted.text, str(output))  # after writing: what the team's files got wrong can be corrected there
     if output != _STANDARD_OUTPUT:
         _print_summary(drafted, output, _remember(output, paths, units, applies=not composed))

@@ -22,10 +22,8 @@ class _GatedStream(Generic[AnyStr]):
         self._stream: IO[AnyStr] = stream
 
     def write(self, data: AnyStr) -> int:
-        if _is_unredacted.get():
-            self._stream.write(data)
-        elif isinstance(data, str):
-            self._stream.write(GATE.safeguard(data))
+        if isinstance(data, str):
+            self._stream.write(_safeguard(data))
         else:
             self._stream.write(_safeguard_bytes(bytes(data)))
         return len(data)
@@ -50,7 +48,7 @@ def gated_streams() -> Iterator[None]:
 
 @contextmanager
 def unredacted() -> Iterator[None]:
-    """Lets this thread print credentials. Only for a command whose purpose that is: the manual lists them."""
+    """Lets this thread's output past the gate. The manual lists each command that does, with the reason."""
     token = _is_unredacted.set(True)
     try:
         yield
@@ -60,7 +58,7 @@ def unredacted() -> Iterator[None]:
 
 def write_gated(path: Path, text: str) -> None:
     """Writes a file that people or their programs will read. Raises OSError."""
-    path.write_text(GATE.safeguard(text), encoding="utf-8", errors="replace", newline="\n")
+    path.write_text(_safeguard(text), encoding="utf-8", errors="replace", newline="\n")
 
 
 def safeguard_file(path: Path, *, strictly: bool = False) -> None:
@@ -88,5 +86,9 @@ def safeguard_folder(folder: Path) -> None:
             safeguard_file(path)
 
 
+def _safeguard(text: str, *, strictly: bool = False) -> str:
+    return text if _is_unredacted.get() else GATE.safeguard(text, strictly=strictly)
+
+
 def _safeguard_bytes(data: bytes, *, strictly: bool = False) -> bytes:
-    return GATE.safeguard(data.decode("utf-8", "surrogateescape"), strictly=strictly).encode("utf-8", "surrogateescape")
+    return _safeguard(data.decode("utf-8", "surrogateescape"), strictly=strictly).encode("utf-8", "surrogateescape")

@@ -14,7 +14,7 @@ from dataclasses import fields, is_dataclass, replace
 from typing import Any, TypeVar
 
 from sim.support.secret_syntax import Span, generated_passwords, is_distinctive, password_starts, url_logins
-from sim.support.spellings import escaped_spellings, spellings
+from sim.support.spellings import escaped_spellings, is_binary, spellings
 from sim.support.text_search import MIN_LENGTH, TextSearch
 
 MARK = "[redacted]"
@@ -72,7 +72,8 @@ class Gate:
                     continue
                 self._add_spellings(secret, spellings(secret))
                 for line in _long_lines(secret):  # a log or an error may quote one line of a key or a file
-                    self._add_spellings(line, escaped_spellings(line))
+                    if line not in self._secret_by_spelling:
+                        self._add_spellings(line, escaped_spellings(line))
 
     def learn_names(self, names: Iterable[str]) -> None:
         """These names, such as those of keys and labels, stay whole even if a secret is a part of one."""
@@ -192,7 +193,7 @@ def without_generated_passwords(log: str) -> str:
 
 
 def _long_lines(secret: str) -> Iterator[str]:
-    if "\n" in secret:
+    if "\n" in secret and not is_binary(secret):
         for line in map(str.strip, secret.splitlines()):
             if len(line) >= _MIN_LINE_LENGTH:
                 yield line

@@ -26,7 +26,7 @@ _BEFORE_A_PASSWORD = re.compile(
 _LOGIN = re.compile(r"""://(?P<user>[^/:@\s"'<>\\,;?#]*)(?::(?P<password>[^/\s"'<>\\?#]*))?@""")
 _TAKES_A_TOKEN = ("http", "https", "ws", "wss", "nats", "redis", "rediss")
 _IN_PLACE_OF_A_PASSWORD = frozenset({"", "x", "x-oauth-basic"})
-_PLACEHOLDER = re.compile(r"\$[({]?\w+[)}]?|\{.*\}|%\w*[(%].*|\*+|…|\[redacted\]|PASSWORD|TOKEN")
+_PLACEHOLDER = re.compile(r"\$[A-Z_]+|\$[({].*|\{.*|%\w*[(%].*|\*+|…|\[redacted\]|PASSWORD|TOKEN")
 _RANDOM = re.compile(r"(?=.*\d.*\d)(?=.*[A-Za-z0-9]{12})(?=.*[A-Za-z])[\w+=-][\w+/=-]{15,}")
 _MAX_RANDOM_LENGTH = 4096
 _MIN_DISTINCTIVE_LENGTH = 8

@@ -16,12 +16,19 @@ _NEEDS_NO_URL_ESCAPE = re.compile(r"[A-Za-z0-9_.-]*")
 
 def spellings(secret: str) -> set[str]:
     """All of its forms."""
+    if is_binary(secret):
+        return {secret}
     raw = secret.encode("utf-8", "replace")
     forms = escaped_spellings(secret) | _base64_spellings(raw)
     if len(raw) <= _MAX_LENGTH_IN_URL and not _NEEDS_NO_URL_ESCAPE.fullmatch(secret):
         in_url = quote(raw, safe="")
         forms |= {in_url, in_url.replace("%20", "+"), in_url.replace("%2F", "/")}
     return forms
+
+
+def is_binary(secret: str) -> bool:
+    """Whether it is a keystore or the like, whose bytes were lost when it was decoded as text."""
+    return "\0" in secret and "\N{REPLACEMENT CHARACTER}" in secret
 
 
 def escaped_spellings(secret: str) -> set[str]:

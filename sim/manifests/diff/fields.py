@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from difflib import SequenceMatcher
 
+from sim.manifests.read.objects import LAST_APPLIED
 from sim.manifests.read.values import amount
 from sim.topology.marked_yaml import Plain
 
@@ -19,7 +20,7 @@ _SET_BY_CLUSTER = frozenset(
             ("metadata", key)
             for key in ("creationTimestamp", "generation", "managedFields", "resourceVersion", "selfLink", "uid")
         ),
-        ("metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"),
+        ("metadata", "annotations", LAST_APPLIED),
     }
 )
 _SECRET_VALUES = frozenset({"data", "stringData"})

@@ -15,6 +15,7 @@ import yaml
 from sim.manifests.discover.connections.addresses import addresses_in
 from sim.manifests.discover.secret_names import may_be_secret, only_names
 from sim.support.secret_syntax import looks_random, url_logins
+from sim.support.spellings import is_binary
 
 _IN_ANY_URL = re.compile(r"://[^/:@\s]*:([^/\s\"']+)@")
 """The password of any URL, also a malformed one or one inside another. To redact too much does no harm."""
@@ -78,7 +79,7 @@ def secrets_inside(text: str, *, is_secret: bool) -> frozenset[str]:
     They may be within one another, or in base64. ``is_secret``: the text is a Secret's, so a value that looks random
     counts too, whatever its name.
     """
-    return frozenset(_secrets_inside(text, is_secret=is_secret, depth=0))
+    return frozenset(() if is_binary(text) else _secrets_inside(text, is_secret=is_secret, depth=0))
 
 
 def _secrets_inside(text: str, *, is_secret: bool, depth: int) -> set[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -11,12 +12,13 @@ from sim.manifests.discover.embedded import passwords_in, secrets_inside, secret
 from sim.manifests.discover.model import Server, Service, Workload
 from sim.manifests.discover.secret_names import is_secret_field, may_be_secret, names_a_public_setting, only_names
 from sim.manifests.discover.supplied import MADE_UP_DOMAIN
-from sim.manifests.read.objects import Objects
+from sim.manifests.read.objects import LAST_APPLIED, Objects
 from sim.servers.kinds import STORES
 from sim.support.redaction import GATE
 from sim.support.secret_syntax import is_distinctive
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
+from sim.topology.plain import at, mapping
 
 _WITH_CONTENT = frozenset({"Secret", "ConfigMap"})
 _CONTENT = frozenset({"data", "stringData", "binaryData"})
@@ -40,8 +42,9 @@ class Findings:
         if object_id.kind == "CustomResourceDefinition":  # large, and only a schema
             return
         if object_id.kind in _WITH_CONTENT:
-            for key, text in content_of(object_id.kind, data).items():
-                self._add_content(key, text, is_secret=object_id.kind == "Secret")
+            for version in (data, _last_applied(data)):
+                for key, text in content_of(object_id.kind, version).items():
+                    self._add_content(key, text, is_secret=object_id.kind == "Secret")
             data = {key: value for key, value in data.items() if key not in _CONTENT}
         self.add_fields(dict(data))
 
@@ -148,8 +151,18 @@ def _named_secrets(objects: Objects) -> Iterator[str]:
                     yield text
 
 
+def _last_applied(data: Mapping[str, Plain]) -> Mapping[str, Plain]:
+    """The copy of the object that kubectl keeps in an annotation. It may have earlier values."""
+    try:
+        return mapping(json.loads(str(at(data, "metadata", "annotations", LAST_APPLIED) or "{}")))
+    except (ValueError, RecursionError):
+        return {}
+
+
 def _quoted_settings(text: str) -> Iterator[str]:
     """The lines that set one of the servers' settings that findings quote."""
-    for line, setting in _SERVER_SETTING.findall(text):
-        if any(setting in store.tuning.names for store in STORES.values() if store.tuning):
-            yield line
+    names = {name for store in STORES.values() if store.tuning for name in store.tuning.names}
+    if "\n" in text and any(name in text for name in names):
+        for line, setting in _SERVER_SETTING.findall(text):
+            if setting in names:
+                yield line

@@ -9,6 +9,7 @@ from sim.manifests.discover.embedded import lines_with_paths, passwords_in, secr
 from sim.manifests.discover.secret_names import may_be_secret, only_names
 
 _ASSIGNMENT = re.compile(r"(?<![\w.-])([\w.-]+)(?:: +|=)(\S.*)")
+_VARIABLE = re.compile(r"""\bname: +["']?([\w.-]+)["']?,?\s+value: +(\S.*)""")
 _LITERALS = re.compile(r"literal sources \[(.*?)\]: ")  # as kustomize lists those of a generator
 
 
@@ -22,11 +23,19 @@ def secrets_in_text(text: str) -> Iterator[str]:
         is_config_map = kinds == {"ConfigMap"}
         if is_config_map:
             yield from secrets_inside(without_names(document), is_secret=False)
+        for name, value in _VARIABLE.findall(document):
+            if may_be_secret(name, value):
+                yield from _as_quoted_by_a_parser(value)
         for path, line in lines_with_paths(document):
             is_data = path.startswith((":data:", ":stringData:")) and not is_config_map
             for name, value in _ASSIGNMENT.findall(line):
                 if is_data or (may_be_secret(name, value) and not only_names(path)):
-                    yield from (value.strip("\"'"), value.strip("\"'*!&").partition(" ")[0].removesuffix(":"))
+                    yield from _as_quoted_by_a_parser(value)
+
+
+def _as_quoted_by_a_parser(value: str) -> tuple[str, str]:
+    """A password that begins with ``*`` or ``!`` is taken for an alias or a tag, and named without that sign."""
+    return value.strip("\"'"), value.strip("\"'*!&").partition(" ")[0].rstrip(":,}")
 
 
 def secrets_in_env_file(text: str) -> Iterator[str]:

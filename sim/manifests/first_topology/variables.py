@@ -10,6 +10,7 @@ from sim.manifests.discover.connections.addresses import URL, addresses_in
 from sim.manifests.discover.connections.hosts import hosts_in
 from sim.manifests.first_topology.part import Part, Variable
 from sim.servers.discovered.store import Section
+from sim.support.redaction import GATE
 from sim.topology.programs import ENDPOINT_HOST
 
 _MYSQL, _RABBITMQ, _REDIS, _STORE = Section.DATABASE, Section.BROKER, Section.CACHE, Section.OBJECT_STORE
@@ -84,7 +85,7 @@ def is_secret(name: str, text: str) -> bool:
 
 
 def holds_secret(word: str) -> bool:
-    return bool(_SECRET_INSIDE.search(word))
+    return bool(_SECRET_INSIDE.search(word)) or GATE.safeguard(word) != word
 
 
 @dataclass(slots=True)

@@ -9,6 +9,7 @@ from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
 
 Objects = dict[ObjectId, dict[str, Plain]]
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 GENERATED = "sim.local/generated"
 """A Secret's annotation: the keys, with commas between them, whose real values sim does not know."""
 

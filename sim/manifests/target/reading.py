@@ -13,6 +13,7 @@ from typing import Any
 
 from sim.errors import BadInput
 from sim.manifests.read.documents import parse_objects
+from sim.manifests.read.objects import LAST_APPLIED
 from sim.manifests.target.model import Target
 from sim.manifests.target.stripping import Object, in_target, is_needed, stripped
 from sim.support.decoding import UndecodableError, decode_text
@@ -24,7 +25,6 @@ KINDS = "no,ns,po,deploy,sts,ds,jobs,hpa,svc,ing,pvc,pv,quota,limits,sc,pc,ingre
 MAX_PODS = 30_000
 MAX_JSON_MB, MAX_YAML_MB = 400, 50
 _BYTES_PER_MB = 1_000_000
-_LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 _SECRET_IN_YAML = re.compile(r"^(?:[ -] )?kind: Secret\r?$", re.MULTILINE)
 _CONFIDENTIAL = "has a Secret, which sim does not read; delete the file"
 
@@ -121,6 +121,6 @@ def _applied_replicas(items: dict[ObjectId, Object]) -> Iterator[tuple[ObjectId,
     for known, item in items.items():
         if known.kind in {"Deployment", "StatefulSet"}:
             with suppress(ValueError, RecursionError):
-                applied = json.loads(str(at(item, "metadata", "annotations", _LAST_APPLIED)))
+                applied = json.loads(str(at(item, "metadata", "annotations", LAST_APPLIED)))
                 if isinstance(replicas := at(applied, "spec", "replicas"), int):
                     yield known, replicas

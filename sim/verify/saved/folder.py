@@ -166,7 +166,7 @@ def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str) -
         places = locator if isinstance(locator, Places) else Places()
         inventory = _redacted(to_document(evidence.inventory, places), redact)
         if topology:
-            write_gated(folder / TOPOLOGY_FILE, topology)
+            (folder / TOPOLOGY_FILE).write_text(topology, encoding="utf-8")
     document = {"schema": _SCHEMA, "has_facts": True, "saved": msgspec.to_builtins(saved), "inventory": inventory}
     write_gated(folder / EVIDENCE_FILE, json.dumps(document) + "\n")
 

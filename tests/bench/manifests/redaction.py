@@ -37,7 +37,7 @@ _PIECES: Mapping[str, Callable[[random.Random], bytes]] = {
 
 
 def _write_secret(file: Path, piece: Callable[[random.Random], bytes]) -> None:
-    rng = random.Random(1)
+    rng = random.Random(1)  # noqa: S311 - repeatable, not secret
     content = bytearray()
     while len(content) < _SECRET_BYTES:
         content += piece(rng)

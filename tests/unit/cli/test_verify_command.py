@@ -17,6 +17,7 @@ from click.testing import CliRunner, Result
 from sim.cli.verify.command import verify_manifests
 from sim.errors import BadInput, RigError
 from sim.result import Rule, Severity, Step
+from sim.support.redaction import GATE
 from sim.support.waiting_text import waiting_text
 from sim.verdict import Status
 from sim.verify.checks.starts.service_ports import DEAD_PORT
@@ -231,7 +232,7 @@ def test_no_secret_reaches_any_file_and_text_stays_text(step_five: Callable[[Any
     """A password that is also a name is removed only where it stands as a password."""
 
     def leaking(context: Verification) -> Any:
-        context.state.secrets.add("canary-generated")
+        GATE.learn(["canary-generated"])
         (context.folder / "history.jsonl").write_text('{"log": "canary-root-7f3a"}\n')
         yield _LOST.failed(
             "Deployment books/web",
