@@ -23,7 +23,7 @@ def _redacted(result: Result) -> Result:
         aspect=GATE.redact(result.aspect),
         mend=GATE.redact(result.mend),
         found=GATE.redact(result.found),
-        evidence=tuple(map(GATE.redact, result.evidence)),
+        evidence=GATE.redact_all(result.evidence),
         facts=_redacted_facts(result, message),
     )
 

@@ -134,11 +134,8 @@ class Gate:
         return is_distinctive(spelling) and (not is_only_a_line or bool(_ONE_WORD.fullmatch(secret)))
 
     def _is_readable(self, text: str, start: int, end: int) -> bool:
-        """Whether that place has an everyday word, a part of a name or a part of a longer number."""
-        spelling = text[start:end]
-        if self._is_everyday(self._secret_by_spelling[spelling]):
-            return True
-        if spelling.isdecimal() and not is_distinctive(spelling) and _has_digit_beside(text, start, end):
+        """Whether that place has an everyday word, or a part of a name."""
+        if self._is_everyday(self._secret_by_spelling[text[start:end]]):
             return True
         return not self._names.isdisjoint(_names_around(text, start, end))
 
@@ -161,7 +158,7 @@ class Gate:
 
     def _redact_all(self, value: Any) -> Any:
         if isinstance(value, str):
-            # An enum member is one of our own strings, never a secret.
+            # A subclass has sim's own words: an enum's member, or a data fault with the ids of test writes.
             return self.redact(value) if type(value) is str else value
         if is_dataclass(value) and not isinstance(value, type):
             redacted = {field.name: self._redact_all(getattr(value, field.name)) for field in fields(value)}
@@ -197,10 +194,6 @@ def _long_lines(secret: str) -> Iterator[str]:
         for line in map(str.strip, secret.splitlines()):
             if len(line) >= _MIN_LINE_LENGTH:
                 yield line
-
-
-def _has_digit_beside(text: str, start: int, end: int) -> bool:
-    return text[max(0, start - 1) : start].isdecimal() or text[end : end + 1].isdecimal()
 
 
 def _names_around(text: str, start: int, end: int) -> tuple[str, str]:

@@ -33,6 +33,8 @@ _WORD = re.compile(r"[\w./-]{3,}")
 _YAML_ERROR = re.compile(r"yaml|MalformedYAML|missing (?:metadata|kind|Resource)|invalid", re.IGNORECASE)
 _WRAPPING = re.compile(r"accumulating resources: accumulation err='.*?': (?=recursed|accumulating|couldn't)")
 _MISSING = re.compile(r"lstat (/[^:]+): no such file")
+_UNDECODABLE_LINE = re.compile(r"line \[[\d ]*\] has invalid utf8 bytes.*", re.DOTALL)
+"""Kustomize quotes that line of an env file, as text and as numbers."""
 _HASH = re.compile(r"-[a-z0-9]{10}\Z")
 
 
@@ -166,6 +168,7 @@ def _failure(output: Build, inputs: BuildInputs, files: _Files) -> Unread:
     """Kustomize names no line. It is that of a listed file's syntax error, or of the entry that the message names."""
     missing = _MISSING.search(output.error)
     reason = f"{missing[1]}: no such file or folder" if missing else _WRAPPING.sub("", output.error)
+    reason = _UNDECODABLE_LINE.sub('a line is not UTF-8 text"', reason)
     message = f"kustomize: {reason}".replace(f"{output.folder}/", "")
     if _YAML_ERROR.search(output.error):
         for file in (*inputs.files, *inputs.kustomizations):

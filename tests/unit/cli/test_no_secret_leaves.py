@@ -173,6 +173,7 @@ def test_none_is_in_the_error_about_a_broken_file(sim: Program, files: dict[str,
         sim("policy", "table", "k8s"),
     ]
     assert leaked(_output(*ran)) == set()
+    assert "122 113" not in "".join(_output(*ran)), "nor as the numbers of its bytes"
     assert "k8s/" in ran[0].stdout, "it still says which file is broken"
     assert 0 not in [result.returncode for result in ran]
 

@@ -38,11 +38,6 @@ def test_a_name_stays_whole_and_the_secret_alone_does_not() -> None:
     assert GATE.redact("rejected api-key and my-api-key") == f"rejected {MARK} and my-{MARK}"
 
 
-def test_a_short_number_is_not_cut_out_of_a_longer_one() -> None:
-    GATE.learn(["5433"])
-    assert GATE.redact("port 5433 after 154332 ms") == f"port {MARK} after 154332 ms"
-
-
 @pytest.mark.parametrize(
     ("text", "clean"),
     [

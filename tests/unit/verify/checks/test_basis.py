@@ -10,6 +10,7 @@ import msgspec
 import pytest
 
 from sim.servers.discovered.usage import Location, Role
+from sim.support.redaction import GATE
 from sim.verify.checks.basis import applications_in
 from sim.verify.checks.coverage import Covered, coverage_of, covered_in, summed
 from sim.verify.events import operations as ops
@@ -131,7 +132,8 @@ def test_a_secret_in_a_path_is_redacted() -> None:
     history = [*started(WEB, probe_paths=["/live/hunter2"]), get("/hook/hunter2", 200)]
     report = report_of(*history, seen(ops.JOURNEY, "Journey order", request="POST /hook/hunter2"))
     assert render_page(report).count("hunter2") == 3
-    assert "hunter2" not in render_page(with_redacted_paths(report, lambda text: text.replace("hunter2", "***")))
+    GATE.learn(["hunter2"])
+    assert "hunter2" not in render_page(with_redacted_paths(report))
 
 
 def test_the_history_of_an_earlier_release_says_nothing_of_it() -> None:

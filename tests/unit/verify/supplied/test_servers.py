@@ -12,6 +12,7 @@ import pytest
 from sim.errors import BadInput
 from sim.manifests.discover.connections.dependencies import dependencies
 from sim.report.file_reference.settings import project_schema
+from sim.support.redaction import GATE
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.supplied.guessing import MANAGED
 from tests.unit.samples.verifications.verify_live_sample import deployment, env, made, service
@@ -166,7 +167,7 @@ def test_a_host_from_a_secret_is_named_by_its_variable(tmp_path):
     assert [row.detail for row in supplies.rows] == [
         "PostgreSQL 17 for DATABASE_URL; its CA added to the clients' pods"
     ]
-    assert "hunter2-x" in supplies.secrets
+    assert "hunter2-x" in GATE.secrets
 
 
 def test_the_settings_correct_the_kind_and_the_version_and_add_a_server(tmp_path):
