@@ -76,15 +76,16 @@ _SAVED = TypeAdapter(SavedDeployment)
 def describe_deployment(platform: Deployed) -> SavedDeployment:
     inventory = platform.inventory
     workloads = [platform.applied.get(workload.id) for workload in platform.workloads]
-    return SavedDeployment(
+    saved = SavedDeployment(
         objects=list(inventory.objects.items()),
         provided=list(platform.provided.items()),
         created=[(made.resource, list(made.objects), list(made.pods.items())) for made in inventory.created],
         observed=inventory.observed,
         operators=[(server, [operator.id for operator in own]) for server, own in platform.operators.items()],
-        secrets=GATE.secrets,
         version=short_key([json.dumps(workloads, default=str)]),
     )
+    # The gate knows more than the objects say, such as a chart's values. It also knows other deployments' secrets.
+    return replace(saved, secrets=inventory.secrets | GATE.secrets_in(_SAVED.dump_json(saved).decode()))
 
 
 def with_earlier_versions(saved: SavedDeployment, earlier: SavedDeployment) -> SavedDeployment:

@@ -56,10 +56,14 @@ class Gate:
             self._public_text = ""
             self._is_everyday_by_secret: dict[str, bool] = {}
 
-    @property
-    def secrets(self) -> frozenset[str]:
+    def knows(self, value: str) -> bool:
+        return value in self._secrets
+
+    def secrets_in(self, text: str) -> set[str]:
+        """Those that the text has in any spelling, except for the shortest."""
         with self._lock:
-            return frozenset(self._secrets)
+            found = {self._secret_by_spelling[text[start:end]] for start, end in self._search.occurrences(text)}
+            return found & self._secrets
 
     def learn(self, secrets: Iterable[str]) -> None:
         """From now on these values are removed, also escaped or in base64, and so is each of their long lines."""

@@ -24,6 +24,7 @@ _BEFORE_A_PASSWORD = re.compile(
 )
 # It ends at quotes and angle brackets, so that it never reaches from one string of JSON or HTML into the next.
 _LOGIN = re.compile(r"""://(?P<user>[^/:@\s"'<>\\,;?#]*)(?::(?P<password>[^/\s"'<>\\?#]*))?@""")
+_IN_QUERY = re.compile(r"[?&;](?i:\w{,20}(?:token|password|secret|api_?key|signature)|sig)=([\w%+/=.~-]+)")
 _TAKES_A_TOKEN = ("http", "https", "ws", "wss", "nats", "redis", "rediss")
 _IN_PLACE_OF_A_PASSWORD = frozenset({"", "x", "x-oauth-basic"})
 _PLACEHOLDER = re.compile(r"\$[A-Z_]+|\$[({].*|\{.*|%\w*[(%].*|\*+|…|\[redacted\]|PASSWORD|TOKEN")
@@ -41,7 +42,7 @@ def generated_passwords(text: str) -> Iterator[Span]:
 
 
 def url_logins(text: str) -> Iterator[Span]:
-    """Yields the places of the passwords in URLs, and of tokens in the place of a user, as in ``https://TOKEN@host``."""
+    """Yields the places of the passwords and tokens in URLs, also in a query or as in ``https://TOKEN@host``."""
     for login in _LOGIN.finditer(text):
         user, password = login["user"], login["password"] or ""
         if password not in _IN_PLACE_OF_A_PASSWORD and not _PLACEHOLDER.fullmatch(password):
@@ -49,6 +50,10 @@ def url_logins(text: str) -> Iterator[Span]:
         takes_a_token = password in _IN_PLACE_OF_A_PASSWORD and text.endswith(_TAKES_A_TOKEN, 0, login.start())
         if looks_random(user) or (takes_a_token and is_distinctive(user) and not _PLACEHOLDER.fullmatch(user)):
             yield login.span("user")
+    if "?" in text:
+        for parameter in _IN_QUERY.finditer(text):
+            if is_distinctive(parameter[1]):
+                yield parameter.span(1)
 
 
 def password_starts(text: str) -> set[int]:

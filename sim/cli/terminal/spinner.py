@@ -1,6 +1,6 @@
 """Shows on standard error that sim is still working: a redrawn line on a terminal, a line now and then in a pipe.
 
-It imports only the standard library, so it can run while a command's modules are still being imported.
+It imports only the standard library and the gate, so it can run while a command's modules are being imported.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from textwrap import shorten
+
+from sim.support.redaction import GATE
 
 _DELAY_S = 0.4
 """A command that ends sooner shows nothing."""
@@ -105,12 +107,14 @@ class Spinner:
         began_s = time.monotonic()
         self._stopped.wait(_DELAY_S)
         for frame in itertools.cycle(_FRAMES):
-            line = f"{frame} {time.monotonic() - began_s:.0f} s {self.text}"
+            line = f"{frame} {time.monotonic() - began_s:.0f} s {GATE.safeguard(self.text)}"
             with _lock, suppress(OSError):  # a closed terminal must not end the command
                 if self._stopped.is_set():
                     return
                 _drawn.set()
-                sys.stderr.write(_ERASE_LINE + shorten(line, max(20, shutil.get_terminal_size().columns - 1)))
+                sys.stderr.write(
+                    _ERASE_LINE + shorten(GATE.safeguard(line), max(20, shutil.get_terminal_size().columns - 1))
+                )
                 sys.stderr.flush()
             self._stopped.wait(_FRAME_S)
 

@@ -10,6 +10,7 @@ from fnmatch import fnmatchcase
 
 from sim.errors import BadInput
 from sim.result import Result
+from sim.support.redaction import MARK
 from sim.support.settings.accepted_keys import DATE_PATTERN, ENTRY_KEYS
 from sim.topology.marked_yaml import read_marked_documents
 from sim.topology.policy.fields import Field
@@ -53,7 +54,8 @@ class Acceptance:
 
 
 def _matches(text: str, pattern: str) -> bool:
-    return text == pattern or fnmatchcase(text, pattern)
+    """An entry may be copied from a report in which an earlier release has redacted a part of a name."""
+    return text == pattern or fnmatchcase(text, pattern.replace(MARK, "?*"))
 
 
 def parse_acceptances(text: str, file: str) -> list[Acceptance]:

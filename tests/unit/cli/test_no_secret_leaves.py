@@ -82,6 +82,19 @@ def test_none_is_in_a_report_that_quotes_them_all(
     assert " ".join([*READABLE, *["[redacted]"] * len(planted.secrets)]) in messages
 
 
+def test_a_diff_hides_an_everyday_word_only_where_it_is_the_password(sim: Program) -> None:
+    for name, word, more in (("old", "root", []), ("new", "admin", [{"name": "MAIL_PASSWORD", "value": "guest"}])):
+        variables = [{"name": "DB_USER", "value": word}, {"name": "DB_PASSWORD", "value": word}, *more]
+        write({f"{name}.yaml": deployment("web", env=variables, args=["--password", word])})
+    (changed,) = json.loads(sim("diff", "old.yaml", "new.yaml", "--no-server", "--json").stdout)["objects"]
+    assert {field["path"].partition("[main].")[2]: field["new"] for field in changed["fields"]} == {
+        "args[1]": "[redacted]",
+        "env[DB_USER].value": "admin",
+        "env[DB_PASSWORD].value": "[redacted]",
+        "env[MAIL_PASSWORD]": {"name": "MAIL_PASSWORD", "value": "[redacted]"},
+    }
+
+
 def test_a_diff_ignores_the_only_annotation_of_an_export(sim: Program) -> None:
     applied = "kubectl.kubernetes.io/last-applied-configuration"
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "db"}}

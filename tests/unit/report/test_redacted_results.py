@@ -8,6 +8,7 @@ from sim.facts import Facts
 from sim.report.redacted_results import redacted_results
 from sim.result import Rule, Severity, Step
 from sim.support.redaction import GATE
+from sim.verify.checks.acceptance import parse_acceptances
 
 _ADDRESS = "db.corp.example.com:5433"
 
@@ -19,3 +20,10 @@ def test_the_parts_of_a_secret_value_do_not_stay_in_the_facts(secret: str, is_ke
     GATE.learn([secret])
     (redacted,) = redacted_results([finding])
     assert redacted.facts == (facts if is_kept else Facts(variable="DB_HOST", values=("",)))
+
+
+@pytest.mark.parametrize(("aspect", "is_accepted"), [("partner-api-key", True), ("other-api-key", False)])
+def test_an_entry_with_a_redacted_name_goes_on_accepting_its_finding(aspect: str, is_accepted: bool) -> None:
+    (entry,) = parse_acceptances("- {rule: key-missing, aspect: 'partner-[redacted]', reason: known}", "file")
+    finding = Rule("key-missing", Step.ACCEPTED, Severity.ERROR, "").failed("Pod web", "lacks it", aspect=aspect)
+    assert entry.covers(finding, lambda _: ()) is is_accepted

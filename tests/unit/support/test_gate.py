@@ -42,6 +42,7 @@ def test_a_name_stays_whole_and_the_secret_alone_does_not() -> None:
     ("text", "clean"),
     [
         ("mysql://web:s3same@db/web", f"mysql://web:{MARK}@db/web"),
+        ("web/feed?page=2&access_token=4bc9x7-ab", f"web/feed?page=2&access_token={MARK}"),
         ("amqp://:p@ss@broker", f"amqp://:{MARK}@broker"),
         ("git+https://ghp_4bc9x7@example.org/a.git", f"git+https://{MARK}@example.org/a.git"),
         ("https://ghp_4bc9x7:x-oauth-basic@example.org", f"https://{MARK}:x-oauth-basic@example.org"),
@@ -54,6 +55,7 @@ def test_the_login_of_a_url_goes_although_nobody_has_told_the_gate(text: str, cl
 @pytest.mark.parametrize(
     "text",
     [
+        "http://web/feed?token={answer.token}&page=20310101",
         "ssh://git@example.org/a.git",
         "postgres://orders_service@db/orders",
         "mysql://web:$(DB_PASSWORD)@db",

@@ -84,7 +84,7 @@ def test_a_value_comes_from_the_settings_then_the_env_file_then_its_meaning(tmp_
     assert (values["FIRST"], values["SECOND"], values["SMTP_PORT"]) == ("settings", "${OWN}", "8080")
     assert "PRIVATE KEY" in values["JWT_PRIVATE_KEY"]
     assert len(values["SALT"]) == 32
-    assert GATE.secrets >= {"settings", values["SALT"]}
+    assert all(map(GATE.knows, ("settings", values["SALT"])))
     assert [guess.keys for guesses in supplies.guesses.values() for guess in guesses] == [("k", "p", "s")]
     assert [note.split()[0] for note in supplies.unused.values()] == ["supply.values.absent"]
 

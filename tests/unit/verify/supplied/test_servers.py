@@ -167,7 +167,7 @@ def test_a_host_from_a_secret_is_named_by_its_variable(tmp_path):
     assert [row.detail for row in supplies.rows] == [
         "PostgreSQL 17 for DATABASE_URL; its CA added to the clients' pods"
     ]
-    assert "hunter2-x" in GATE.secrets
+    assert GATE.knows("hunter2-x")
 
 
 def test_the_settings_correct_the_kind_and_the_version_and_add_a_server(tmp_path):
