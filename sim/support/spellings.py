@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import base64
 import html
 import json
 import re
+from binascii import b2a_base64
 from urllib.parse import quote
 
 _MIN_BYTES_INSIDE_BASE64 = 8
@@ -61,4 +61,4 @@ def _base64_spellings(raw: bytes) -> set[str]:
 
 def _base64(raw: bytes) -> str:
     """Without padding, so that the text is found whatever follows it."""
-    return base64.b64encode(raw).decode("ascii").rstrip("=")
+    return b2a_base64(raw, newline=False).decode("ascii").rstrip("=")

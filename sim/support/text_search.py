@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any
 
 MIN_LENGTH = 4
 _PREFIX_LENGTH = 6
+_LONG = 256
+_SUFFIX_LENGTH = 32
 
 
 class TextSearch:
@@ -19,15 +20,20 @@ class TextSearch:
 
     def __init__(self) -> None:
         self._strings: set[str] = set()
-        self._lengths_by_prefix: dict[str, set[int]] = defaultdict(set)
+        self._lengths_by_prefix: dict[str, tuple[int, ...]] = {}
+        self._suffixes_of_long: set[str] = set()
         self._automaton: Any = None
 
     def add(self, string: str) -> None:
-        prefix = string[:_PREFIX_LENGTH]
-        if prefix not in self._lengths_by_prefix:
+        prefix, length = string[:_PREFIX_LENGTH], len(string)
+        lengths = self._lengths_by_prefix.get(prefix, ())
+        if not lengths:
             self._automaton = None
-        self._lengths_by_prefix[prefix].add(len(string))
+        if length not in lengths:
+            self._lengths_by_prefix[prefix] = (*lengths, length)
         self._strings.add(string)
+        if length >= _LONG:
+            self._suffixes_of_long.add(string[-_SUFFIX_LENGTH:])
 
     def occurrences(self, text: str) -> Iterator[tuple[int, int]]:
         """Yields the start and the end of each, also of those that overlap."""
@@ -38,9 +44,14 @@ class TextSearch:
         for last, prefix in self._automaton.iter(text):
             start = last + 1 - len(prefix)
             for length in self._lengths_by_prefix[prefix]:
-                end = start + length
-                if end <= len(text) and text[start:end] in self._strings:
-                    yield start, end
+                if self._has(text, start, start + length):
+                    yield start, start + length
+
+    def _has(self, text: str, start: int, end: int) -> bool:
+        """A long one's end is checked first: it may begin with a common word, and hashing it costs its size."""
+        if end - start >= _LONG and text[end - _SUFFIX_LENGTH : end] not in self._suffixes_of_long:
+            return False
+        return end <= len(text) and text[start:end] in self._strings
 
     def _build_automaton(self) -> Any:
         import ahocorasick  # noqa: PLC0415 - most commands know no secret

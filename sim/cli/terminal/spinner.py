@@ -112,9 +112,7 @@ class Spinner:
                 if self._stopped.is_set():
                     return
                 _drawn.set()
-                sys.stderr.write(
-                    _ERASE_LINE + shorten(GATE.safeguard(line), max(20, shutil.get_terminal_size().columns - 1))
-                )
+                sys.stderr.write(_ERASE_LINE + shorten(line, max(20, shutil.get_terminal_size().columns - 1)))
                 sys.stderr.flush()
             self._stopped.wait(_FRAME_S)
 

@@ -21,7 +21,8 @@ _IN_ANY_URL = re.compile(r"://[^/:@\s]*:([^/\s\"']+)@")
 """The password of any URL, also a malformed one or one inside another. To redact too much does no harm."""
 _IN_WEBHOOK_URL = re.compile(r"://(?:hooks\.slack\.com/services|discord(?:app)?\.com/api/webhooks)/(?:\w+/)+([\w-]+)")
 _IN_COMMAND = re.compile(
-    r"""(?:--(?:requirepass|masterauth|password)[= ]+|\bmysql\w*\b[^\n|;&]*?\s-p|\bredis-cli\b[^\n|;&]*?\s-a\s+"""
+    r"""(?:--(?:requirepass|masterauth|password)[= ]+|\bmysql\w*\b[^\n|;&]{,500}?\s-p"""
+    r"""|\bredis-cli\b[^\n|;&]{,500}?\s-a\s+"""
     r"""|\bmc\s+(?:alias\s+set|config\s+host\s+add)\s+\S+\s+\S+\s+\S+\s+|IDENTIFIED\s+(?:WITH\s+\w+\s+)?BY\s+)"""
     r"""["']?([^\s"'$;\\-][^\s"';\\]*)"""
 )
@@ -32,10 +33,10 @@ _IN_OTHER_COMMAND = re.compile(
     r"""([^\s"'$;\\-][^\s"';\\]*)"""
 )
 _FORMS = (
-    (_IN_COMMAND, ("--requirepass", "--masterauth", "--password", "mysql", "redis-cli", "mc", "IDENTIFIED")),
-    (_IN_OTHER_COMMAND, ("curl ", "wget ", "sshpass ", "mongo", " login ", "Bearer ", "uthorization: ")),
-    (_IN_ANY_URL, ("://",)),
-    (_IN_WEBHOOK_URL, ("://",)),
+    (_IN_COMMAND, ("--requirepass", "--masterauth", "--password", "-p", "-a", "alias", "config", "IDENTIFIED")),
+    (_IN_OTHER_COMMAND, ("-u", "-p", "Bearer ", "uthorization: ")),
+    (_IN_ANY_URL, ("@",)),
+    (_IN_WEBHOOK_URL, ("hooks",)),
     (_IN_REDIS_CONF, ("requirepass", "masterauth", "user ", "user\t")),
 )
 """Each with the words without which it cannot match. To look for those first is many times as fast."""
@@ -48,7 +49,9 @@ _PAIR = re.compile(rf"""(?<![\w.-])([\w.-]+)["']? ?(?:=|: ) ?{_QUOTED}|([^\s;&,"
 """Of a connection string or a query."""
 _BASE64 = re.compile(r"[A-Za-z0-9+/]{12,}={0,2}")
 _FILE_PATH = re.compile(r"(?:/[a-z0-9_.-]+){2,}")
-_ONE_WORD = re.compile(r"[\w.-]*")
+_HAS_NOTHING_INSIDE = re.compile(r"[\w.-]*|\w+://(?!hooks|discord)[\w.:/-]*")
+_MAY_BE_A_DSN = re.compile(r"(?:[wW](?i:ord|d)) *=|@(?:tcp|unix)\(")
+_MAY_BE_YAML = re.compile(r":\s|^\s*[{\[]")
 _YAML_KEY = re.compile(r"""([\s#{\[-]*)["']?(\w[\w./-]*)["']?:(?:\s|$)""")
 _NO_VALUE = re.compile(r"\$\{?\w+\}?|\$\(\w+\)|\{\{.*|[|>][+-]?|null|none|true|false|yes|no|on|off", re.IGNORECASE)
 _DEEPEST = 3
@@ -85,10 +88,10 @@ def secrets_inside(text: str, *, is_secret: bool) -> frozenset[str]:
 def _secrets_inside(text: str, *, is_secret: bool, depth: int) -> set[str]:
     found: set[str] = set()
     inner = set(base64_texts(text)) if is_secret else set()
-    if not _ONE_WORD.fullmatch(text):
+    if not _HAS_NOTHING_INSIDE.fullmatch(text):
         for password in _in_known_forms(text):
             found |= _as_secret(password)
-        for name, value in {*_assignments(text), *leaves(text)}:
+        for name, value in _settings(text):
             if may_be_secret(name, value) or (is_secret and (name == "auth" or looks_random(value))):
                 found |= _as_secret(value)
             if name == "auth":  # a registry's: user and password in base64
@@ -101,7 +104,8 @@ def _secrets_inside(text: str, *, is_secret: bool, depth: int) -> set[str]:
 
 
 def _in_known_forms(text: str) -> Iterator[str]:
-    yield from _of_connection_strings(text)
+    if _MAY_BE_A_DSN.search(text):
+        yield from _of_connection_strings(text)
     for start, end in url_logins(text):
         yield text[start:end]
     for form, words in _FORMS:
@@ -119,6 +123,13 @@ def _as_secret(value: str) -> set[str]:
         forms |= _as_secret(credentials)
         forms.update(login.partition(":")[2] for login in base64_texts(credentials))
     return forms
+
+
+def _settings(text: str) -> set[tuple[str, str]]:
+    """JSON has nothing but its leaves. YAML may also have comments, or only look like YAML."""
+    found = set(leaves(text))
+    is_json = bool(found) and text.lstrip().startswith('{"')
+    return found if is_json else found.union(_assignments(text))
 
 
 def _assignments(text: str) -> Iterator[tuple[str, str]]:
@@ -161,7 +172,7 @@ def leaves(text: str) -> Iterator[tuple[str, str]]:
     In a list of ``name`` and ``value``, with that name.
     """
     pending: list[tuple[str, object]] = []
-    if ":" in text and len(text) <= _LARGEST_FILE_BYTES:
+    if len(text) <= _LARGEST_FILE_BYTES and ":" in text and _MAY_BE_YAML.search(text):
         with suppress(yaml.YAMLError, RecursionError):
             loader = getattr(yaml, "CBaseLoader", yaml.BaseLoader)  # every scalar as it is written, and no tags
             pending += [("", document) for document in yaml.load_all(text, loader) if not isinstance(document, str)]
