@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from sim.backends.kubernetes.resources import SECRETS, Object, name_of, namespace_of
 from sim.manifest_stack.tls_keys import NewKeys, certified_keys, has_certificate, without_tls_keys
+from sim.manifests.read.objects import LAST_APPLIED
 from sim.topology.plain import entries, walk
 
 _Name = tuple[str, str]
@@ -25,7 +26,6 @@ _REQUIRED_KEYS = {
 }
 _LEFT_OUT = b"{}"
 """In place of a value whose key has to exist. As the login to a registry, it has to be JSON."""
-_LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +63,7 @@ class SharedSecrets:
             return None
         values = dict.fromkeys(_REQUIRED_KEYS.get(secret.get("type", ""), ()), _LEFT_OUT) | self._shared(secret)
         annotations = {**(secret["metadata"].get("annotations") or {})}
-        annotations.pop(_LAST_APPLIED, None)
+        annotations.pop(LAST_APPLIED, None)
         others = {key: part for key, part in secret.items() if key != "stringData"}
         return others | {"metadata": secret["metadata"] | {"annotations": annotations}, "data": _encoded(values)}
 

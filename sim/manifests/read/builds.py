@@ -10,12 +10,14 @@ from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
 
+from sim.manifests.discover.unread_secrets import secrets_in_env_file, secrets_in_text
 from sim.manifests.read.documents import Parsed, ParsedText, Prepare, parse_objects
 from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread
 from sim.manifests.read.partial_builds import build_without
 from sim.manifests.read.repository import Repository
 from sim.manifests.read.values import mapping
 from sim.nesting import TooDeepError
+from sim.support.redaction import GATE
 from sim.topology.marked_yaml import Plain, nests_too_deeply
 from sim.topology.policy.files import SUFFIXES, ManifestErrors, read_text
 from sim.topology.policy.kustomizations import BuildInputs
@@ -32,6 +34,8 @@ _WORD = re.compile(r"[\w./-]{3,}")
 _YAML_ERROR = re.compile(r"yaml|MalformedYAML|missing (?:metadata|kind|Resource)|invalid", re.IGNORECASE)
 _WRAPPING = re.compile(r"accumulating resources: accumulation err='.*?': (?=recursed|accumulating|couldn't)")
 _MISSING = re.compile(r"lstat (/[^:]+): no such file")
+_UNDECODABLE_LINE = re.compile(r"line \[[\d ]*\] has invalid utf8 bytes.*", re.DOTALL)
+"""Kustomize quotes that line of an env file, as text and as numbers."""
 _HASH = re.compile(r"-[a-z0-9]{10}\Z")
 
 
@@ -66,6 +70,7 @@ def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, file
         found = _read(built, inputs, files, prepare)
         return replace(found, failures=[*found.failures, *absent], entries=entries)
     _require_shallow_sources(inputs, files)
+    _learn_unbuilt_secrets(built.error, inputs, files)
     failure = _failure(built, inputs, files)
     if built.error == CRASHED:
         failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="install a newer kubectl or kustomize")
@@ -75,6 +80,17 @@ def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, file
         failure = replace(absent[0], message=f"{absent[0].message}, and the rest does not build without it", names=None)
         absent = absent[1:]
     return ManifestSet([folder], (), [failure, *absent], entries=entries)
+
+
+def _learn_unbuilt_secrets(error: str, inputs: BuildInputs, files: _Files) -> None:
+    """The error may quote any file of the build: a patch, a generator's literals or a line of its env file."""
+    if "literal sources" in error:
+        GATE.learn(secrets_in_text(error))
+    for file in (*inputs.kustomizations, *inputs.files):
+        if file.suffix in SUFFIXES or file in inputs.kustomizations:
+            GATE.learn(secrets_in_text(files.text(file)))
+        elif file.name in error:
+            GATE.learn(secrets_in_env_file(files.text(file)))
 
 
 def _problems(inputs: BuildInputs) -> Iterator[Unread]:
@@ -165,6 +181,7 @@ def _failure(output: Build, inputs: BuildInputs, files: _Files) -> Unread:
     """Kustomize names no line. It is that of a listed file's syntax error, or of the entry that the message names."""
     missing = _MISSING.search(output.error)
     reason = f"{missing[1]}: no such file or folder" if missing else _WRAPPING.sub("", output.error)
+    reason = _UNDECODABLE_LINE.sub('a line is not UTF-8 text"', reason)
     message = f"kustomize: {reason}".replace(f"{output.folder}/", "")
     if _YAML_ERROR.search(output.error):
         for file in (*inputs.files, *inputs.kustomizations):

@@ -13,6 +13,7 @@ from pydantic import TypeAdapter
 
 from sim.backends.containers.saved import state
 from sim.errors import RigError
+from sim.support.redaction import GATE
 
 FIRST_START, SET_ASIDE = "first-start", "set-aside"
 """The second has a developer's own data, and exists until the stack has that again."""
@@ -97,7 +98,7 @@ def _sync(path: Path) -> None:
 def leave_notes(stack_id: str, notes: Iterable[str]) -> None:
     """For work whose process has no screen of its own, or may not get to its last screen."""
     with (state.folder(stack_id) / _NOTES).open("a", encoding="utf-8") as file:
-        file.writelines(f"{note}\n" for note in notes)
+        file.writelines(f"{GATE.redact(note)}\n" for note in notes)
 
 
 def take_notes(stack_id: str) -> list[str]:
