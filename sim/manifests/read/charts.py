@@ -111,11 +111,7 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         return ManifestSet([folder], (), [failure], entries=frozenset({own.file}))
     entries = frozenset(path / CHART_FILE for path in (folder, *chart.local.values()))
     if rendered.returncode:
-        for file in (folder / "values.yaml", *options.values):  # it may be no YAML
-            GATE.learn(secrets_in_text(text_of(file)))
-        failure = _failure(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
-        if _BEYOND_HELM in rendered.stderr:
-            raise TooDeepError(f"What {failure.location.file} renders")
+        failure = _failure_of_helm(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
         failure = _explain_failure(failure, chart, options, has_made_up=bool(demanded))
         return ManifestSet([folder], (), [failure], entries=entries)
     settings = " ".join((*options.settings, *(text for flag, text in options.inline if flag == "--set-json")))
@@ -164,6 +160,16 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     )
     note = f"Helm chart {folder.name}: templates rendered with {given}"
     return ManifestSet([folder], manifests, failures, [note], ignored=ignored, entries=entries, around=around)
+
+
+def _failure_of_helm(folder: Path, options: ChartOptions, error: str) -> Unread:
+    """Raises TooDeepError."""
+    for file in (folder / "values.yaml", *options.values):  # it may be no YAML
+        GATE.learn(secrets_in_text(text_of(file)))
+    failure = _failure(folder, options, error)
+    if _BEYOND_HELM in error:
+        raise TooDeepError(f"What {failure.location.file} renders")
+    return failure
 
 
 def _values_of(folder: Path, options: ChartOptions) -> list[Plain]:
