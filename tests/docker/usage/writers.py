@@ -17,7 +17,8 @@ from tests.docker.programs.client_manifests import _object, _served, _server
 
 PASSWORD = "fake-seeded-password"
 _TIMEOUT_S = 3
-_PAUSE_S = 0.05
+_PAUSE_S = 0.1
+"""Eight clients at their full speed would leave the cluster no core."""
 _ERRORS = (OSError, pymysql.Error, redis.RedisError, pymongo.errors.PyMongoError)
 _SCHEMA = "CREATE TABLE on_disk (id int PRIMARY KEY); CREATE TABLE in_memory (id int PRIMARY KEY) ENGINE = MEMORY;"
 ONLY_IN_MEMORY = ("MEMORY table", "Redis without persistence")
@@ -119,17 +120,17 @@ class _Documents:
 class _Files:
     def __init__(self, port, folder):
         self._url = f"http://127.0.0.1:{port}/{folder}"
+        self._session = requests.Session()
+        self._session.trust_env = False
+        self.close = self._session.close
 
     def write(self, number):
-        requests.post(f"{self._url}/{number}", timeout=_TIMEOUT_S).raise_for_status()
+        self._session.post(f"{self._url}/{number}", timeout=_TIMEOUT_S).raise_for_status()
 
     def read(self):
-        answer = requests.get(self._url, timeout=30)
+        answer = self._session.get(self._url, timeout=30)
         answer.raise_for_status()
         return set(map(int, answer.text.split()))
-
-    def close(self):
-        pass
 
 
 _PLACES = {
