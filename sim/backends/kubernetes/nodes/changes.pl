@@ -7,7 +7,7 @@ use strict;
 use warnings;
 
 my ($verb, $listings, @directories) = @ARGV;
-my $NO_DATA = qr{(?:\A|/)(?:logs?|__pycache__)(?:/|\z)};
+my $NO_DATA = qr{(?:\A|/)(?:logs?|__pycache__|hsperfdata_[^/]*)(?:/|\z)};  # the last has a JVM's counters
 
 sub content { open my $file, '<:raw', $_[0] or return ''; local $/; <$file> // '' }
 
