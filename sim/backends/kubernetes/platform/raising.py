@@ -21,7 +21,7 @@ from sim.backends.kubernetes.operators.real.installing import installed_operator
 from sim.backends.kubernetes.operators.secret_store import platform_secrets
 from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned_objects
 from sim.backends.kubernetes.platform.stack import ClusterStack, SavedPlatform, load_platform, save_platform
-from sim.backends.kubernetes.platform.starting import wait_for_jobs, wait_for_servers
+from sim.backends.kubernetes.platform.starting import wait_for_jobs, wait_for_rollouts, wait_for_servers
 from sim.backends.kubernetes.resources import SECRETS
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.under_test import ClusterAccess
@@ -68,6 +68,8 @@ def raise_platform(
     earlier = load_platform(cluster)
     save_platform(cluster, earlier or SavedPlatform(saved, images))
     _apply(running, manifests)
+    if earlier is not None:
+        wait_for_rollouts(ClusterStack(client, access, saved), manifests.objects)
     spans = wait_for_servers(ClusterStack(client, access, saved), progress)
     stack = ClusterStack(client, access, replace(saved, spans=spans, ready=True, secrets=_secrets(running, plan)))
     stack.follow_pods()

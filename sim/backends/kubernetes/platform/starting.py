@@ -11,7 +11,7 @@ from sim.backends.kubernetes.inspection.pod_status import restarts_of
 from sim.backends.kubernetes.inspection.pod_trouble import SHOWN_LOG_LINES, is_hopeless, last_events, state_of
 from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.platform.stack import ClusterStack
-from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
+from sim.backends.kubernetes.resources import DEPLOYMENTS, Object, Resource, name_of, namespace_of
 from sim.errors import NotReady, SimError
 from sim.support.redaction import redact
 from sim.support.waiting import wait_until
@@ -61,6 +61,27 @@ def wait_for_servers(stack: ClusterStack, progress: Progress) -> tuple[Span, ...
             progress.server(first.name, "failed", now_s)
             raise _not_ready(stack, first, pods.get(first.name), now_s)
         clock.sleep_s(_POLL_S)
+
+
+def wait_for_rollouts(stack: ClusterStack, applied: Sequence[Object]) -> None:
+    """Waits until no Deployment has a pod of an earlier template, which would pass for the ready server."""
+    api = stack.cluster.api
+
+    def unfinished() -> str | None:
+        for wanted in (found for found in applied if found["kind"] == DEPLOYMENTS.kind):
+            live = api.get(DEPLOYMENTS, namespace_of(wanted), name_of(wanted))
+            if live is not None and _has_old_pods(live):
+                events = last_events(api, namespace_of(live), name_of(live))
+                return "\n".join([f"{name_of(live)} still has old pods", *events])
+        return None
+
+    wait_until(unfinished, "The Deployments are rolled out", stack.clock, deadline_s=_STALLED_S, poll_s=_POLL_S)
+
+
+def _has_old_pods(deployment: Object) -> bool:
+    status = deployment.get("status", {})
+    is_observed = status.get("observedGeneration", 0) >= deployment["metadata"]["generation"]
+    return not is_observed or status.get("updatedReplicas", 0) < status.get("replicas", 0)
 
 
 def wait_for_jobs(stack: ClusterStack, applied: Sequence[Object]) -> None:
