@@ -80,10 +80,13 @@ def test_scenarios_run_in_a_named_context_and_leave_nothing(tmp_path: Path) -> N
     assert ([one.name for one in record.left_out], left) == (["failover/cache-entries"], "")
 
 
-def test_up_again_asks_before_it_replaces_a_pod_with_data_on_an_empty_dir(tmp_path: Path) -> None:
+def test_up_again_asks_before_it_replaces_a_pod_with_data_on_an_empty_dir(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """An edit by hand stands for a new release of sim: both make the overlay differ from what runs."""
     skip_without_cluster()
-    name, environment = f"again-{secrets.token_hex(3)}", {**os.environ, "XDG_STATE_HOME": str(tmp_path / "state")}
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    name, environment = f"again-{secrets.token_hex(3)}", dict(os.environ)
     up = ("up", "--on", "kubernetes", "--only", "redis", "--stack", name)
     kubectl = ("cluster", "kubectl", "--namespace", "e-commerce-dev")
 
@@ -105,9 +108,7 @@ def test_up_again_asks_before_it_replaces_a_pod_with_data_on_an_empty_dir(tmp_pa
         sim(*kubectl, "rollout", "status", "deployment/redis")
 
     def cache() -> RedisServer:
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setenv("XDG_STATE_HOME", environment["XDG_STATE_HOME"])
-            return open_platform(connect(), open_cluster(name)).servers.cache()
+        return open_platform(connect(), open_cluster(name)).servers.cache()
 
     with removed_afterwards(name, environment):
         sim(*up)
