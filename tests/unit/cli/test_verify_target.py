@@ -87,7 +87,7 @@ def test_the_age_is_that_of_the_last_heartbeat_and_not_of_the_checkout() -> None
         ("", "has no Node"),
         (f'{{"items": [{MARKER}', "is not valid JSON"),
         (f"items:\n- a: {MARKER}: [\n", "cannot be read as YAML at line 2"),
-        ('{"a":' * 100_000, "is not valid JSON"),
+        ('{"a":' * 10, "is not valid JSON"),
         (json.dumps({"items": [MARKER]}), "no Kubernetes object"),
         (json.dumps({"items": [node("a"), _SECRET]}), "has a Secret"),
         (yaml.safe_dump({"kind": "List", "items": [node("a"), _SECRET]}), "has a Secret"),
@@ -105,6 +105,13 @@ def test_an_unusable_file_is_refused_with_the_command_that_makes_one(text: str |
     assert raised.value.next_step == saving_command(_FILE)
     assert MARKER not in str(raised.value)
     assert not Path("reports").exists()
+
+
+def test_a_file_that_is_nested_too_deeply_is_refused_as_any_such_file() -> None:
+    write_project(Path(), [workload("shop/web")])
+    _FILE.write_text('{"a":' * 100_000)
+    with pytest.raises(BadInput, match=f"{_FILE}: nested more than 100 levels deep"):
+        verified({}, "app.yaml")
 
 
 def test_a_file_beyond_the_limit_is_not_read() -> None:
