@@ -42,7 +42,7 @@ from sim.backends.kubernetes.inspection.status import program_states
 from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.migration import finish_migration, is_migrating, migrate
 from sim.backends.kubernetes.nodes.power import is_off
-from sim.backends.kubernetes.nodes.readiness import cluster_unready, metrics_unready, not_back, ready_at
+from sim.backends.kubernetes.nodes.readiness import cluster_unready, metrics_unready, not_back
 from sim.backends.kubernetes.nodes.scripts import prepare_rescue
 from sim.backends.kubernetes.resources import NODES
 from sim.backends.kubernetes.running import RunningCluster
@@ -140,20 +140,22 @@ def stop_cluster(client: docker.DockerClient, cluster_id: str) -> None:
     """Ends its agent and all its containers, as a reboot would. :func:`resume_cluster` starts them again."""
     cluster_state.stop_agent(cluster_id)
     try:
-        for container in sorted(running_containers(client, cluster_id), key=lambda name: name.endswith(ETCD)):
+        for container in sorted(running_containers(client, cluster_id), key=_place_in_stop):
             with suppress(NotFound):
                 client.api.stop(container, timeout=0)
     except (DockerException, RequestException) as error:
         raise no_answer(error) from error
 
 
+def _place_in_stop(container: str) -> tuple[bool, bool]:
+    """The controllers first: if this is interrupted, they would evict the pods of the nodes that have stopped."""
+    return not container.endswith(CONTROLLERS), container.endswith(ETCD)
+
+
 def last_start(client: docker.DockerClient, cluster: Cluster) -> str:
     """When its nodes were last started. Raises RigError."""
-    nodes = Nodes(client, cluster)
     with _engine_errors(cluster.id):
-        return str(
-            max(client.api.inspect_container(nodes.container(node))["State"]["StartedAt"] for node in cluster.nodes)
-        )
+        return max(Nodes(client, cluster).started_at(cluster.nodes).values())
 
 
 def open_with_real_nodes(cluster_id: str, progress: Progress) -> RunningCluster:
@@ -247,16 +249,15 @@ def _start(
     progress("starting the controllers and the nodes")
     powered += (node for node in cluster.nodes if not is_off(running.api.get(NODES, "", node)))
     states = nodes.states()
-    returning = {
-        node: at for node, at in ready_at(running.api).items() if node in powered and states[node] != "running"
-    }
     _rescue_files(client, cluster, [node for node in powered if states[node] != "running"])
     with ThreadPoolExecutor(1) as beside:
         started = beside.submit(nodes.start, powered)
-        if returning:
+        if not new:
             # A kubelet begins as not ready, and the controller manager would evict its pods, with their emptyDirs.
+            # That includes one which an interrupted command has only just started.
             started.result()
-            _wait(cluster, lambda: unless_exited(not_back(running.api, returning), (ETCD, API_SERVER)))
+            since = nodes.started_at(powered)
+            _wait(cluster, lambda: unless_exited(not_back(running.api.items(NODES), since), (ETCD, API_SERVER)))
         plane.start(CONTROLLERS)
         started.result()
     _wait(cluster, lambda: unless_exited(agent_unready(cluster), CONTROLLERS))

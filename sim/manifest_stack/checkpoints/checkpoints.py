@@ -16,7 +16,7 @@ from sim.backends.containers.saved import checkpoints as saved
 from sim.backends.containers.saved import restarts
 from sim.backends.containers.saved.checkpoints import FIRST_START, SET_ASIDE, Checkpoint
 from sim.backends.containers.saved.restarts import Phase, Restart
-from sim.backends.kubernetes.inspection.pod_status import is_ready
+from sim.backends.kubernetes.inspection.pod_status import is_ending, is_ready
 from sim.backends.kubernetes.nodes.copies import (
     CHECKPOINTS,
     LONGEST_COPY_S,
@@ -271,6 +271,9 @@ class Checkpoints:
             return []
         if found:
             return Starting(self._stack_id, restart, found, self.data, without_applications).finish()
+        # A pod that was deleted meanwhile cannot end while it is held, and a StatefulSet waits for that.
+        ending = [uid_of(pod) for pod in self.running.api.items(PODS) if is_ending(pod)]
+        NodeRestarts(NodeCopies(self.control.client, self.running.cluster)).release(ending)
         found = self.survey(restart.checkpoint.left_out)
         is_a_reset = not restart.keeps_data and restart.phase is not Phase.STOPPING
         if restart.phase in {Phase.STOPPING, Phase.REPLACING}:

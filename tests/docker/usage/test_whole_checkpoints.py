@@ -13,7 +13,9 @@ import pytest
 import trustme
 import yaml
 
+from sim.backends.containers.engine import connect
 from sim.backends.containers.saved import checkpoints
+from sim.backends.kubernetes.lifecycle import stop_cluster
 from sim.backends.kubernetes.nodes.copies import NodeCopies
 from sim.clock import SystemClock
 from sim.manifest_stack.opening import open_manifests
@@ -161,6 +163,22 @@ def test_memory_outlasts_a_snapshot_and_is_asked_about_before_a_stop(tmp_path, m
         assert asked == ["Deployment default/broker: 1 transient message"]
         assert "restarted for the copy" in str(stack.checkpoints.notes)
         assert _in_web("cat /data/note") == "mine\n"
+
+
+def test_a_reboot_loses_no_file_even_if_the_next_up_is_killed_while_the_nodes_return(tmp_path):
+    def has_running_nodes():
+        return len(connect().containers.list(filters={"name": "reboot-test-node"})) == 3
+
+    with _stack("reboot-test", tmp_path, _web()):
+        _in_web(_USUAL_FILES)
+        facts = "hostname; cat /data/note /drafts/note; ls /bin/vi 2>&1 || true"
+        before = _in_web(facts)
+        stop_cluster(connect(), "reboot-test")
+        with subprocess.Popen([*SIM, "up"]) as resuming:
+            assert poll(has_running_nodes, SystemClock(), deadline_s=120)
+            resuming.kill()
+        assert "web has lost the files of memory" in " ".join(sim("up").split())
+        assert _in_web(facts) == before
 
 
 @pytest.fixture(scope="module")

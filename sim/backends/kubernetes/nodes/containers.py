@@ -61,6 +61,10 @@ class Nodes:
         found = {container["Labels"][labels.SERVER]: container["State"] for container in containers}
         return {node: found.get(node, "missing") for node in self._cluster.nodes}
 
+    def started_at(self, nodes: Iterable[str]) -> dict[str, str]:
+        """When each was last started, by the engine's clock."""
+        return {node: self._client.api.inspect_container(self.container(node))["State"]["StartedAt"] for node in nodes}
+
     def require_not_exited(self, nodes: Sequence[str]) -> None:
         """Checks that none has exited. Raises RigError with the end of the node's log."""
         for node, state in self.states().items():

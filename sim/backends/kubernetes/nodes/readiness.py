@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from datetime import datetime
 
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.drilled import STAND_IN
@@ -35,20 +36,16 @@ def metrics_unready(api: KubernetesApi) -> str | None:
     return None if answers else "metrics-server does not answer"
 
 
-def ready_at(api: KubernetesApi) -> dict[str, str]:
-    """Node → when its kubelet last reported that it is ready; empty if it is not."""
-    return {
-        name_of(node): condition["lastHeartbeatTime"] if condition["status"] == "True" else ""
-        for node in api.items(NODES)
-        for condition in node["status"].get("conditions", ())
-        if condition["type"] == "Ready"
-    }
-
-
-def not_back(api: KubernetesApi, before: Mapping[str, str]) -> str | None:
-    """Which nodes have not reported ready since :func:`ready_at` gave ``before``."""
-    now = ready_at(api)
-    waiting = [node for node, at in before.items() if now.get(node, "") in {"", at}]
+def not_back(nodes: Iterable[Object], started_at: Mapping[str, str]) -> str | None:
+    """Which of the nodes have not reported that they are ready since their containers were ``started_at``."""
+    waiting = []
+    for node in nodes:
+        if started := started_at.get(name_of(node)):
+            since = datetime.fromisoformat(started).replace(microsecond=0)  # the API has whole seconds
+            ready = (each for each in node["status"].get("conditions", ()) if each["type"] == "Ready")
+            reports = (each["lastHeartbeatTime"] for each in ready if each["status"] == "True")
+            if not any(datetime.fromisoformat(report) >= since for report in reports):
+                waiting.append(name_of(node))
     return f"not back: {', '.join(waiting)}" if waiting else None
 
 
