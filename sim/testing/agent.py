@@ -45,7 +45,7 @@ class Server:
         """Returns after ``close``, which is called here if the parent does not."""
         signal.signal(signal.SIGINT, self._interrupt)
         signal.signal(signal.SIGTERM, self._terminate)
-        threading.Thread(target=self._listen, daemon=True).start()
+        threading.Thread(target=self._listen, args=(operations,), daemon=True).start()
         while (call := self._calls.get()) is not None:
             self._number, name, arguments = call
             with suppress(KeyboardInterrupt):  # nobody waits for the answer
@@ -76,7 +76,7 @@ class Server:
         self._calls.put(None)
         self._interrupt()
 
-    def _listen(self) -> None:
+    def _listen(self, operations: Any) -> None:
         """The end of the input does not show that the parent has ended: its forked children have the pipe, too."""
         unread = b""
         while os.getppid() == self._parent_pid:
@@ -91,6 +91,7 @@ class Server:
                     _signal_main_thread(signal.SIGINT)
                 else:
                     self._calls.put(message)
+        operations.abandon()
         self._calls.put(None)
         self._abandoned = True
         _signal_main_thread(signal.SIGINT)

@@ -55,7 +55,7 @@ class Resets:
             name: each for name, each in self.stack.data.servers() if str(each.workload.id) not in checkpoint.left_out
         }
         failures = self.stack.data.record(fresh, methodcaller("record"), servers)
-        fresh.other[_UNREAD] = [f"{name} could not be read: {error.what}" for name, error in failures.items()]
+        fresh.other[_UNREAD] = [f"{name} could not be recorded: {error.what}" for name, error in failures.items()]
         if unknown := servers_without_client(self.stack, checkpoint.left_out):
             fresh.other[_UNREAD].append(f"sim has no client to reset {some(unknown)}.")
         if not fresh.other[_UNREAD]:

@@ -137,6 +137,7 @@ def borrowed_stack(stack_id: str) -> Iterator[ManifestPlatform]:
             borrowed.enter_context(state.ownership(stack_id))
             if warning := freshness.unreturned_data(stack_id):  # this run would overwrite the only copy
                 raise RigError(warning)
+            checkpoints.abandoned_lock(stack_id).touch()
             heal(stack.checkpoints)
             borrowed.callback(_give_back, stack, borrowed.pop_all())
             require_ready(stack.checkpoints.set_aside(checkpoints.BY_TESTS))

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TextIO
 
 from sim.backends.preparing import Say
 from sim.errors import RigError, SimError
@@ -16,6 +16,7 @@ from sim.support.settings.project import find_project, other_manifests
 from sim.testing import QUICK, shared
 from sim.testing.faults import ActiveFault
 from sim.testing.keeper import OwnManifests, Request
+from sim.testing.locks import try_lock
 from sim.testing.marks import Mark, names_of, request_for
 from sim.testing.platform import Platform
 from sim.testing.server_logs import logs_since
@@ -36,6 +37,7 @@ class Operations:
         self._turn = ExitStack()
         self._platform: Platform | None = None
         self._shared: shared.SharedStack | None = None
+        self._abandoned: TextIO | None = None
         self._refusal: SimError | None = None
         self._services: tuple[str, ...] = ()
         self._turn_began_s = 0.0
@@ -174,6 +176,13 @@ class Operations:
         self._faults.clear()
         if self._platform is not None:
             self._platform.faults.heal_all()
+
+    def abandon(self) -> None:
+        """Its tests have ended. Commands wait from now on: healing their faults may delay the return for long."""
+        from sim.backends.containers.saved.checkpoints import abandoned_lock  # noqa: PLC0415 - slow to load
+
+        if self._shared:
+            self._abandoned = try_lock(abandoned_lock(self._shared.platform.name), shared=True, create=False)
 
     def close(self) -> None:
         with self._held:

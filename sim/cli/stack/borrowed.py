@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from pathlib import Path
 
 from sim.backends.containers.data import freshness
 from sim.backends.containers.inventory import meant_manifests
@@ -18,12 +19,19 @@ def await_test_run(stack: str | None) -> None:
     stack_id = None
     with suppress(BadInput, OSError):  # the command reports wrong settings if it needs them
         stack_id = meant_manifests(stack)
-    if stack_id and (file := checkpoints.restart_lock(stack_id)).exists():
-        if (free := try_lock(file, shared=True, create=False)) is None:
-            with spinner(f"waiting for a test run that restarts stack {stack_id}"):
-                free = lock(file, deadline_s=checkpoints.RESTART_TIMEOUT_S, shared=True)
-        if free:
-            free.close()
+    if stack_id:
+        _await_lock(checkpoints.abandoned_lock(stack_id), stack_id, shared=False)
+        _await_lock(checkpoints.restart_lock(stack_id), stack_id, shared=True)
+
+
+def _await_lock(file: Path, stack_id: str, *, shared: bool) -> None:
+    if not file.exists():
+        return
+    if (free := try_lock(file, shared=shared, create=False)) is None:
+        with spinner(f"waiting for a test run that restarts stack {stack_id}"):
+            free = lock(file, deadline_s=checkpoints.RESTART_TIMEOUT_S, shared=shared)
+    if free:
+        free.close()
 
 
 def warn_of_unreturned_data() -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
+from sim.errors import RigError
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.developing import Developing, OwnData, url_of
 from sim.servers.discovered.login import Credentials
@@ -59,8 +60,10 @@ class _Queues(OwnData):
         return counted(count, "transient message") if count else ""
 
     def record(self) -> None:
-        """Only tries whether the node can be asked."""
-        self.differences()
+        """Raises RigError for messages that no worker takes: only the checkpoint can give them to each test."""
+        clock = self.client.login.clock
+        if left := poll(self.differences, clock, deadline_s=_WORKERS_TIMEOUT_S, satisfied=lambda left: not left):
+            raise RigError(f"its queue {left[0]}, and the quick reset would empty it.")
 
     def differences(self) -> Sequence[str]:
         return _filled(self._value_of(QUEUE_ROWS))

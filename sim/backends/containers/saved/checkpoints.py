@@ -67,6 +67,11 @@ def restart_lock(stack_id: str) -> Path:
     return state.folder(stack_id) / "restarting.lock"
 
 
+def abandoned_lock(stack_id: str) -> Path:
+    """What is left of a killed test run shares a lock on this file, until the stack has its data back."""
+    return state.folder(stack_id) / "abandoned.lock"
+
+
 def names(stack_id: str) -> list[str]:
     return [file.stem for file in folder(stack_id).glob("*.json")]
 
