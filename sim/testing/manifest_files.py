@@ -14,6 +14,18 @@ from sim.manifest_stack.checkpoints.survey import Source, Survey
 from sim.manifest_stack.stack import ManifestStack
 
 _OF_LOGS = frozenset({"log", "logs"})
+_LONGEST_NAME = 240
+"""Of a file. A directory's name ends with a digest."""
+
+
+@dataclass(frozen=True, slots=True)
+class Mount:
+    """Where a container has a directory, or the ``sub_path`` of it."""
+
+    member: Member
+    container: str
+    path: str
+    sub_path: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,8 +34,8 @@ class StackFiles:
 
     nodes: NodeCopies
     directories: list[Watched]
-    places: dict[str, tuple[str, str]]
-    """By a directory's name, its pod and where that has it."""
+    mounts: dict[str, list[Mount]]
+    """By a directory's name. A PVC may have none."""
 
     @classmethod
     def find(cls, stack: ManifestStack, baseline: str, left_out: Collection[str]) -> StackFiles:
@@ -31,23 +43,16 @@ class StackFiles:
         with_client = {(str(server.workload.id), server.container.name) for _, server in stack.data.servers()}
         files = cls(found.pods.copies, [], {})
         for source in found.sources():
-            users = list(_users(found, source))
-            is_a_servers = any((member.workload_id, container) in with_client for member, container, _ in users)
-            # What waits for a container that does not run has not changed. Operators' pods are no workloads.
-            if (
-                is_a_servers
-                or (source.member and not source.container_id)
-                or any(not each.plan_name for each, *_ in users)
-            ):
-                continue
-            pod, point = next(((member.plan_name, point) for member, _, point in users), ("a PVC", "/"))
-            if _OF_LOGS.isdisjoint(PurePosixPath(point).parts):
-                name = f"{baseline},{source.target.replace('/', ',')}"[-240:]
-                is_a_root = source.target == f"{source.directory}/{LAYER}"
-                files.directories.append(
-                    Watched(name, source.node, source.path, source.container_id if is_a_root else "")
-                )
-                files.places[name] = pod, point
+            mounts = list(_mounts_of(found, source))
+            is_a_servers = any((each.member.workload_id, each.container) in with_client for each in mounts)
+            is_an_operators = any(not each.member.plan_name for each in mounts)
+            has_only_logs = mounts and not any(_OF_LOGS.isdisjoint(PurePosixPath(each.path).parts) for each in mounts)
+            awaits_its_container = source.member and not source.container_id
+            if not (is_a_servers or is_an_operators or has_only_logs or awaits_its_container):
+                name = f"{baseline},{source.target.replace('/', ',')}"[-_LONGEST_NAME:]
+                root_of = source.container_id if source.target == f"{source.directory}/{LAYER}" else ""
+                files.directories.append(Watched(name, source.node, source.path, root_of))
+                files.mounts[name] = mounts
         return files
 
     def record(self) -> list[Change]:
@@ -56,24 +61,29 @@ class StackFiles:
     def delete_added(self) -> list[Change]:
         return delete_added_files(self.nodes, self.directories)
 
+    def owner_of(self, name: str) -> str:
+        return next((mount.member.plan_name for mount in self.mounts[name]), "a PVC")
+
     def describe(self, change: Change) -> str:
-        pod, point = self.places[change.name]
         if change.what == GONE:
-            return f"{pod} has restarted."
-        return f"{PurePosixPath(point, change.path)} of {pod} {change.what}."
+            return f"{self.owner_of(change.name)} has restarted."
+        path = PurePosixPath(change.path)
+        for mount in self.mounts[change.name]:
+            if path.is_relative_to(mount.sub_path):
+                return f"{mount.path / path.relative_to(mount.sub_path)} of {mount.member.plan_name} {change.what}."
+        return f"{path} on a volume of {self.owner_of(change.name)} {change.what}."
 
 
-def _users(found: Survey, source: Source) -> Iterator[tuple[Member, str, str]]:
-    """Yields each pod and container that has it, with the path there."""
+def _mounts_of(found: Survey, source: Source) -> Iterator[Mount]:
     if source.member:
         part = source.target.rpartition("/")[2]
-        yield source.member, source.container, "/" if part == LAYER else unquote(part)
+        yield Mount(source.member, source.container, "/" if part == LAYER else unquote(part))
         return
     for member in found.pods.members:
         names = {name for name, volume in found.mounted[member.name].items() if volume.directory == source.directory}
         for container, mount in member.mounts():
             if mount["name"] in names:
-                yield member, container["name"], mount["mountPath"].removesuffix(mount.get("subPath", ""))
+                yield Mount(member, container["name"], mount["mountPath"], mount.get("subPath", ""))
 
 
 def servers_without_client(stack: ManifestStack, left_out: Collection[str]) -> list[str]:

@@ -105,8 +105,8 @@ class Resets:
         changes = files.delete_added()
         if any(change.what == GONE for change in changes):
             earlier, files = files, self._find_files(baseline)
-            if missing := earlier.places.keys() - files.places.keys():
-                return f"{earlier.places[min(missing)][0]} does not run."
+            if missing := earlier.mounts.keys() - files.mounts.keys():
+                return f"{earlier.owner_of(min(missing))} does not run."
             changes = files.delete_added()
         return " ".join(map(files.describe, changes))
 
