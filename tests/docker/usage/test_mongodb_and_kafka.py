@@ -30,6 +30,17 @@ def test_each_begins_with_the_same_documents(sim_platform, turn):
             orders.delete_many({})
             orders.insert_one({"note": "of a test"})
 """
+_QUICK_TESTS = """
+import pytest
+from pymongo import MongoClient
+
+@pytest.mark.parametrize("turn", range(2))
+def test_each_begins_with_the_same_documents(sim_platform, turn):
+    with MongoClient(sim_platform.mongodb("web").url) as client:
+        assert (client.shop.orders.distinct("note"), client.shop.drafts.find_one()) == (["mine"], None)
+        client.shop.orders.update_many({}, {"$set": {"note": "of a test"}})
+        client.shop.drafts.insert_one({})
+"""
 
 
 @pytest.fixture(scope="module")
@@ -75,3 +86,19 @@ def test_shell_variables_fixture_and_reset():
     sim("reset", "--stack", _STACK)
     assert _notes("db") == []
     assert "later" not in _topics("--list")
+
+
+def test_without_kafka_the_quick_reset_restores_the_documents(tmp_path, monkeypatch):
+    skip_without_cluster()
+    (tmp_path / "test_orders.py").write_text(_QUICK_TESTS)
+    objects = in_namespace("shop", *mongodb(), *program("web", MONGODB_URI=IN_CLUSTER))
+    (tmp_path / "all.yaml").write_text(yaml.safe_dump_all(objects))
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    monkeypatch.setenv("SIM_STACK", "quick-documents-test")
+    monkeypatch.chdir(tmp_path)
+    with removed_afterwards("quick-documents-test"):
+        sim("up", "all.yaml")
+        sim("shell", "db", "--eval", 'db.getSiblingDB("shop").orders.insertOne({note: "mine"})')
+        output = run(sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "--sim-stack", "quick-documents-test")
+    assert "2 passed" in output
+    assert "returned to the checkpoint" not in output
