@@ -30,7 +30,14 @@ from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
 from sim.errors import RigError, SimError
 from sim.manifest_stack.checkpoints.fence import Fence
-from sim.manifest_stack.checkpoints.members import Member, changed_facts, data_in_memory, only_in_memory, server_facts
+from sim.manifest_stack.checkpoints.members import (
+    Member,
+    changed_facts,
+    data_in_memory,
+    only_in_memory,
+    server_facts,
+    unknown_memory,
+)
 from sim.manifest_stack.checkpoints.memory import Memory, ask_servers, record_memory
 from sim.manifest_stack.checkpoints.pods import by_node
 from sim.manifest_stack.checkpoints.starting import Starting, dropped_note
@@ -100,7 +107,8 @@ class Checkpoints:
             checkpoint, why_not = self._take_frozen(taken_by)
             if why_not:
                 self._forget_freeze()
-                checkpoint, found = self.shut_down(taken_by, consent)
+                unknown = list(unknown_memory(self.workloads))  # nobody expects a save to restart them
+                checkpoint, found = self.shut_down(taken_by, lambda losses: consent([*losses, *unknown]))
                 self.notes.append(f"The pods have been restarted for the copy. {why_not}")
                 self.notes.extend(self.finish(found))
             yield checkpoint
@@ -114,13 +122,15 @@ class Checkpoints:
         """Also returns why the checkpoint is not complete."""
         checkpoint, found, sources, memory = self._prepare(taken_by)
         self.notes.extend(f"The copy lacks {what} of {workload}." for workload, what in memory.unrecorded.items())
-        for workload, why in memory.saved_at_shutdown.items():
-            return checkpoint, f"{workload}: {why}"
+        if memory.saved_at_shutdown:
+            return checkpoint, "; ".join(f"{workload}: {why}" for workload, why in memory.saved_at_shutdown.items())
         restarts.save(self._stack_id, Restart(begun_by=taken_by, phase=Phase.FROZEN, checkpoint=checkpoint))
         limit_s = min(_FROZEN_KUBELET_S + max(found.tolerated_freeze_s(), 1), LONGEST_COPY_S)
         try:
             self._copy_frozen(checkpoint, found, sources, memory.recordable, limit_s)
         except FreezeExpiredError as error:
+            if limit_s == LONGEST_COPY_S:  # after a shutdown, the copy would have no more time
+                raise
             return checkpoint, f"{error.what} A liveness probe would have ended a frozen container."
         checkpoint.is_complete = True
         return checkpoint, ""

@@ -124,7 +124,7 @@ class NodeCopies:
         finally:
             is_done.set()
             if any(b"expired" in output for output in side_by_side(b"".join, sessions)):
-                raise FreezeExpiredError(f"The copy has taken more than {limit_s} s.")
+                raise FreezeExpiredError(f"The copy has taken more than {limit_s} s.", next_step="sim doctor")
 
     def thaw(self, containers: Sequence[RuntimeContainer]) -> None:
         for node in {container.node for container in containers}:
