@@ -6,6 +6,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+from sim.not_checked import NotChecked
+
 
 class Status(StrEnum):
     PASS = "PASS"  # noqa: S105 - a verdict
@@ -76,6 +78,40 @@ def unknown(reason: str, *evidence: str, numbers: Mapping[str, float] | None = N
 def worst(statuses: Iterable[Status]) -> Status:
     """The worst status; UNKNOWN when there is none, because there is no evidence."""
     return max(statuses, key=_BADNESS.__getitem__, default=Status.UNKNOWN)
+
+
+class EntryKind(StrEnum):
+    SOURCE = "source"
+    WORKLOAD = "workload"
+    JOURNEY = "journey"
+    OBJECTIVE = "objective"
+    SCENARIO = "scenario"
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """One thing that a run was asked about. It is open until something settles it.
+
+    ``accepted`` is the reason that ``sim-accepted.yaml`` gives for its lack of evidence.
+    """
+
+    kind: EntryKind
+    name: str
+    has_evidence: bool = False
+    not_checked: NotChecked | None = None
+    accepted: str = ""
+
+    @property
+    def is_open(self) -> bool:
+        return not (self.has_evidence or self.not_checked or self.accepted)
+
+
+def closed_verdict(statuses: Iterable[Status], entries: Iterable[Entry]) -> Status:
+    """The verdict of ``sim run`` and ``sim verify``: the worst status that counts, and no PASS with an open entry."""
+    status = worst(statuses)
+    if status is Status.PASS and any(entry.is_open for entry in entries):
+        return Status.UNKNOWN
+    return status
 
 
 def furthest(fidelities: Iterable[Fidelity]) -> Fidelity:

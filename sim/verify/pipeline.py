@@ -8,6 +8,7 @@ from datetime import UTC, date, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from sim.acceptance import Acceptance
 from sim.errors import RigError
 from sim.manifests.units.draft import draft_of
 from sim.manifests.units.guesses import Guessed
@@ -15,7 +16,7 @@ from sim.report.redacted_results import redacted_results
 from sim.result import Result, Step, StepRun, has_live_step, unfinished
 from sim.support.gated_output import safeguard_folder
 from sim.support.redaction import GATE
-from sim.verify.checks.acceptance import Acceptance, notes_on
+from sim.verify.checks.acceptance import notes_on
 from sim.verify.checks.judge import LIVE_STEPS, Evidence
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.context import Verification

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import click
 
+from sim.acceptance import acceptances_of
 from sim.actions.faults.fault import INJECT
 from sim.backends.containers.inventory import meant_manifests
 from sim.backends.containers.saved import active_faults, cluster_state
@@ -21,7 +22,7 @@ from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.progress import console, is_live
 from sim.cli.terminal.spinner import say
 from sim.cli.verify.output import print_report, showing_progress
-from sim.cli.verify.plan import acceptances_of, project_of
+from sim.cli.verify.plan import project_of
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.history import Observation, Outcome, read_history
 from sim.manifest_stack.attaching import describe_to

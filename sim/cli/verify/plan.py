@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from sim.acceptance import Acceptance, acceptances_of
 from sim.cli.options import named_images
 from sim.cli.terminal.spinner import say, spinner
 from sim.cli.verify.baseline import earlier_report
@@ -24,10 +25,8 @@ from sim.manifests.target.reading import read_target
 from sim.manifests.units.finding import Unit
 from sim.result import Step, has_live_step
 from sim.servers.kinds import SUPPLIED_KINDS
-from sim.support.decoding import UndecodableError, decode_text
 from sim.support.settings.project import Project, find_project
 from sim.support.shard_choice import ShardChoice
-from sim.verify.checks import acceptance
 from sim.verify.images import notes_on_unmatched, with_repositories
 from sim.verify.options import NO_DRILLS, LiveOptions
 from sim.verify.report.repeat_command import Command
@@ -43,7 +42,7 @@ class Plan:
     steps: tuple[Step, ...]
     compared: Compared
     live: LiveOptions
-    acceptances: tuple[acceptance.Acceptance, ...]
+    acceptances: tuple[Acceptance, ...]
     since: Path | None
     """The folder of the report that ``--since`` names."""
     command: Command
@@ -185,21 +184,6 @@ def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:
         from sim.verify.observers.http.http_load import target_of  # noqa: PLC0415 - slow to load
 
         target_of(url, unit.inventory)  # refused now, not after the drills
-
-
-def acceptances_of(named: Path | None, project: Project) -> tuple[acceptance.Acceptance, ...]:
-    """The accepted findings in the named file, in the current folder's, or in that beside the project's settings."""
-    file = named or Path(acceptance.FILE)
-    if not named and not file.is_file() and project.file:
-        file = Path(os.path.relpath(project.file.with_name(acceptance.FILE)))
-    if not file.is_file():
-        return ()
-    try:
-        return tuple(acceptance.parse_acceptances(decode_text(file.read_bytes()), str(file)))
-    except OSError as error:
-        raise BadInput(f"{file} cannot be read ({error.strerror}).") from error
-    except UndecodableError as error:
-        raise BadInput(f"{file}:{error.line}: {error.message}.", next_step=error.next_step) from error
 
 
 def with_target(live: LiveOptions, sources: Sources, project: Project) -> LiveOptions:

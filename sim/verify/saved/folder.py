@@ -13,6 +13,7 @@ from typing import Any
 
 import msgspec
 
+from sim.acceptance import Acceptance
 from sim.errors import BadInput
 from sim.history import read_history
 from sim.manifests.units.guesses import Guessed, without_guessed_errors
@@ -23,7 +24,7 @@ from sim.support.gated_output import write_gated
 from sim.support.redaction import GATE
 from sim.topology.load import parse_topology
 from sim.verdict import Status
-from sim.verify.checks.acceptance import Acceptance, with_acceptances
+from sim.verify.checks.acceptance import with_acceptances
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.coverage import Covered, coverage_of, covered_in, summed
 from sim.verify.checks.judge import LIVE_STEPS, Evidence, judge_step

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from sim.acceptance import parse_acceptances
 from sim.facts import Facts
 from sim.report.redacted_results import redacted_results
 from sim.result import Rule, Severity, Step
 from sim.support.redaction import GATE
-from sim.verify.checks.acceptance import parse_acceptances
+from sim.verify.checks.acceptance import covers
 
 _ADDRESS = "db.corp.example.com:5433"
 
@@ -26,4 +27,4 @@ def test_the_parts_of_a_secret_value_do_not_stay_in_the_facts(secret: str, is_ke
 def test_an_entry_with_a_redacted_name_goes_on_accepting_its_finding(aspect: str, is_accepted: bool) -> None:
     (entry,) = parse_acceptances("- {rule: key-missing, aspect: 'partner-[redacted]', reason: known}", "file")
     finding = Rule("key-missing", Step.ACCEPTED, Severity.ERROR, "").failed("Pod web", "lacks it", aspect=aspect)
-    assert entry.covers(finding, lambda _: ()) is is_accepted
+    assert covers(entry, finding, lambda _: ()) is is_accepted

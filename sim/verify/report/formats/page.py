@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 
 from sim import __version__
+from sim.acceptance import FILE
 from sim.report.explanation import docs_command
 from sim.report.groups import Group, grouped
 from sim.report.labels import LABELS, SYMBOLS
 from sim.report.page import write_page
 from sim.result import Severity, Step
 from sim.verdict import Status
-from sim.verify.checks.acceptance import FILE
 from sim.verify.report.causes import Cause, advice_of, causes_of, expected_causes, summary_of
 from sim.verify.report.charts.node_bars import node_bars
 from sim.verify.report.charts.run_timeline import run_timeline

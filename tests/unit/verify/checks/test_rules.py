@@ -14,12 +14,13 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from sim.acceptance import parse_acceptances
 from sim.cli.app import cli
 from sim.cli.docs import docs, pages
 from sim.errors import BadInput
 from sim.verify.causes.edits import EXPLAINED_BY, RULE_ORDER
 from sim.verify.causes.links import LINKS
-from sim.verify.checks.acceptance import parse_acceptances, with_acceptances
+from sim.verify.checks.acceptance import with_acceptances
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.rules import rule_groups, rules_by_name
 from sim.verify.earlier_releases import with_facts

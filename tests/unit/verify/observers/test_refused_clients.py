@@ -7,13 +7,14 @@ from datetime import date
 
 import pytest
 
+from sim.acceptance import parse_acceptances
 from sim.backends.kubernetes.resources import PODS
 from sim.history import Outcome
 from sim.result import Result
 from sim.servers.discovered.usage_access import Rejection, Rejections, Session
 from sim.servers.mysql import ledger
 from sim.verify.causes.tracer import Tracer
-from sim.verify.checks.acceptance import parse_acceptances, with_acceptances
+from sim.verify.checks.acceptance import with_acceptances
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.journeys.rules import JOURNEY_FAILS
 from sim.verify.checks.symptoms.refused_clients import judge_refused_clients

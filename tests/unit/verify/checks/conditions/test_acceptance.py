@@ -7,9 +7,10 @@ from datetime import date
 
 import pytest
 
+from sim.acceptance import parse_acceptances
 from sim.errors import BadInput
 from sim.verdict import Status
-from sim.verify.checks.acceptance import parse_acceptances, with_acceptances
+from sim.verify.checks.acceptance import with_acceptances
 from sim.verify.checks.survives.data.durability import WRITES_LOST
 
 _TODAY = date(2030, 1, 31)

@@ -12,9 +12,10 @@ from pathlib import Path
 import click
 import pytest
 
+from sim.acceptance import parse_acceptances
 from sim.facts import Facts
 from sim.result import Origin, Place, Result, Rule, Severity, Step
-from sim.verify.checks.acceptance import parse_acceptances, with_acceptances
+from sim.verify.checks.acceptance import with_acceptances
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.data.durability import WRITES_LOST
