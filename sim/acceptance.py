@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Mapping
@@ -19,6 +20,8 @@ from sim.topology.marked_yaml import read_marked_documents
 from sim.topology.policy.fields import Field
 
 FILE = "sim-accepted.yaml"
+NOT_VERIFIED = "not-verified"
+"""As an entry's rule: it accepts that its subject has no evidence."""
 _EXAMPLE = (
     "a list of entries such as '- {rule: data-not-persistent, subject: Deployment shop/redis, reason: only a cache}'"
 )
@@ -49,6 +52,11 @@ class Acceptance:
 def matches(text: str, pattern: str) -> bool:
     """An entry may be copied from a report in which an earlier release has redacted a part of a name."""
     return text == pattern or fnmatchcase(text, pattern.replace(MARK, "?*"))
+
+
+def line_that_accepts(subject: str) -> str:
+    """The entry which accepts that something was not verified. The reader rejects it until it has a reason."""
+    return f'- {{rule: {NOT_VERIFIED}, subject: {json.dumps(subject, ensure_ascii=False)}, reason: ""}}'
 
 
 def acceptances_of(named: Path | None, project: Project) -> tuple[Acceptance, ...]:

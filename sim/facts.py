@@ -112,6 +112,9 @@ class Facts:
     replicas_of: tuple[str, ...] = ()
     """The workloads and HPAs whose replica counts its verdict depends on."""
 
+    measured: tuple[str, ...] = ()
+    """The servers, the Service or the journey whose objective it judges."""
+
     from_sentences: bool = False
     """They were read from the text of a report that has no facts, and may be incomplete."""
 

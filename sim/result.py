@@ -8,6 +8,7 @@ from enum import StrEnum
 from typing import TypedDict, Unpack
 
 from sim.facts import NO_FACTS, Facts
+from sim.not_checked import NotChecked
 from sim.verdict import Fidelity, Status
 
 
@@ -90,7 +91,8 @@ class Details(TypedDict, total=False):
     origin: Origin
     fidelity: Fidelity
     numbers: Mapping[str, float]
-    beyond_fidelity: bool
+    not_checked: NotChecked | None
+    entry: str
     documented: str
     found: str
     extent: Mapping[str, float]
@@ -137,10 +139,11 @@ class Result:
     """One rule's outcome for one subject, usually an object.
 
     ``aspect`` tells apart the results of one rule for one subject, and is the same in every run. ``documented`` and
-    ``found`` are the two sides of a difference from the topology. ``beyond_fidelity`` marks an UNKNOWN whose only
-    reason is a stand-in, or something that was left out on purpose. ``extent`` says how far each part of a failure is
-    from right, where that is exact: it got worse if one of these numbers grew. ``accepted`` is the reason for which
-    users have accepted a failure. ``units``: where a folder has several, those that it is about.
+    ``found`` are the two sides of a difference from the topology. ``not_checked``: why an UNKNOWN does not count.
+    ``extent`` says how far each part of a failure is from right, where that is exact: it got worse if one of these
+    numbers grew. ``accepted`` is the reason for which users have accepted a failure or an UNKNOWN.
+    ``units``: where a folder has several, those that it is about.
+    ``entry``: the source, workload, journey or objective that it leaves without evidence.
     ``carried_from``: with ``--since``, the earlier run that has measured it.
     ``same_as``: the workload of the same shape that was drilled in its subject's place.
     ``shortage``: what something outside the run took from it, where that has left a time undecided.
@@ -159,7 +162,7 @@ class Result:
     origin: Origin = Origin.MANIFESTS
     fidelity: Fidelity = Fidelity.DOCUMENTED
     numbers: Mapping[str, float] = field(default_factory=dict)
-    beyond_fidelity: bool = False
+    not_checked: NotChecked | None = None
     documented: str = ""
     found: str = ""
     extent: Mapping[str, float] = field(default_factory=dict)
@@ -169,11 +172,17 @@ class Result:
     same_as: str = ""
     shortage: str = ""
     facts: Facts = NO_FACTS
+    entry: str = ""
 
     @property
     def key(self) -> tuple[str, str, str]:
         """What identifies a result from one run to the next."""
         return self.rule.name, self.subject, self.aspect
+
+    @property
+    def is_undecided(self) -> bool:
+        """Whether it is an UNKNOWN that counts for the verdict."""
+        return self.status is Status.UNKNOWN and not (self.not_checked or self.accepted)
 
     @property
     def was_measured(self) -> bool:

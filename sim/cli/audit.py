@@ -88,7 +88,7 @@ def audit(
     failed = found.count(Severity.ERROR) or (strict and found.count(Severity.WARNING))
     if failed:
         return EXIT_PLATFORM_FAILED
-    undecided = [result for result in found.unavailable if strict or not result.beyond_fidelity]
+    undecided = [result for result in found.unavailable if strict or not result.not_checked]
     return EXIT_UNKNOWN if not found.objects or undecided else EXIT_PASS
 
 

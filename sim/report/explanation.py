@@ -6,10 +6,14 @@ import textwrap
 from collections.abc import Mapping, Sequence
 
 from sim.manifests.audit.model import Rule as AuditRule
+from sim.not_checked import REASONS
 from sim.result import Rule
 
 _COLUMNS = 80
-_NEVER_FAILS = "Only a FAIL can be accepted, and this rule never reports one."
+_NEVER_FAILS = (
+    "This rule never reports a FAIL. The report prints the line for sim-accepted.yaml that accepts an UNKNOWN, if one "
+    "can: sim docs not-verified"
+)
 _ACCEPT = "Add this to sim-accepted.yaml, which `sim verify` reads:"
 _HEAD = """\
 # Rules
@@ -32,6 +36,14 @@ Each rule is listed with its usual severity, and its text says when a finding ha
 ```yaml
 {entry}
 ```
+"""
+_NOT_CHECKED_HEAD = """\
+## Not checked
+
+Only these reasons let a run pass without a result. With `--strict`, none does. Reports have them as `not_checked`.
+
+| Reason | Kind | Meaning |
+| --- | --- | --- |
 """
 
 
@@ -76,7 +88,11 @@ def render_rule_reference(groups: Mapping[str, Sequence[Rule]]) -> str:
             parts.append(
                 f"### {name}\n\n**{first.title}** ({_severity(first)})\n\n{names}{explanation_markdown(first)}\n"
             )
-    return "\n".join(parts)
+    return "\n".join([*parts, _NOT_CHECKED_HEAD + _reasons_table()])
+
+
+def _reasons_table() -> str:
+    return "".join(f"| `{name}` | {reason.ground} | {reason.meaning} |\n" for name, reason in REASONS.items())
 
 
 def _parts(rule: Rule) -> list[tuple[str, str]]:

@@ -120,9 +120,11 @@ def carried_from(*results: Result) -> str:
 
 def word_of(result: Result) -> str:
     """The outcome in one word: critical, error, warning, accepted, unknown, beyond or pass."""
+    if result.accepted:
+        return "accepted"
     if result.status is Status.FAIL:
-        return "accepted" if result.accepted else result.severity.value
-    return "beyond" if result.beyond_fidelity else result.status.lower()
+        return result.severity.value
+    return "beyond" if result.not_checked else result.status.lower()
 
 
 def short_name(subject: str) -> str:

@@ -1,4 +1,4 @@
-"""Reads the results of releases up to 0.4, which have sentences and no facts. No other code parses sim's own text.
+"""Reads the results of earlier releases. Up to 0.4 they have no facts, and no other code parses sim's own text.
 
 The patterns here match what those releases wrote, so they never change.
 """
@@ -8,8 +8,10 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from typing import Any
 
 from sim.facts import Facts, Problem
+from sim.not_checked import NotChecked
 from sim.result import Result, Step
 
 _EARLIER_WORDING = {
@@ -63,6 +65,17 @@ def released_wording(message: str) -> str:
     for today, earlier in _EARLIER_WORDING.items():
         message = message.replace(today, earlier)
     return message
+
+
+def with_reasons(stored: Any) -> Any:
+    """Stored results, at any depth. Releases up to 0.7 recorded that one was not checked, but not why."""
+    if isinstance(stored, list):
+        return list(map(with_reasons, stored))
+    if not isinstance(stored, dict):
+        return stored
+    if stored.get("beyond_fidelity") is True:
+        return {"not_checked": NotChecked.EARLIER_RELEASE.value, **stored}
+    return {key: with_reasons(value) for key, value in stored.items()}
 
 
 def with_facts(result: Result) -> Result:

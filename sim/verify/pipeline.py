@@ -16,6 +16,8 @@ from sim.report.redacted_results import redacted_results
 from sim.result import Result, Step, StepRun, has_live_step, unfinished
 from sim.support.gated_output import safeguard_folder
 from sim.support.redaction import GATE
+from sim.verdict import Status
+from sim.verify.asked import asked_of, without_secrets
 from sim.verify.checks.acceptance import notes_on
 from sim.verify.checks.judge import LIVE_STEPS, Evidence
 from sim.verify.checks.predicted.confirmation import settled
@@ -92,7 +94,8 @@ def verify(context: Verification, request: Request, tell: Callable[[Report], Non
 def _prepare(context: Verification, request: Request, tell: Callable[[Report], None]) -> _Prepared:
     """Narrows the run for ``--since``, reads the old side for ``--against``, and sets the hooks. Raises BadInput."""
     guessed = {unit.name: Guessed.of(unit) for unit in context.units}
-    saved = Saved(_heading(context, request), (), request.acceptances, _today(), old=None, guessed=guessed)
+    asked = asked_of(context, has_chosen_units=bool(request.sources.units))
+    saved = Saved(_heading(context, request), (), request.acceptances, _today(), old=None, guessed=guessed, asked=asked)
     if shard := context.options.shard:
         shards = describe_shard(context, shard)
         saved = replace(saved, heading=replace(saved.heading, shards=shards))
@@ -104,7 +107,7 @@ def _prepare(context: Verification, request: Request, tell: Callable[[Report], N
             context = narrowed.applied_to(context)
             context.state.replacements += narrowed.replacements
             saved = replace(saved, heading=replace(saved.heading, since=narrowed.since), carried=narrowed.carried)
-    hooks = replace(context.hooks, on_results=_reporting_hook(saved, tell))
+    hooks = replace(context.hooks, on_results=_reporting_hook(replace(saved, asked=None), tell))
     comparison = None
     if request.baseline:
         comparison = Comparison.of(context, request.baseline)
@@ -148,6 +151,7 @@ def _conclude(prepared: _Prepared, outcome: _Outcome) -> Report:
         prepared.saved,
         heading=_final_heading(prepared, outcome, notes, evidence),
         steps=tuple(map(_without_derived_results, outcome.runs) if evidence else outcome.runs),
+        asked=without_secrets(prepared.saved.asked or ()),
         today=today,
         old=_old_side(prepared, outcome),
         inputs=inputs,
@@ -218,7 +222,9 @@ def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, to
     ran_everything = len(context.steps) == len(Step) and not outcome.interrupted and has_all_drills
     runs = saved.joined(outcome.runs, evidence)
     cause_of = cause_keys(replace(saved.heading, steps=tuple(settled(runs))))
-    results = [] if context.options.workloads else _results(runs)  # an entry may be for one of the others
+    final_runs, _ = saved.decided(runs, evidence) if saved.acceptances else ((), ())
+    unknown = [result for result in _results(final_runs) if result.status is Status.UNKNOWN]
+    results = [] if context.options.workloads else [*_results(runs), *unknown]  # an entry may be for one of the others
     yield from notes_on(saved.acceptances, results, today, all_steps=ran_everything, cause_of=cause_of)
     if prepared.comparison and not outcome.interrupted:
         yield from prepared.comparison.notes()

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE
-from sim.verify.report.write import JSON_FILE
+from sim.verify.report.formats.document import JSON_FILE
 from sim.verify.saved.folder import EVIDENCE_FILE
 
 RECORDINGS = Path(__file__).parent

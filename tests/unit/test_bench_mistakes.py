@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from sim.not_checked import NotChecked
 from sim.result import Result, Rule, Severity, Step
 from sim.verdict import Status
 from tests.bench.mistakes.applications import ROOT, healthy_manifests, password, workloads_in
@@ -151,7 +152,7 @@ def test_each_deployment_is_in_one_batch(drawn: list[Candidate]) -> None:
         (replace(_RULE.failed("Deployment a/web", ""), accepted="a cache"), "PASS PASS"),
         (_RULE.unknown("Journey ab", ""), "PASS UNKNOWN"),
         (_RULE.unknown("", ""), "UNKNOWN UNKNOWN"),
-        (_RULE.unknown("", "", beyond_fidelity=True), "PASS PASS"),
+        (_RULE.unknown("", "", not_checked=NotChecked.NO_ACCESS), "PASS PASS"),
     ],
 )
 def test_a_result_counts_for_its_namespace_or_for_all(result: Result, expected: str) -> None:

@@ -17,8 +17,8 @@ from sim.report.printable import one_line
 from sim.report.write import new_run_directory, point_latest
 from sim.result import Result
 from sim.verdict import Status
-from sim.verify.report.formats.document import render_json, stored_steps
-from sim.verify.report.write import JSON_FILE, PAGE_FILE, write_report
+from sim.verify.report.formats.document import JSON_FILE, render_json, stored_steps
+from sim.verify.report.write import PAGE_FILE, write_report
 from sim.verify.saved.folder import judge_folder, save
 from sim.verify.saved.merging import merge_folders
 

@@ -9,8 +9,7 @@ from pathlib import Path
 from sim.errors import BadInput
 from sim.report.write import find_run
 from sim.support.settings.project import find_project
-from sim.verify.report import write
-from sim.verify.report.formats.document import stored_steps
+from sim.verify.report.formats.document import JSON_FILE, stored_steps
 from sim.verify.sources import Sources
 from sim.verify.upgrade.baseline import Baseline
 from sim.verify.upgrade.revision import sources_at_revision
@@ -60,7 +59,7 @@ def _named_report(against: Sequence[str]) -> Path | None:
 def _stored_report(path: Path) -> Path | None:
     """The JSON file of the report that ``path`` names; None if that is no report of ``sim verify``."""
     with suppress(BadInput):
-        path = find_run(path) / write.JSON_FILE
+        path = find_run(path) / JSON_FILE
     if path.suffix != ".json" or not path.is_file():
         return None
     with suppress(OSError), path.open("rb") as file:

@@ -28,6 +28,7 @@ from sim.verify.images import notes_on_unmatched
 from sim.verify.options import NO_DRILLS, LiveOptions
 from sim.verify.pipeline import Request, verify
 from sim.verify.report import write
+from sim.verify.report.formats.document import JSON_FILE
 from sim.verify.report.model import Report
 
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
@@ -142,7 +143,7 @@ def _present(options: VerifyOptions, plan: Plan, finished: _Finished) -> None:
     """Prints the report and what can be done next, and writes the copies that were asked for."""
     point_latest(options.reports, finished.folder)
     if options.as_json:
-        click.echo(finished.files[write.JSON_FILE], nl=False)
+        click.echo(finished.files[JSON_FILE], nl=False)
     else:
         page = finished.folder / write.PAGE_FILE
         command = next_command(plan.sources, options)

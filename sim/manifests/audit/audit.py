@@ -22,7 +22,7 @@ from sim.manifests.read.manifest_set import Cause, ManifestSet, Unread
 from sim.manifests.units.finding import Unit, find_units
 from sim.manifests.units.guesses import Guessed, survey_of, without_guessed_errors
 from sim.manifests.units.results import across
-from sim.result import Origin, Place, Result
+from sim.result import Details, Origin, Place, Result
 from sim.verdict import Status
 
 __all__ = ["REFUSED", "RULES", "Audit", "audit_manifests", "audit_set", "audit_units", "auditor_of", "with_findings"]
@@ -135,15 +135,15 @@ def _unread(unread: Unread, base: Path) -> Result:
     place = Place(unread.location.relative_to(base), unread.location.line)
     message = unread.message.removesuffix(".") if unread.next_step else unread.message
     facts = Facts(quotes=(message,))
+    details: Details = {"place": place, "facts": facts, "mend": unread.next_step or rule.mend}
+    if unread.hides_objects:
+        details["entry"] = unread.entry_name(base)
     if unread.cause is Cause.UNAVAILABLE:
-        return rule.unknown(
-            "", message, place=place, mend=unread.next_step, origin=Origin.SIM, beyond_fidelity=True, facts=facts
-        )
-    mend = unread.next_step or rule.mend
+        details |= {"mend": unread.next_step, "origin": Origin.SIM, "not_checked": unread.not_checked}
+        return rule.unknown("", message, **details)
     if unread.cause in {Cause.GUESSED, Cause.NAMESPACE_UNKNOWN}:
-        return rule.unknown("", message, place=place, mend=mend, origin=Origin.SIM_SETTING, facts=facts)
-    severity = Severity.WARNING if unread.doubtful else rule.severity
-    return rule.failed("", message, place=place, mend=mend, severity=severity, facts=facts)
+        return rule.unknown("", message, **details | {"origin": Origin.SIM_SETTING})
+    return rule.failed("", message, **details | {"severity": Severity.WARNING if unread.doubtful else rule.severity})
 
 
 def _result_with_place(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Result:

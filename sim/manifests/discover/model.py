@@ -37,6 +37,8 @@ class Traits:
     """Whether a PDB forbids that on purpose."""
     policy_generator: str = ""
     """An object from which a controller may generate NetworkPolicies for its pods."""
+    unrelated_policies: tuple[str, ...] = ()
+    """The policies of Cilium, Istio and their like whose selector is known to leave its pods out."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,19 +4,22 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from sim.manifests.discover.model import Traits, Workload
 from sim.manifests.read.budgets import forbids_eviction
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries, mapping, selector, texts
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
 from sim.topology.policy.generators import PolicyGenerators
+from sim.topology.policy.kinds import decides_elsewhere
 from sim.topology.policy.objects import LabelSelector
 
 _SHARED_ACCESS_MODES = frozenset({"ReadWriteMany", "ReadOnlyMany"})
 _SYSTEM_PATH = re.compile(r"/(?:$|(?:dev|etc|lib|proc|run|sys|tmp|usr|var/log|var/run)(?:/|$))")
+_ADDED_LABEL = re.compile(r":|^io\.(?:cilium|kubernetes)\.|istio\.io/|pod-name$|pod-index$")
 _REQUIRED_ANTI_AFFINITY = ("affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution")
 
 
@@ -27,12 +30,15 @@ class TraitReader:
         self._generators = PolicyGenerators(objects)
         self._shared_pvcs: set[tuple[str, str]] = set()
         self._never_evicted: dict[str, list[LabelSelector]] = defaultdict(list)
+        self._foreign_selectors: dict[ObjectId, Mapping[str, Plain]] = {}
         for object_id, data in objects.items():
             spec, selects = mapping(data.get("spec")), at(data, "spec", "selector")
             if object_id.kind == "PersistentVolumeClaim" and _SHARED_ACCESS_MODES & set(texts(spec.get("accessModes"))):
                 self._shared_pvcs.add((object_id.created_in, object_id.name))
             elif object_id.kind == "PodDisruptionBudget" and forbids_eviction(spec) and selects is not None:
                 self._never_evicted[object_id.created_in].append(selector(selects))
+            elif decides_elsewhere(object_id.kind, object_id.group) and "specs" not in data:
+                self._foreign_selectors[object_id] = mapping(at(spec.get("endpointSelector", selects), "matchLabels"))
 
     def read(self, workload: Workload, data: Mapping[str, Plain], *, is_autoscaled: bool) -> Traits:
         """``data`` is the workload's manifest."""
@@ -47,7 +53,22 @@ class TraitReader:
             lacks_readiness_probe=not any(container.spec.get("readinessProbe") for container in workload.containers),
             is_never_to_be_evicted=any(pdb.matches(workload.labels) for pdb in self._never_evicted[workload.namespace]),
             policy_generator=self._generators.around(workload.id),
+            unrelated_policies=tuple(self._unrelated_policies(workload)),
         )
+
+    def _unrelated_policies(self, workload: Workload) -> Iterator[str]:
+        for policy, wanted in self._foreign_selectors.items():
+            if policy.namespace in {"", workload.namespace} and _lacks_a_label(workload, wanted):
+                yield str(policy)
+
+
+def _lacks_a_label(workload: Workload, wanted: Mapping[str, Plain]) -> bool:
+    """Cilium may prefix a label with its source, and gives each pod labels that no manifest has."""
+    for written, value in wanted.items():
+        key = written.removeprefix("k8s:").removeprefix("any:")
+        if not _ADDED_LABEL.search(key) and workload.labels.get(key) != str(value):
+            return True
+    return False
 
 
 def _host_data_volume(workload: Workload) -> str:

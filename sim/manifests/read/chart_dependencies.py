@@ -119,7 +119,7 @@ class _Copy:
                 message = f"the dependency {name} {why}"
                 names = frozenset({name, alias})
                 self.chart.absent.append(
-                    Unread(Cause.UNAVAILABLE, Location(file, line), message, next_step, names=names)
+                    Unread(Cause.UNAVAILABLE, Location(file, line), message, next_step, names=names, part=name)
                 )
         for file, gone in dropped.items():
             data = dict(mapping(document_of(file).data))

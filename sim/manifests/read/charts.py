@@ -33,6 +33,7 @@ from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0
 from sim.manifests.read.templates import Templates
 from sim.manifests.read.values import mapping
 from sim.nesting import TooDeepError
+from sim.not_checked import NotChecked
 from sim.support.programs import program_path
 from sim.support.redaction import GATE
 from sim.topology.marked_yaml import Plain
@@ -153,7 +154,7 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     ]
     if has_remote_schema(folder):
         message = f"the values of the chart {folder.name} were not validated: helm would download parts of their schema"
-        ignored.append(Unread(Cause.UNAVAILABLE, own, message, "helm lint"))
+        ignored.append(Unread(Cause.UNAVAILABLE, own, message, "helm lint", not_checked=NotChecked.OUTSIDE))
     around = Beyond(charts=frozenset(name for missing in chart.absent for name in missing.names or ()))
     given = ", ".join(value.name for value in options.values) or (
         "its release's values" if options.inline else "its default values"

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.objects import Objects
+from sim.not_checked import NotChecked
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.fields import Field
@@ -64,7 +65,8 @@ class Unread:
     ``names``: the words of which the names and labels of its objects consist; None if they can be any.
     ``path``: the wrong field of a plain file's document. ``is_template``: that file has to be rendered first.
     ``is_syntax_error``: Helm fails with any values. ``lacking_value``: the one that sim has made up.
-    ``ignored_by``: the chart that does not read a key of a values file.
+    ``ignored_by``: the chart that does not read a key of a values file. ``part``: what it is, where its file may
+    have several sources. ``not_checked``: why it does not keep a run from passing.
     """
 
     cause: Cause
@@ -78,6 +80,19 @@ class Unread:
     is_syntax_error: bool = False
     lacking_value: str = ""
     ignored_by: Path | None = None
+    part: str = ""
+    not_checked: NotChecked | None = None
+
+    @property
+    def hides_objects(self) -> bool:
+        """Whether objects or fields are deployed that sim has not seen as they will be."""
+        return self.cause in {Cause.INVALID, Cause.NOT_BUILT, Cause.UNAVAILABLE, Cause.GUESSED} and not self.not_checked
+
+    def entry_name(self, base: Path) -> str:
+        """Its name in the verdict and in ``sim-accepted.yaml``. It has no line, which the next edit would move."""
+        name = f"Source {self.location.relative_to(base)}"
+        part = self.part or self.lacking_value
+        return f"{name} ({part})" if part else name
 
 
 @dataclass(frozen=True, slots=True)

@@ -97,7 +97,7 @@ def with_made_up_values(found: ManifestSet) -> ManifestSet:
     if len(names) > _NAMED:
         listed += f" and {len(names) - _NAMED} more"
     message = f"no value is known for {listed}: the fields that have them are not checked"
-    remark = Unread(Cause.UNAVAILABLE, first, message, f"--set {min(names)}=VALUE, once for each")
+    remark = Unread(Cause.UNAVAILABLE, first, message, f"--set {min(names)}=VALUE, once for each", part="variables")
     return replace(found, read=read, ignored=[*found.ignored, remark], around=found.around | Beyond(guessed=guessed))
 
 

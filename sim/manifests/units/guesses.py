@@ -86,7 +86,7 @@ def survey_of(units: Sequence[str], results: Sequence[Result]) -> str:
     failed = units_of(filter(_is_error, results))
     if len(units) == 1:
         return f"sim has found {units[0]} by a search, and cannot know whether that is what you deploy."
-    undecided = units_of(result for result in results if result.status is Status.UNKNOWN and not result.beyond_fidelity)
+    undecided = units_of(result for result in results if result.is_undecided)
     undecided = [name for name in undecided if name not in failed]
     passed = [name for name in units if name not in {*failed, *undecided}]
     outcomes = (("errors", failed), ("UNKNOWN", undecided), ("no error", passed))

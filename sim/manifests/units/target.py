@@ -70,7 +70,9 @@ def elsewhere(by: Manifest, why: str, *path: str | int, next_step: str = "") -> 
 
     No ``names``: which pods it may supply follows from the object's namespace.
     """
-    return Unread(Cause.UNAVAILABLE, by.locate(*path), f"{by.id.kind} {by.id.name} {why}", next_step, names=frozenset())
+    part = f"{by.id.kind} {by.id.name}"
+    next_step = next_step or "render it, and name the result too: sim docs deployments"
+    return Unread(Cause.UNAVAILABLE, by.locate(*path), f"{part} {why}", next_step, names=frozenset(), part=part)
 
 
 def folder_of(by: Manifest, scope: Scope, written: str, *path: str | int, is_certain: bool) -> Path | Unread:

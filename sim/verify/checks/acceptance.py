@@ -6,9 +6,10 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from datetime import date
 
-from sim.acceptance import Acceptance, matches
-from sim.result import Result
+from sim.acceptance import NOT_VERIFIED, Acceptance, matches
+from sim.result import Result, unfinished
 from sim.verdict import Status
+from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.symptoms.refused_clients import EXPLAINED
 
 CauseOf = Callable[[Result], tuple[str, ...]]
@@ -17,7 +18,7 @@ CauseOf = Callable[[Result], tuple[str, ...]]
 
 def covers(entry: Acceptance, result: Result, cause_of: CauseOf) -> bool:
     if result.status is not Status.FAIL:
-        return False
+        return _covers_unknown(entry, result)
     if result.facts.clients and (entry.rule or entry.cause.partition("/")[0]) in EXPLAINED:
         # Whoever has accepted an error has accepted its explanation.
         return any(matches(client, entry.subject) for client in result.facts.clients)
@@ -25,10 +26,27 @@ def covers(entry: Acceptance, result: Result, cause_of: CauseOf) -> bool:
     return is_named and entry.matches(result.subject, result.aspect)
 
 
+def accepted_as(result: Result) -> str:
+    """The subject under which ``not-verified`` accepts an UNKNOWN; empty if nothing does."""
+    is_of_its_step = result.rule.name in {unfinished(result.rule.step).name, no_evidence(result.rule.step).name}
+    if result.status is not Status.UNKNOWN or result.not_checked or is_of_its_step:
+        return ""
+    return result.entry or result.subject
+
+
+def _covers_unknown(entry: Acceptance, result: Result) -> bool:
+    """Whoever has accepted a failure has not accepted that it is no longer tested, so that takes its own entry."""
+    if not (subject := accepted_as(result)):
+        return False
+    if entry.rule != NOT_VERIFIED and (entry.rule != result.rule.name or result.rule.can_fail):
+        return False
+    return entry.matches(subject, result.aspect)
+
+
 def with_acceptances(
     results: Iterable[Result], entries: Sequence[Acceptance], today: date, cause_of: CauseOf = lambda _: ()
 ) -> tuple[Result, ...]:
-    """The results, with the reason in each failure that an entry covers today."""
+    """The results, with the reason in each failure or UNKNOWN that an entry covers today."""
 
     def marked(result: Result) -> Result:
         entry = next((entry for entry in entries if not entry.expired(today) and covers(entry, result, cause_of)), None)

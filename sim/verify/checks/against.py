@@ -266,8 +266,8 @@ def _is_news(unknown: Result, old: _Side) -> bool:
     """Whether an UNKNOWN of the new side hides what the old side showed, or is a new doubt."""
     if _blinds_its_step(unknown):
         return True
-    if not unknown.beyond_fidelity:
-        return all(doubt.beyond_fidelity for doubt in old.results_like(unknown, Status.UNKNOWN))
+    if not unknown.not_checked:
+        return all(doubt.not_checked for doubt in old.results_like(unknown, Status.UNKNOWN))
     has_passed = any(passed.subject for passed in old.results_like(unknown, Status.PASS))
     return (unknown.origin is Origin.STAND_IN and has_passed) or old.has_failure(unknown)
 
@@ -286,7 +286,7 @@ def _needs_an_object(note: Result) -> bool:
 
 
 def _is_unchecked(result: Result) -> bool:
-    return result.rule.step is Step.ACCEPTED and result.status is Status.UNKNOWN and result.beyond_fidelity
+    return result.rule.step is Step.ACCEPTED and result.status is Status.UNKNOWN and bool(result.not_checked)
 
 
 def _blinds_its_step(result: Result) -> bool:

@@ -19,11 +19,8 @@ def shortage_in(measurement: Timed, delay_s: float = 0.0) -> str:
 
 
 def undecided_by(measurement: Timed) -> Details:
-    """The details of the UNKNOWN that stands in place of an error, which the run's verdict must not hide.
-
-    Releases up to 0.4 counted the run's own pods as contention, and their reports keep it as "not checked".
-    """
-    return {"shortage": shortage_in(measurement), "beyond_fidelity": measurement.contention is None}
+    """The details of the UNKNOWN that stands in place of an error, which the run's verdict must not hide."""
+    return {"shortage": shortage_in(measurement)}
 
 
 def doubt_of(cause: NotReady) -> str:

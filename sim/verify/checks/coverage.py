@@ -42,6 +42,11 @@ class Covered:
     start_failed: bool = False
     writes: tuple[JourneyWrites, ...] = ()
     through_journey: bool = False
+    has_started: bool = False
+    """It became Ready or has completed, with no stand-in in its pod."""
+    has_stand_in: bool = False
+    created_for: str = ""
+    """The custom resource for which an operator has created it."""
 
     @property
     def did_not_start(self) -> bool:
@@ -88,7 +93,13 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
     workloads = {str(workload.id) for workload in inventory.workloads if workload.id.kind != "CronJob"} | programs
     options = _options_for_images(observations)
     applications = applications_in(observations, inventory)
-    not_started = {start.target for start in Start.all_in(observations) if start.cause}
+    starts = Start.all_in(observations)
+    not_started = {start.target for start in starts if start.cause}
+    with_stand_ins = {start.target for start in starts if start.stand_ins}
+    started = {start.target for start in starts} - not_started - with_stand_ins
+    resources = {
+        str(workload.id): str(workload.created_for) for workload in inventory.workloads if workload.created_for
+    }
     writes = writes_by_entry(observations)
     return {
         subject: Covered(
@@ -103,6 +114,9 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
             start_failed=subject in not_started,
             writes=tuple(writes.get(subject, ())),
             through_journey=subject in through_journeys,
+            has_started=subject in started,
+            has_stand_in=subject in with_stand_ins,
+            created_for=resources.get(subject, ""),
         )
         for subject in sorted(workloads | servers | options.keys() | writes.keys())
         if not is_supplied(subject)

@@ -14,10 +14,11 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import replica_obstacle
 from sim.manifests.read.values import mapping
+from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.support.settings.objectives import Objective
 from sim.verify.checks.contention import shortage_in
-from sim.verify.checks.subjects import FOR_A_STAND_IN, NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import FOR_A_STAND_IN, Subjects, not_checked
 from sim.verify.events.application_load import Climb
 from sim.verify.events.load import HttpLoad, LoadFigures, Rate
 
@@ -64,7 +65,7 @@ def judge_fast(observations: Sequence[Observation], inventory: Inventory) -> Ite
         yield _judge_service(http_load, subjects)
     if not rates and not http_loads and not Climb.first_in(observations):
         message = "Nothing was measured: no server that sim can write to ran, and no --url was given."
-        yield SLOW_SERVER.unknown("", message, **NOT_CHECKED)
+        yield SLOW_SERVER.unknown("", message, **not_checked(NotChecked.NOTHING_TO_TEST))
 
 
 def is_too_slow(load: LoadFigures) -> bool:
@@ -87,8 +88,11 @@ def _judge_server(rate: Rate, alike: Sequence[str], subjects: Subjects) -> Resul
     subject, burst = rate.target, rate.load
     server = subjects.servers[subject]
     details: Details = {"place": subjects.place(subject, *server.container.path, "resources")}
+    details["facts"] = Facts(measured=(subject, *alike))
     if rate.outcome is Outcome.INDETERMINATE or server.store.ledger is None:
-        return SLOW_SERVER.unknown(subject, f"Its rate was not checked: {rate.message}.", **details | NOT_CHECKED)
+        return SLOW_SERVER.unknown(
+            subject, f"Its rate was not checked: {rate.message}.", **details | not_checked(NotChecked.NO_ACCESS)
+        )
     if burst is None:
         return SLOW_SERVER.unknown(subject, "It accepted no writes.", rate.message, **details)
 
@@ -110,7 +114,7 @@ def _judge_server(rate: Rate, alike: Sequence[str], subjects: Subjects) -> Resul
         return _Measurement(SLOW_SERVER, subject, burst, noun).too_slow(evidence, details)
     details["mend"] = _NO_OBJECTIVE % subjects.name(subject)
     message = f"No objective; in a burst: {_describe_load(burst, noun)}."
-    return SLOW_SERVER.unknown(subject, message, *evidence, **details | NOT_CHECKED)
+    return SLOW_SERVER.unknown(subject, message, *evidence, **details | not_checked(NotChecked.NO_OBJECTIVE))
 
 
 def _limits(server: Server) -> str:
@@ -120,7 +124,7 @@ def _limits(server: Server) -> str:
 
 def _judge_service(http_load: HttpLoad, subjects: Subjects) -> Result:
     subject, load = http_load.target, http_load.load
-    details: Details = {"place": subjects.place(subject)}
+    details: Details = {"place": subjects.place(subject), "facts": Facts(measured=(subject,))}
     if http_load.stand_in:
         details["mend"] = FOR_A_STAND_IN
         return SLOW_SERVICE.unknown(subject, "No load was sent: a stand-in runs behind it.", **details)
@@ -134,7 +138,7 @@ def _judge_service(http_load: HttpLoad, subjects: Subjects) -> Result:
     details["mend"] = _NO_OBJECTIVE % subjects.name(subject)
     message = f"No objective; measured: {_describe_load(load, 'answers')}."
     evidence = [load.how, *_earlier_attempts(load, "answers")]
-    return SLOW_SERVICE.unknown(subject, message, *evidence, **details | NOT_CHECKED)
+    return SLOW_SERVICE.unknown(subject, message, *evidence, **details | not_checked(NotChecked.NO_OBJECTIVE))
 
 
 def _cannot_add_replicas(subject: str, subjects: Subjects) -> bool:
@@ -175,7 +179,7 @@ class _Measurement:
         message = f"{_describe_load(load, self.noun)}."
         if load.message:
             evidence = [*evidence, load.message]
-            details = details | {"facts": Facts(quotes=(load.message,))}
+            details = details | {"facts": replace(details["facts"], quotes=(load.message,))}
         if load.acknowledged and (shortage := shortage_in(load)):
             return self.rule.unknown(self.subject, message, *evidence, shortage, **details | {"shortage": shortage})
         if load.acknowledged and load.cpu_share > _SATURATED_CPU_SHARE:

@@ -8,6 +8,7 @@ from functools import partial
 
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Result, Step
 from sim.topology.model import Topology
 from sim.verdict import Status
@@ -22,10 +23,10 @@ from sim.verify.checks.load.drills_at_rate import judge_drills_at_rate
 from sim.verify.checks.load.growth import judge_growth
 from sim.verify.checks.load.overload import judge_overload
 from sim.verify.checks.operated import with_operators_advice
-from sim.verify.checks.outcome import counted_status
+from sim.verify.checks.outcome import counted_status, is_measurement
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.starts.running import Running
-from sim.verify.checks.subjects import Subjects, is_shared
+from sim.verify.checks.subjects import is_shared
 from sim.verify.checks.supplied import about_applications
 from sim.verify.checks.survives.attempts import all_attempt_observations, finished_attempts, judge_all_attempts
 from sim.verify.checks.survives.clients.cascades import judge_cascades
@@ -121,13 +122,13 @@ def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finishe
     results = _own_results(step, steps, evidence, finished=finished)
     general = _general_results(step, steps, evidence, results)
     # That nothing went wrong is no evidence for a step that has none of its own.
-    has_verdict = any(result.status is not Status.UNKNOWN for result in results)
+    has_verdict = any(result.status is not Status.UNKNOWN or is_measurement(result) for result in results)
     for result in about_applications(general, evidence.observations, evidence.inventory) if general else ():
         own = replace(result, rule=replace(result.rule, step=step))
         if has_verdict or counted_status(own, strict=False) is not Status.PASS:
             results.append(own)
         elif own.status is Status.FAIL:  # as a warning, it would let the step pass
-            results.append(replace(own, status=Status.UNKNOWN, beyond_fidelity=True))
+            results.append(replace(own, status=Status.UNKNOWN, not_checked=NotChecked.REPORTED_ELSEWHERE))
     return results
 
 
@@ -254,8 +255,6 @@ def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, resu
             return "none of your applications ran"
         if step in _steps_that_need_programs(steps) and _have_all_failed_on_guesses(evidence):
             return "none of your applications started with what sim has guessed"
-        if step in _steps_that_need_programs(steps)[:1] and (failed := _failed_on_guesses(evidence)):
-            return f"{Subjects(evidence.inventory).names(sorted(failed))} did not start with what sim has supplied"
         if step is Step.SURVIVES and not coverage.disrupted and not _needs_no_drill(evidence):
             return "none of your applications was disrupted"
     is_owed = any(omission.owed for omission in LeftOut.all_in(evidence.of(step)))
@@ -269,13 +268,6 @@ def _needs_no_drill(evidence: Evidence) -> bool:
     return any(
         plan.only_journeys or plan.drills != plan.of_this_shard for plan in DrillsPlanned.all_in(evidence.observations)
     )
-
-
-def _failed_on_guesses(evidence: Evidence) -> set[str]:
-    """Those that keep the run from passing. Releases up to 0.5 let it pass, and their reports stay as they are."""
-    starts = Start.all_in(evidence.observations)
-    is_released = all(start.ignored_fields is None for start in starts)
-    return set() if is_released else failed_on_guesses(starts, evidence.inventory)
 
 
 def _have_all_failed_on_guesses(evidence: Evidence) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from sim.not_checked import NotChecked
 from sim.result import Origin, Result, Rule, Severity, Step
 
 
@@ -23,4 +24,5 @@ def left_out_rule(step: Step) -> Rule:
 def left_out(step: Step, what: str, why: str, *, on_purpose: bool = True) -> Result:
     """The result of a skipped check. Unless it was skipped ``on_purpose``, the whole verdict is unknown."""
     message = f"Skipped: {what}, because {why}."
-    return left_out_rule(step).unknown("", message, aspect=what, origin=Origin.SIM, beyond_fidelity=on_purpose)
+    reason = NotChecked.ON_YOUR_CLUSTER if on_purpose else None
+    return left_out_rule(step).unknown("", message, aspect=what, origin=Origin.SIM, not_checked=reason)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from sim.result import Result, Rule, Severity, Step
-from sim.verdict import Status, worst
+from sim.verdict import Entry, Status, closed_verdict, worst
 
 
 class Basis(StrEnum):
@@ -105,7 +105,7 @@ def no_evidence(step: Step) -> Rule:
 
 def is_measurement(result: Result) -> bool:
     """Whether it has figures of step 6 without an objective. Nothing is missing, so it changes no exit code."""
-    return result.rule.step is Step.FAST and result.beyond_fidelity and bool(result.numbers)
+    return result.rule.step is Step.FAST and bool(result.not_checked and result.numbers)
 
 
 def counted_status(result: Result, *, strict: bool) -> Status | None:
@@ -113,7 +113,7 @@ def counted_status(result: Result, *, strict: bool) -> Status | None:
     if result.status is Status.FAIL:
         fails = result.severity.is_error or (strict and result.severity is Severity.WARNING)
         return Status.FAIL if fails and not result.accepted else Status.PASS
-    if is_measurement(result) or (result.beyond_fidelity and not strict):
+    if is_measurement(result) or result.accepted or (result.not_checked and not strict):
         return None
     return result.status
 
@@ -127,7 +127,7 @@ def step_status(results: Iterable[Result], *, strict: bool) -> Status | None:
     return worst(counting)
 
 
-def overall_status(steps: Iterable[Iterable[Result]], *, strict: bool) -> Status:
+def overall_status(steps: Iterable[Iterable[Result]], *, strict: bool, entries: Iterable[Entry] = ()) -> Status:
     """The worst status of the steps. A measurement is evidence, so a run that has nothing else passes."""
     statuses = []
     for results in map(list, steps):
@@ -135,4 +135,4 @@ def overall_status(steps: Iterable[Iterable[Result]], *, strict: bool) -> Status
             statuses.append(Status.PASS)
         if status := step_status(results, strict=strict):
             statuses.append(status)
-    return worst(statuses)
+    return closed_verdict(statuses, entries)

@@ -10,6 +10,7 @@ from importlib import import_module
 from sim.manifests.audit.rules import reading, table
 from sim.result import Rule, Step, unfinished
 from sim.verify import checks
+from sim.verify.checks.entries import NOT_VERIFIED
 from sim.verify.checks.left_out import left_out_rule
 from sim.verify.checks.outcome import no_evidence
 
@@ -20,12 +21,13 @@ _FIRST_LIVE_STEP = Step.STARTS.number
 def rule_groups() -> Mapping[str, tuple[Rule, ...]]:
     """All rules, by heading. A rule that several steps report is listed once, with the first of them."""
     groups: dict[str, list[Rule]] = {f"Audit: {heading}": list(rules) for heading, rules in table.GROUPS.items()}
-    listed_names = {rule.name for rule in table.RULES}
+    listed_names = {rule.name for rule in (*table.RULES, NOT_VERIFIED)}
     for rule in sorted((*_rules_in_package(), reading.UNAVAILABLE, reading.GUESSED), key=lambda rule: rule.step.number):
         if rule.name not in listed_names:
             listed_names.add(rule.name)
             groups.setdefault(f"Step {rule.step.number}: {rule.step.question}", []).append(rule)
     groups["Any step"] = [
+        NOT_VERIFIED,
         *map(unfinished, Step),
         *map(no_evidence, Step),
         *(left_out_rule(step) for step in Step if step.number >= _FIRST_LIVE_STEP),

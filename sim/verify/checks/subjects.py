@@ -9,9 +9,11 @@ from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
+from sim.not_checked import NotChecked
 from sim.result import NOWHERE, Details, Origin, Place
 from sim.servers.discovered.container import Container
 from sim.support.wording import listed
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.kinds import decides_elsewhere
 from sim.verdict import Fidelity
 from sim.verify.checks.telling_lines import telling_lines
@@ -21,10 +23,17 @@ from sim.verify.events.start import ClusterUsed
 
 _QUOTED_LINES = 4
 FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE."
-NOT_CHECKED: Details = {"origin": Origin.SIM, "beyond_fidelity": True}
-"""For an UNKNOWN that sim cannot decide on this cluster, and that therefore does not count."""
-ONLY_A_STAND_IN: Details = {"origin": Origin.STAND_IN, "beyond_fidelity": True, "mend": FOR_A_STAND_IN}
-"""For an UNKNOWN that only the real image would decide."""
+ONLY_A_STAND_IN: Details = {
+    "origin": Origin.STAND_IN,
+    "not_checked": NotChecked.REPORTED_ELSEWHERE,
+    "mend": FOR_A_STAND_IN,
+}
+"""For an UNKNOWN that only the real image would decide. The workload's entry counts for the verdict, once."""
+
+
+def not_checked(reason: NotChecked) -> Details:
+    """For an UNKNOWN that does not count."""
+    return {"origin": Origin.SIM, "not_checked": reason}
 
 
 class Subjects:
@@ -44,10 +53,21 @@ class Subjects:
         namespaces = {self.ids[subject].created_in for subject in subjects if subject in self.ids}
         for object_id in self.ids.values():
             applies = not object_id.namespace or object_id.namespace in namespaces
-            if applies and decides_elsewhere(object_id.kind, object_id.group):
+            if applies and decides_elsewhere(object_id.kind, object_id.group) and self._may_select(object_id, subjects):
                 return str(object_id)
         generators = (self.workloads[name].traits.policy_generator for name in subjects if name in self.workloads)
         return max(generators, default="") if or_generator else ""
+
+    def _may_select(self, policy: ObjectId, subjects: Collection[str]) -> bool:
+        for subject in subjects:
+            workload = self.workloads.get(subject)
+            if (
+                workload
+                and policy.namespace in {"", workload.namespace}
+                and str(policy) not in workload.traits.unrelated_policies
+            ):
+                return True
+        return False
 
     def name(self, subject: str) -> str:
         return self.ids[subject].name if subject in self.ids else subject

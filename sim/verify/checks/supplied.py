@@ -9,6 +9,7 @@ from dataclasses import replace
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import is_supplied
+from sim.not_checked import NotChecked
 from sim.result import Origin, Result, Step
 from sim.verdict import Status
 from sim.verify.checks.doubts.on_own_cluster import failed_on_guesses
@@ -46,7 +47,10 @@ def about_applications(
         follows = result.subject in on_guesses or (
             result.rule.step is Step.ISOLATED and result.subject in their_clients
         )
-        yield replace(result, beyond_fidelity=True) if follows and result.status is Status.UNKNOWN else result
+        if follows and result.status is Status.UNKNOWN:
+            yield replace(result, not_checked=NotChecked.REPORTED_ELSEWHERE)
+        else:
+            yield result
 
 
 def _of_supplied_server(result: Result, observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -60,14 +64,14 @@ def _of_supplied_server(result: Result, observations: Sequence[Observation], inv
         yield replace(result, subject=client, aspect=aspect, place=subjects.place(client), origin=Origin.IMAGES)
     elif name in _OF_JOURNEYS or _is_a_drill_left_out(result):
         yield result
-    elif result.status is not Status.PASS and not result.beyond_fidelity and name not in _OF_SIMS_SETUP:
+    elif result.status is not Status.PASS and not result.not_checked and name not in _OF_SIMS_SETUP:
         message = f"sim has supplied this server, so this is no finding about your manifests: {result.message}"
         yield replace(result, status=Status.UNKNOWN, message=message, origin=Origin.SIM, mend=_CHECK_THE_SETTINGS)
 
 
 def _is_a_drill_left_out(result: Result) -> bool:
     """Its clients have not had that fault, and their PASS in the other drills does not say so."""
-    return result.rule is recovery.NO_RETURN and result.beyond_fidelity and bool(result.facts.drills)
+    return result.rule is recovery.NO_RETURN and bool(result.not_checked and result.facts.drills)
 
 
 def _first_client(server: str, observations: Sequence[Observation], subjects: Subjects) -> str:

@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 
 from sim.history import ATTEMPT_MARK, Observation
 from sim.result import Result, Step
-from sim.verdict import Status
 from sim.verify.checks.judge import Evidence, judge_step
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.survives.attempts import belongs_to, last_finished, without_attempts
@@ -55,7 +54,7 @@ def unconfirmed_turns(evidence: Evidence, drill_group: int) -> Iterator[Unconfir
 def _is_open(result: Result) -> bool:
     """Also one that names no shortage: a baseline, a count or a worker's backlog may have run out of time."""
     lacked_a_backlog = result.rule is NOT_TESTED and bool(result.facts.drills)
-    return bool(result.shortage) or lacked_a_backlog or (result.status is Status.UNKNOWN and not result.beyond_fidelity)
+    return bool(result.shortage) or lacked_a_backlog or (result.is_undecided)
 
 
 def excused_workloads(history: Sequence[Observation], running: Running, results: Sequence[Result]) -> set[str]:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
+from sim.not_checked import NotChecked
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.fast import MIN_ANSWERS
@@ -47,7 +48,7 @@ class LoadedDrill:
         (planned,) = plan([self.drill], survey, workloads)
         if not planned.targets:
             why = next((reason.why for _, reason in planned.skipped), "that drill does not apply to it")
-            return replace(self.event, message=why)
+            return replace(self.event, message=why, not_checked=NotChecked.NO_FAULT)
         began_s = clock.now_s()
         try:
             stage, pods, why_unfinished = self._disturb(planned.targets)
@@ -60,6 +61,7 @@ class LoadedDrill:
             target=pods[0].workload if len(pods) == 1 else self.event.target,
             outcome=Outcome.INDETERMINATE if why_unfinished else Outcome.OK,
             message=why_unfinished,
+            not_checked=NotChecked.NO_FAULT,
             stage=replace(stage, containers=()),
             pods=pods,
             has_evicted_several=any(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from sim.not_checked import NotChecked
 from sim.support.settings.objectives import Objective
 from sim.verify.events import operations as ops
 from sim.verify.events.common import Timed
@@ -59,6 +60,8 @@ class Stage(Timed):
     """Without the seconds in which all cores were busy, and those just after."""
     saturated_s: int = 0
     """For how long in a row all cores were busy."""
+    calm_failed: int = 0
+    """Those of the failed that were due outside those seconds, and not just before or after them."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -68,6 +71,10 @@ class Restart(Record):
     reason: str
     """``OOMKilled``, the field of a probe, or the exit code in words."""
     log: str = ""
+
+    @property
+    def is_by_a_probe(self) -> bool:
+        return self.reason in {"livenessProbe", "startupProbe"}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -80,6 +87,8 @@ class WriteCount(Record):
     vanished: int = 0
     """Those of the lost that had arrived before the load."""
     message: str = ""
+    not_checked: NotChecked | None = None
+    """With that message: why this does not count."""
     evidence: str = ""
 
 
@@ -93,6 +102,8 @@ class AfterLoad(Event, Timed):
     waited_s: float = 0.0
     message: str = ""
     was_turned_away: bool = False
+    may_be_broken: bool = False
+    """It was turned away with a status such as 404, which is no sign of a rate limit or an ended login."""
     log: str = ""
     restarts: tuple[Restart, ...] = ()
     writes: WriteCount | None = None
@@ -114,6 +125,8 @@ class Climb(Event):
     """Its requests change one user's state, so sim has sent one write at a time."""
     is_unexplained: bool = False
     """It got no load because it had stopped working, and no drill explains that."""
+    was_turned_away: bool = False
+    """It got no load because of a rate limit or an ended login."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -135,6 +148,8 @@ class DrillAtRate(Event):
     """The drill, as ``--drills`` names it."""
     message: str = ""
     """Why it did not take its course."""
+    not_checked: NotChecked = NotChecked.REPORTED_ELSEWHERE
+    """With that message: why this does not count."""
     objective: Objective | None = None
     held_per_s: float = 0.0
     """Without a fault."""

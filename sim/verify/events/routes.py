@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from sim.not_checked import NotChecked
 from sim.verify.events import operations as ops
 from sim.verify.events.common import HttpAnswer, Timed
 from sim.verify.events.event import Event
@@ -48,5 +49,7 @@ class RouteChecked(Event, Timed):
     log: str = ""
     message: str = ""
     """Why it was not requested."""
+    not_checked: NotChecked | None = None
+    """With that message: why this does not count."""
     fix: str = ""
     """Only if the manifests are known to keep it from leading anywhere."""

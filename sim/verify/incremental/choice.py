@@ -36,7 +36,7 @@ def is_undecided(result: Result) -> bool:
 
     What a stand-in cannot show, it cannot show next time either. But a busy machine may be less busy then.
     """
-    return result.status is Status.UNKNOWN and (not result.beyond_fidelity or bool(result.shortage))
+    return result.status is Status.UNKNOWN and (not result.not_checked or bool(result.shortage))
 
 
 @dataclass(frozen=True, slots=True)

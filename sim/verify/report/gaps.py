@@ -85,7 +85,7 @@ def in_both_versions(report: Report) -> list[Result]:
 def _prevents_a_test(result: Result) -> bool:
     if result.status is Status.FAIL:
         return topic_of(result) is not Topic.OTHER and not result.accepted
-    return result.status is Status.UNKNOWN and not result.beyond_fidelity
+    return result.is_undecided
 
 
 def _not_checked(report: Report) -> list[Result]:
@@ -108,7 +108,7 @@ def _is_failed_start(result: Result) -> bool:
     """Whether its pods were seen to fail. A stand-in, or a resource without its operator, has no evidence."""
     if result.rule.name != NOT_STARTED.name or result.status is Status.PASS or not result.subject:
         return False
-    return not result.beyond_fidelity or bool(result.evidence)
+    return not result.not_checked or bool(result.evidence)
 
 
 def _follows(result: Result, down: Collection[str]) -> bool:
@@ -119,7 +119,7 @@ def _groups(results: Sequence[Result], down: Collection[str]) -> list[Group]:
     """The results by rule. Where each application has its own evidence, also by workload."""
 
     def part(result: Result) -> Hashable:
-        is_alike = topic_of(result) is Topic.OTHER or (result.beyond_fidelity and result.subject not in down)
+        is_alike = topic_of(result) is Topic.OTHER or (result.not_checked and result.subject not in down)
         return _follows(result, down) if is_alike else result.subject
 
     groups = []

@@ -10,7 +10,7 @@ from sim.manifests.units.guesses import survey_of
 from sim.report.groups import short_name
 from sim.result import Replacement, Result, Severity, Step, StepRun, has_live_step
 from sim.support.wording import counted, listed
-from sim.verdict import Status
+from sim.verdict import Entry, Status, closed_verdict
 from sim.verify.checks.against import Changes
 from sim.verify.checks.outcome import Application, Coverage, is_measurement, overall_status
 from sim.verify.checks.repeats import Repeat
@@ -123,6 +123,8 @@ class Report:
     deployments_draft: str = ""
     """Lines for ``sim.toml``, after a search."""
     target: TargetPicture | None = None
+    entries: tuple[Entry, ...] = ()
+    """All that the run was asked about; none in the report of an earlier release."""
 
     @property
     def survey(self) -> str:
@@ -179,7 +181,7 @@ class Report:
         """The UNKNOWN results that count for the verdict."""
         if self.against:
             return self.against.changes.undecided
-        return [result for result in self.results if result.status is Status.UNKNOWN and not result.beyond_fidelity]
+        return [result for result in self.results if result.is_undecided]
 
     @property
     def better(self) -> Sequence[Result]:
@@ -189,7 +191,7 @@ class Report:
     @property
     def unchecked_results(self) -> Sequence[Result]:
         """The results that are shown as "not checked"."""
-        return [result for result in self.results if result.status is Status.UNKNOWN and result.beyond_fidelity]
+        return [result for result in self.results if result.status is Status.UNKNOWN and result.not_checked]
 
     @property
     def accepted(self) -> Sequence[Result]:
@@ -198,9 +200,9 @@ class Report:
     @property
     def status(self) -> Status:
         if not self.against:
-            return overall_status((run.results for run in self.steps), strict=self.strict)
+            return overall_status((run.results for run in self.steps), strict=self.strict, entries=self.entries)
         has_evidence = any(result.status is not Status.UNKNOWN or is_measurement(result) for result in self.results)
-        return self.against.changes.status if has_evidence else Status.UNKNOWN
+        return closed_verdict([self.against.changes.status] if has_evidence else [], self.entries)
 
     @property
     def scope(self) -> str:

@@ -37,6 +37,7 @@ class StepLine:
 def verdict_sentence(report: Report) -> str:
     """What was found, and how much of the platform the live steps have seen."""
     findings = _changes_sentence(report, report.against) if report.against else _findings_sentence(report)
+    findings = f"{findings} {_not_verified(report)}".rstrip()
     if report.coverage is None:
         return findings
     sentences = (
@@ -48,6 +49,14 @@ def verdict_sentence(report: Report) -> str:
         str(report.shards or ""),
     )
     return " ".join(filter(None, sentences))
+
+
+def _not_verified(report: Report) -> str:
+    """Counts the open entries of each kind."""
+    open_entries = Counter(entry.kind for entry in report.entries if entry.is_open)
+    asked = Counter(entry.kind for entry in report.entries if not entry.not_checked)
+    parts = [f"{count} of {counted(asked[kind], kind)}" for kind, count in open_entries.items()]
+    return f"Not verified: {', '.join(parts)}." if parts and not report.interrupted else ""
 
 
 def _not_tested(report: Report) -> str:
@@ -200,8 +209,8 @@ def _tally(results: Sequence[Result], cause_of: _CauseOf) -> str:
     """The causes of the failures by their worst severity, and the other results by their outcome."""
     unknown = [result for result in results if result.status is Status.UNKNOWN]
     others = {
-        "UNKNOWN": sum(not result.beyond_fidelity for result in unknown),
-        "not checked": sum(result.beyond_fidelity for result in unknown),
+        "UNKNOWN": sum(result.is_undecided for result in unknown),
+        "not checked": sum(bool(result.not_checked) for result in unknown),
         "accepted": sum(bool(result.accepted) for result in results),
         "passed": sum(result.status is Status.PASS for result in results),
     }

@@ -8,7 +8,7 @@ from pathlib import Path
 from sim.errors import RigError
 from sim.manifests.units.draft import DRAFT_FILE
 from sim.support.gated_output import write_gated
-from sim.verify.report.formats.document import render_json
+from sim.verify.report.formats.document import JSON_FILE, render_json
 from sim.verify.report.formats.junit import render_junit
 from sim.verify.report.formats.markdown import render_markdown
 from sim.verify.report.formats.page import render_page
@@ -18,7 +18,6 @@ from sim.verify.report.model import Report
 from sim.verify.report.supplied import SUPPLY_FILE
 
 PAGE_FILE = "index.html"
-JSON_FILE = "verify.json"
 JUNIT_FILE = "junit.xml"
 SARIF_FILE = "findings.sarif"
 MARKDOWN_FILE = "summary.md"

@@ -68,7 +68,7 @@ class Carried:
         new = []
         for result in run.results:
             # A drill that did not hit its other servers takes nothing from what was shown of an unchanged client.
-            shows_less = result.beyond_fidelity and result.key in passed_earlier
+            shows_less = result.not_checked and result.key in passed_earlier
             if not shows_less and self._counts(result, run.step, earlier, coverage):
                 new.append(result)
         replaced = {result.key for result in new}
@@ -77,7 +77,7 @@ class Carried:
     def _counts(self, result: Result, step: Step, earlier: Sequence[Result], coverage: Coverage | None) -> bool:
         """Whether a new result belongs in the report, although this run has tried only a part of the platform."""
         if result.rule.name in OF_CONNECTIONS and self.keeps_connections:
-            return not result.subject and result.status is Status.UNKNOWN and not result.beyond_fidelity
+            return not result.subject and result.is_undecided
         if result.rule == no_evidence(step):
             return not _has_evidence(step, coverage)
         if result.rule.name == BLAST_RADIUS.name and result.subject in self.watched:

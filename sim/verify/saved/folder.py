@@ -23,22 +23,25 @@ from sim.result import Result, StepRun, unfinished
 from sim.support.gated_output import write_gated
 from sim.support.redaction import GATE
 from sim.topology.load import parse_topology
-from sim.verdict import Status
+from sim.verdict import Entry, Status
 from sim.verify.checks.acceptance import with_acceptances
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.coverage import Covered, coverage_of, covered_in, summed
+from sim.verify.checks.entries import Asked, closed, with_accepted
 from sim.verify.checks.judge import LIVE_STEPS, Evidence, judge_step
 from sim.verify.checks.outcome import Coverage
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.checks.repeats import Repeat, repeats_in
 from sim.verify.checks.survives.journeys.judge import transcripts_in
-from sim.verify.earlier_releases import with_facts
+from sim.verify.earlier_releases import with_facts, with_reasons
 from sim.verify.report.causes import cause_keys
+from sim.verify.report.formats.document import JSON_FILE, stored_steps
 from sim.verify.report.journey_drafts import drafts_in
 from sim.verify.report.model import Against, Report
 from sim.verify.report.pictures.measured import measured_in
 from sim.verify.report.supplied import settling_lines, with_users
 from sim.verify.saved.carried import Carried
+from sim.verify.saved.earlier_verdicts import as_recorded
 from sim.verify.saved.inputs import Inputs
 from sim.verify.saved.inventory import Places, from_document, to_document
 
@@ -47,7 +50,7 @@ _SCHEMA = 1
 _SIMS_OWN_WORDS = frozenset(
     {"phase", "of", "id", "whole", "broken", "facts", "drill", "fidelity", "reach", "resolved", "before", "after"}
     | {"option", "kind", "software", "group", "protocol", "source", "parts", "places"}
-    | {"change", "run", "closed_as", "kept_because", "drills", "of_this_shard"}
+    | {"change", "run", "closed_as", "kept_because", "drills", "of_this_shard", "not_checked"}
 )
 """Keys whose values never come from a Secret. Redacting one, because a password is the same word, would garble it."""
 
@@ -81,6 +84,8 @@ class Saved:
     carried: Carried | None = None
     guessed: Mapping[str, Guessed | None] = field(default_factory=dict)
     """By unit."""
+    asked: tuple[Asked, ...] | None = None
+    """None while the run lasts, and in the report of a release before 0.8."""
 
     def joined(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Sequence[StepRun]:
         """The steps, with the results that are carried over."""
@@ -106,23 +111,45 @@ class Saved:
 
     def report(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Report:
         """The report of these steps, with accepted findings, the comparison, the coverage and the pictures' data."""
-        steps = self._with_acceptances(settled(self.joined(runs, evidence)))
-        results = [result for run in steps for result in run.results]
+        joined = self.joined(runs, evidence)
+        results = [result for run in self._with_acceptances(settled(joined)) for result in run.results]
+        steps, entries = self.decided(joined, evidence)
         measured = (
             measured_in(evidence.observations, evidence.inventory, _without_carried(results)) if evidence else None
         )
         return replace(
             self._with_supplies(evidence),
-            steps=tuple(
-                replace(run, results=tuple(without_guessed_errors(run.results, self.guessed))) for run in steps
-            ),
-            against=self._compare_with_old(results),
+            steps=steps,
+            entries=entries,
+            against=self._compare_with_old(results, steps),
             measured=measured,
             coverage=self._coverage(evidence),
             repeats=self.repeats(evidence, results),
             transcripts=transcripts_in(evidence.observations) if evidence else {},
             journey_drafts=drafts_in(evidence.observations) if evidence else "",
         )
+
+    def decided(
+        self, joined: Sequence[StepRun], evidence: Evidence | None
+    ) -> tuple[tuple[StepRun, ...], tuple[Entry, ...]]:
+        """The steps and the entries as the verdict counts them."""
+        steps = self._with_acceptances(settled(joined))
+        steps = tuple(replace(run, results=tuple(without_guessed_errors(run.results, self.guessed))) for run in steps)
+        if self.asked is None:
+            return steps, ()
+        runs, entries = closed(self._asked_of_this_shard(self.asked), steps, self.covered(evidence))
+        steps = self._with_acceptances(runs)  # now also the UNKNOWNs that guesses and entries have added
+        return steps, with_accepted(entries, (result for run in steps for result in run.results))
+
+    def _asked_of_this_shard(self, asked: Sequence[Asked]) -> Sequence[Asked]:
+        """Each has only some of the drills, and only the first runs the CronJobs."""
+        shards = self.heading.shards
+        if shards is None or shards.is_merged:
+            return asked
+        return [
+            replace(one, needs_a_drill=False, is_left_out=one.is_left_out or (one.is_scheduled and 1 in shards.missing))
+            for one in asked
+        ]
 
     def _with_supplies(self, evidence: Evidence | None) -> Report:
         """The heading with what the run has shown of them. One that carries results over has not seen every user."""
@@ -134,19 +161,26 @@ class Saved:
         return replace(heading, supplied=rows, supply_draft=settling_lines(*seen))
 
     def _with_acceptances(self, runs: Sequence[StepRun]) -> tuple[StepRun, ...]:
+        if not self.acceptances:
+            return tuple(runs)
         cause_of = cause_keys(replace(self.heading, steps=tuple(runs)))
         return tuple(
             replace(run, results=with_acceptances(run.results, self.acceptances, self.today, cause_of)) for run in runs
         )
 
-    def _compare_with_old(self, results: Sequence[Result]) -> Against | None:
+    def _compare_with_old(self, results: Sequence[Result], steps: Sequence[StepRun]) -> Against | None:
         if not self.old:
             return None
         changes = compare_results(self.old.results, results, new_is_whole=self.old.new_is_whole)
         judged = without_guessed_errors(changes.worse, self.guessed)
         worse = tuple(result for result in judged if result.status is Status.FAIL)
-        undecided = (*changes.undecided, *(result for result in judged if result.status is Status.UNKNOWN))
-        return Against(self.old.name, replace(changes, worse=worse, undecided=undecided))
+        guessed = (result for result in judged if result.status is Status.UNKNOWN)
+        # That an entry was as open before proves nothing about the change.
+        of_entries = [result for run in steps for result in run.results if result.entry and result.is_undecided]
+        told = {(result.key, result.place) for result in of_entries}
+        told |= {(result.key, result.place) for run in steps for result in run.results if result.accepted}
+        others = [result for result in (*changes.undecided, *guessed) if (result.key, result.place) not in told]
+        return Against(self.old.name, replace(changes, worse=worse, undecided=(*of_entries, *others)))
 
     def _coverage(self, evidence: Evidence | None) -> Coverage | None:
         if self.carried:
@@ -218,11 +252,14 @@ def read_folder(folder: Path) -> tuple[Saved, list[StepRun], Evidence | None]:
         document = parse_stored_json(file.read_bytes(), file)
         if document["schema"] != _SCHEMA:
             raise BadInput(f"{file} was written by a newer sim.", next_step="run sim judge from that version")
-        saved = msgspec.convert(document["saved"], Saved)
+        saved = msgspec.convert(with_reasons(document["saved"]), Saved)
         if not document.get("has_facts"):
             saved = _with_facts(saved)
         evidence = _evidence(folder, document["inventory"], saved) if document["inventory"] else None
-        return saved, [judged_again(run, saved, evidence) for run in saved.steps], evidence
+        runs = [judged_again(run, saved, evidence) for run in saved.steps]
+        if saved.asked is None and (folder / JSON_FILE).is_file():
+            runs = as_recorded(runs, stored_steps(folder / JSON_FILE))
+        return saved, runs, evidence
 
 
 def _with_facts(saved: Saved) -> Saved:

@@ -14,6 +14,7 @@ from sim.manifests.audit.audit import Audit, auditor_of
 from sim.manifests.pods import Pods
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.results import across
+from sim.not_checked import NotChecked
 from sim.result import Origin, Result, Step, has_live_step
 from sim.support.settings.supply_settings import SupplySettings
 from sim.verify.checks.accepted.accounts import account_results
@@ -123,9 +124,21 @@ def _results(context: Verification, checked: _Checked, asked: _Asked) -> Iterato
     fix = _how_to_get_answers(asked, answers)
     is_unasked = answers is None and bool(checked.unit.manifests.read)
     facts = Facts(problem=Problem.NO_API_SERVER if is_unasked else None)
+    reason = _why_not_checked(context, checked.unit, asked)
     for rule, why in audit.not_checked.items():
-        yield rule.unknown("", why, origin=Origin.SIM, beyond_fidelity=not asked.is_needed, mend=fix, facts=facts)
+        yield rule.unknown("", why, origin=Origin.SIM, not_checked=reason, mend=fix, facts=facts)
     yield from checked.others
+
+
+def _why_not_checked(context: Verification, unit: Unit, asked: _Asked) -> NotChecked | None:
+    """Why it does not count that some of the audit's rules have no result; None if it does."""
+    if asked.is_needed:
+        return None
+    if not unit.manifests.read:
+        return NotChecked.REPORTED_ELSEWHERE
+    if unit.name in asked.answers:
+        return NotChecked.NO_OPERATOR  # the server lacks the CRDs of some objects
+    return NotChecked.LEFT_OUT if context.server is False else NotChecked.NO_API_SERVER
 
 
 def _how_to_get_answers(asked: _Asked, answers: ServerAnswers | None) -> str:

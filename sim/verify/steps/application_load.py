@@ -147,6 +147,9 @@ def _works(context: Verification, recorder: Recorder, flow: Flow) -> bool:
             if state.message and not state.was_turned_away:
                 _record_no_load(recorder, flow, state.message, is_unexplained=True)
                 return False
+        if state.was_turned_away and not state.may_be_broken:
+            _record_no_load(recorder, flow, state.message, was_turned_away=True)
+            return False
         why = state.message
     try:
         if not why and flow.arrivals and not flow.arrivals.calibrate(partial(flow.send, 0)):
@@ -164,14 +167,17 @@ def _is_broken_by_a_drill(context: Verification, recorder: Recorder, flow: Flow)
     if hit.isdisjoint(map(str, flow.reach)):
         return False
     return any(
-        result.severity.is_error if result.status is Status.FAIL else not result.beyond_fidelity
+        result.severity.is_error if result.status is Status.FAIL else not result.not_checked
         for result in judged_so_far(Step.SURVIVES, context)
         if result.status is not Status.PASS
     )
 
 
-def _record_no_load(recorder: Recorder, flow: Flow, why: str, *, is_unexplained: bool = False) -> None:
-    recorder.record(replace(climb_of(flow), outcome=Outcome.INDETERMINATE, message=why, is_unexplained=is_unexplained))
+def _record_no_load(
+    recorder: Recorder, flow: Flow, why: str, *, is_unexplained: bool = False, was_turned_away: bool = False
+) -> None:
+    climb = replace(climb_of(flow), outcome=Outcome.INDETERMINATE, message=why)
+    recorder.record(replace(climb, is_unexplained=is_unexplained, was_turned_away=was_turned_away))
 
 
 def _send(context: Verification, recorder: Recorder, balancer: Balancer, flows: Sequence[Flow]) -> None:

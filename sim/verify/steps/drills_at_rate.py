@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
+from sim.not_checked import NotChecked
 from sim.result import Step
 from sim.support.contention import MOST_ATTEMPTS
 from sim.support.settings.objectives import Objective
@@ -132,8 +133,11 @@ class DrillsAtRate:
         """Repeats it while other work on the machine leaves an objective undecided."""
         if broken := [workload_id.name for workload_id in loaded.flow.reach if str(workload_id) in self._broken]:
             return replace(loaded.event, message=f"{listed(sorted(broken))} has not recovered from another load")
-        if failure := await_recovery(loaded.platform, loaded.flow).message:
-            return replace(loaded.event, message=f"it failed before the load: {failure}")
+        before = await_recovery(loaded.platform, loaded.flow)
+        if before.message:
+            failed = replace(loaded.event, message=f"it failed before the load: {before.message}")
+            is_limited = before.was_turned_away and not before.may_be_broken
+            return replace(failed, not_checked=NotChecked.ONE_USER) if is_limited else failed
         for _ in range(MOST_ATTEMPTS):
             event = loaded.run(workloads)
             if event.evidence:
@@ -146,7 +150,8 @@ class DrillsAtRate:
         held_per_s = held_rate_per_s(climb.stages)
         loaded = self._prepared(flow, climb, rollout.DRILL, _SHARE_OF_HELD * held_per_s)
         if bottleneck_of(climb).limit is Limit.MACHINE:
-            return replace(loaded.event, message=f"this machine gave out first, above {rounded(held_per_s)} a second")
+            message = f"this machine gave out first, above {rounded(held_per_s)} a second"
+            return replace(loaded.event, message=message, not_checked=NotChecked.MACHINE)
         event = self._attempt(loaded, [flow.entry])
         overloaded = next(iter(overloads(climb.stages)), None)
         fewest = next((pods.fewest_ready for pods in event.pods if pods.fewest_ready < pods.wanted), 0)

@@ -22,7 +22,7 @@ from sim.manifests.discover.clusters import asked_by_clients
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.ledger_store import LedgerStore
-from sim.support.settings.objectives import ANY, Objective, keys_for, objective_of
+from sim.support.settings.objectives import ANY, Objective, objective_of
 from sim.support.wording import counted, listed
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
@@ -88,14 +88,8 @@ def _load_url(context: Verification, platform: Deployed, recorder: Recorder, obj
 
 
 def _objectives(context: Verification) -> Objectives:
-    """The project's objectives, and the topology's for all others. A misspelt name gets a note."""
-    of_project, inventory = context.options.objectives, context.inventory
-    subjects = [server.workload.id for server in inventory.servers] + [service.id for service in inventory.services]
-    valid_names = {ANY, *(key for subject in subjects for key in keys_for(subject.name, subject.created_in))}
-    valid_names.update(journey.name for journey in context.options.project.journeys)
-    for name in of_project:
-        if name not in valid_names:
-            context.note(f"the objective {name} names no server, Service or journey")
+    """The project's objectives, and the topology's for all others."""
+    of_project = context.options.objectives
     if context.topology is None:
         return of_project
     documented = context.topology.gateway.objectives

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 
 from sim.errors import SimError
 from sim.manifests.target.model import Target
+from sim.not_checked import NotChecked
 from sim.result import Origin, Result
 from sim.verify.checks.accepted.target.applied import Applied, not_checked
 from sim.verify.checks.accepted.target.changes import change_results, rejection_results
@@ -25,7 +26,8 @@ def target_results(context: Verification, target: Target) -> Iterator[Result]:
         context.note(f"placed on the target: {', '.join(unit.name for unit in units)}")
     yield from change_results(target, applied)
     if context.server is False:
-        yield from (not_checked(rule, "no API server was asked (--no-server)") for rule in ASKED_OF_A_SERVER)
+        for rule in ASKED_OF_A_SERVER:
+            yield not_checked(rule, NotChecked.LEFT_OUT, "no API server was asked (--no-server)")
         return
     from sim.backends.kubernetes.placement.questions import place  # noqa: PLC0415 - the engine's libraries are slow
 
@@ -34,7 +36,7 @@ def target_results(context: Verification, target: Target) -> Iterator[Result]:
     except SimError as error:
         why, evidence = f"the scheduler gave no answer: {error.what}", filter(None, [error.evidence])
         yield ASKED_OF_A_SERVER[0].unknown("", why, *evidence, origin=Origin.SIM, mend=error.next_step)
-        yield from (not_checked(rule, why) for rule in ASKED_OF_A_SERVER[1:])
+        yield from (not_checked(rule, NotChecked.NO_API_SERVER, why) for rule in ASKED_OF_A_SERVER[1:])
         return
     yield from rejection_results(target, applied, placement)
     yield from fit_results(target, applied, placement)

@@ -16,6 +16,7 @@ from click.testing import CliRunner, Result
 
 from sim.cli.verify.command import verify_manifests
 from sim.errors import BadInput, RigError
+from sim.not_checked import NotChecked
 from sim.result import Rule, Severity, Step
 from sim.support.redaction import GATE
 from sim.support.waiting_text import waiting_text
@@ -251,7 +252,8 @@ def test_no_secret_reaches_any_file_and_text_stays_text(step_five: Callable[[Any
 
 
 @pytest.mark.parametrize(
-    "results", [[], [_LOST.unknown("a", "no writes")], [_LOST.unknown("a", "a stand-in", beyond_fidelity=True)]]
+    "results",
+    [[], [_LOST.unknown("a", "no writes")], [_LOST.unknown("a", "a stand-in", not_checked=NotChecked.NO_ACCESS)]],
 )
 def test_no_evidence_is_unknown(step_five: Callable[[Any], None], results: list[Any]) -> None:
     step_five(lambda _: results)

@@ -15,6 +15,7 @@ from sim import __version__
 from sim.checks.comparison.model import Call, Comparison, Question, VerdictChange
 from sim.checks.comparison.runs import Build
 from sim.manifests.audit import model as audit
+from sim.not_checked import NotChecked
 from sim.record import LeftOut, Record
 from sim.report.audit import WRITERS
 from sim.report.comparison import render_comparison_junit
@@ -71,7 +72,7 @@ def _verification() -> Report:
     started = (
         starts.passed(_DB, "Ready.", numbers={"ready_s": 2.0}),
         slow.unknown(_WEB, "It waits for a node.", "0/3 nodes"),
-        loud.unknown(_WEB, "A stand-in ran.", origin=Origin.STAND_IN, beyond_fidelity=True),
+        loud.unknown(_WEB, "A stand-in ran.", origin=Origin.STAND_IN, not_checked=NotChecked.REPORTED_ELSEWHERE),
     )
     survived = (
         lost.failed(

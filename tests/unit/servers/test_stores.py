@@ -182,7 +182,7 @@ def test_a_database_without_a_volume_is_critical_even_undrilled(real):
 )
 def test_another_undrilled_server_is_not_checked(server):
     result = _unwritten(server)
-    assert (result.status, result.beyond_fidelity) == (Status.UNKNOWN, True)
+    assert (result.status, bool(result.not_checked)) == (Status.UNKNOWN, True)
     assert result.message == "Its writes were not checked: sim has no client."
 
 

@@ -75,9 +75,8 @@ UNAVAILABLE = result.Rule(
     "Part of the deployment could not be read",
     promise="All sources of the deployment could be read",
     finds="Part of the deployment is not in the files: a remote Kustomize base, a chart from a chart repository, "
-    "another Git repository, a plugin's output, or a value that is substituted later. This is reported as not "
-    "checked, and never fails.",
-    reason="No rule has seen those objects or fields, so a PASS says nothing about them.",
+    "another Git repository, a plugin's output, or a value that is substituted later. The result is UNKNOWN.",
+    reason="No rule has seen those objects or fields, so a PASS would say nothing about them.",
     mend="Use --pull for chart dependencies and --set NAME=VALUE for missing values, or render the source and add "
     "that path.",
     can_fail=False,

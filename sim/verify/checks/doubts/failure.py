@@ -19,6 +19,7 @@ NETWORK_ERROR = re.compile(
 )
 """How programs say that they could not reach something."""
 NOT_PULLED = frozenset({"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"})
+NOT_PERMITTED = re.compile(r"not permitted|permission denied|read-only|\bE(?:PERM|ACCES|ROFS)\b", re.IGNORECASE)
 NO_FILE = re.compile(r"no such file|not found|ENOENT|does not exist", re.IGNORECASE)
 NO_SCHEMA = re.compile(r"does ?n.t exist|no such table|unknown (?:database|table|column)|migrat", re.IGNORECASE)
 NAME_NOT_FOUND = re.compile(

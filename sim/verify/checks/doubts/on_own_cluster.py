@@ -23,6 +23,7 @@ from sim.verify.checks.doubts.failure import (
     NETWORK_ERROR,
     NO_FILE,
     NO_SCHEMA,
+    NOT_PERMITTED,
     NOT_PULLED,
     TLS_ERROR,
     UNTRUSTED_CERTIFICATE,
@@ -132,10 +133,10 @@ def doubt_about_login(client: str, server: str, starts: Mapping[str, Start], sub
         return "it or its server ran with values that sim generated or does not know"
     if server in starts and (fields := starts[server].ignored_fields):
         return _ignoring(fields).why
-    namespaces = {subjects.workloads[start.target].namespace for start in pair}
     for start in starts.values():
         workload = subjects.workloads[start.target]
-        if start.stand_ins and (start in pair or (workload.runs_to_completion and workload.namespace in namespaces)):
+        is_its_job = workload.runs_to_completion and server in start.needs
+        if start.stand_ins and (start in pair or is_its_job):
             return f"a stand-in ran in {workload.id}, which may set its account up"
     return ""
 
@@ -200,14 +201,15 @@ class _Case:
     def _of_operators_secrets(self) -> Iterator[Doubt]:
         for object_id, manifest in self.subjects.inventory.of(*_MAKE_SECRETS):
             secret = at(manifest, "spec", "target", "name") or at(manifest, "spec", "secretName") or object_id.name
-            is_named = f'"{secret}"' in self.failure.message or f"/{secret}" in self.failure.message
+            is_named = re.search(rf'["/]{re.escape(str(secret))}(?![\w.-])', self.failure.message)
             if is_named and object_id.created_in == self.workload.namespace:
                 why = f"that Secret comes from {object_id}, whose operator is not installed here"
                 yield Doubt(why, f"Give its keys under [supply.values.{toml_key(str(secret))}] in sim.toml.")
 
     def _of_its_pod(self) -> Iterator[Doubt]:
         failure, start = self.failure, self.start
-        if any(at(container.spec, "securityContext", "privileged") for container in self.workload.containers):
+        is_privileged = any(at(each.spec, "securityContext", "privileged") for each in self.workload.containers)
+        if is_privileged and (not self.is_own_mistake or failure.says(NOT_PERMITTED)):
             yield Doubt("it ran without the privileges that it asks for")
         if start.has_made_up_values and (not self.is_own_mistake or _MADE_UP_VALUE.search(failure.last_error)):
             fix = "Give the values under [supply] in sim.toml, and those of a chart with --values or --set."

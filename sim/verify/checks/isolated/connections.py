@@ -10,11 +10,12 @@ from sim.backends.probing.model import Reach
 from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.discovered.store import Section
 from sim.support.wording import counted, listed
 from sim.topology.model import Topology
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, is_shared
+from sim.verify.checks.subjects import Subjects, is_shared, not_checked
 from sim.verify.events import operations as ops
 from sim.verify.events.isolation import Canary, NothingToProbe, Probe
 
@@ -120,7 +121,7 @@ def _judge_not_measured(observations: Sequence[Observation], probes: Sequence[Pr
         return AS_WRITTEN.unknown("", f"No connection was measured: {doubt}.", origin=Origin.SIM)
     if NothingToProbe.first_in(observations):
         message = "No connection was measured: no pod has a TCP port that another pod could connect to."
-        return AS_WRITTEN.unknown("", message, **NOT_CHECKED)
+        return AS_WRITTEN.unknown("", message, **not_checked(NotChecked.NOTHING_TO_TEST))
     if not probes:
         return AS_WRITTEN.unknown("", "No connection was measured: no pod with a port was running.", origin=Origin.SIM)
     return None
@@ -133,7 +134,7 @@ def _judge_against_policies(probes: Sequence[Probe], subjects: Subjects, *, shar
         message = f"{len(mismatches)} of {len(probes)} probes did not match the NetworkPolicies."
         if shared and (foreign := subjects.foreign_policy(_ends(mismatches), or_generator=False)):
             message = f"{message} {foreign} also applies, and sim does not read that kind."
-            return AS_WRITTEN.unknown("", message, *evidence, **NOT_CHECKED)
+            return AS_WRITTEN.unknown("", message, *evidence, **not_checked(NotChecked.NO_OPERATOR))
         return AS_WRITTEN.unknown("", message, *evidence, origin=Origin.SIM, mend="sim doctor")
     opened = sum(probe.allowed for probe in probes)
     closed = len(probes) - opened
@@ -187,7 +188,7 @@ class _Ban:
         if not shared and (foreign := subjects.foreign_policy(_ends(probes), or_generator=cause in subjects.workloads)):
             message = f"Its connections are open here, but {foreign} may close them, and this cluster ignores it."
             details["mend"] = "--context, on a cluster that enforces it."
-            return self.rule.unknown(cause, message, **details | NOT_CHECKED)
+            return self.rule.unknown(cause, message, **details | not_checked(NotChecked.NO_OPERATOR))
         sources = subjects.names(probe.source for probe in probes)
         evidence = [_describe_probe(probe, subjects) for probe in probes[:3]]
         details["numbers"] = {"connections": float(len(probes))}

@@ -14,11 +14,12 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference
 from sim.manifests.read.values import entries
+from sim.not_checked import NotChecked
 from sim.result import Details, Place, Result, Rule, Severity, Step
 from sim.servers.kinds import STORES
 from sim.support.wording import counted, listed
 from sim.verify.checks.isolated.connections import canary_doubt
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named, is_shared
+from sim.verify.checks.subjects import Subjects, container_named, is_shared, not_checked
 from sim.verify.events.isolation import HostName
 
 UNREACHABLE = Rule(
@@ -57,8 +58,8 @@ class _Diagnosis:
     fix: str = ""
     is_certain: bool = True
     """The problem is the fault of the manifests, even if more is deployed beside them."""
-    is_not_checked: bool = False
-    """Nothing could be known on this cluster."""
+    not_checked: NotChecked | None = None
+    """Why nothing could be known on this cluster."""
 
 
 def judge_needs(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -82,14 +83,16 @@ def judge_needs(observations: Sequence[Observation], inventory: Inventory) -> It
         message = f"{counted(len(variables), 'host')} resolved and reached: {listed(variables)}."
         yield UNREACHABLE.passed(workload, message, place=subjects.place(workload))
     if outside := [host.variable for host in inventory.hosts if not host.in_cluster]:
-        yield UNREACHABLE.unknown("", f"Hosts outside the cluster were not tested: {listed(outside)}.", **NOT_CHECKED)
+        yield UNREACHABLE.unknown(
+            "", f"Hosts outside the cluster were not tested: {listed(outside)}.", **not_checked(NotChecked.OUTSIDE)
+        )
 
 
 def _diagnose(lookup: HostName, host: HostReference, subjects: Subjects, *, shared: bool) -> _Diagnosis | None:
     """What is wrong or unknown about that host; None if it was reached."""
     ends = [str(workload.id) for workload in (host.workload, *host.targets)]
-    if why := _why_not_checked(lookup, foreign_policy="" if shared else subjects.foreign_policy(ends)):
-        return _Diagnosis(why, is_not_checked=True)
+    if limit := _limit_of_sim(lookup, foreign_policy="" if shared else subjects.foreign_policy(ends)):
+        return limit
     return None if lookup.is_ok else _why_unreachable(lookup, host, subjects)
 
 
@@ -107,16 +110,19 @@ def _why_unreachable(lookup: HostName, host: HostReference, subjects: Subjects) 
     return _Diagnosis(f"it could not be tried ({lookup.reach or lookup.resolved})")
 
 
-def _why_not_checked(lookup: HostName, foreign_policy: str) -> str:
+def _limit_of_sim(lookup: HostName, foreign_policy: str) -> _Diagnosis | None:
     if lookup.udp and lookup.resolved is Reach.CONNECTED:
-        return "the name resolves; its port is UDP, which was not tested"
+        return _Diagnosis("the name resolves; its port is UDP, which was not tested", not_checked=NotChecked.PROTOCOL)
     if lookup.mesh and lookup.is_ok:
-        return f"the name resolves; only the proxy of {lookup.mesh} is known to have answered"
+        what = f"the name resolves; only the proxy of {lookup.mesh} is known to have answered"
+        return _Diagnosis(what, not_checked=NotChecked.PROTOCOL)
     if lookup.by_operator and not lookup.is_ok:
-        return "an operator would create it, and this cluster does not have that operator"
+        what = "an operator would create it, and this cluster does not have that operator"
+        return _Diagnosis(what, not_checked=NotChecked.NO_OPERATOR)
     if foreign_policy and Reach.DROPPED in {lookup.resolved, lookup.reach}:
-        return f"it is blocked here, but {foreign_policy} may allow it, and this cluster ignores that"
-    return ""
+        what = f"it is blocked here, but {foreign_policy} may allow it, and this cluster ignores that"
+        return _Diagnosis(what, not_checked=NotChecked.NO_OPERATOR)
+    return None
 
 
 def _why_not_found(lookup: HostName, host: HostReference, subjects: Subjects) -> _Diagnosis:
@@ -193,8 +199,8 @@ def _unreached(subject: str, diagnosis: _Diagnosis, hosts: Sequence[HostReferenc
         facts = Facts(problem=diagnosis.problem, variable=variable, host=min(host.host for host in hosts))
     evidence = f"tested from {listed(host.workload.name for host in hosts)}"
     details: Details = {"place": _place(first, subjects), "mend": diagnosis.fix, "facts": facts}
-    if diagnosis.is_not_checked:
-        details |= NOT_CHECKED
+    if diagnosis.not_checked:
+        details |= not_checked(diagnosis.not_checked)
     if diagnosis.problem is None:
         details["aspect"] = f"{variable}: {diagnosis.what}"
         return UNREACHABLE.unknown(subject, message, evidence, **details)

@@ -17,6 +17,9 @@ _THROTTLED_SHARE = 0.5
 _FULL_MEMORY_SHARE = 0.98
 _BUSY_MACHINE_SHARE = 0.8
 _BUSY_GENERATOR_CORES = 0.7
+_IDLE_CORES = 0.2
+FAILS_REQUESTS_S = 3
+"""With no core free for so long, requests and probes may time out."""
 
 
 class Limit(StrEnum):
@@ -106,15 +109,32 @@ def _rig(stage: Stage, climb: Climb) -> Bottleneck | None:
     """It can delay requests, but explains no failure that came without a delay."""
     if (has_errors(stage) or has_killed(stage)) and not is_slowing(stage):
         return None
-    if stage.machine_share >= _BUSY_MACHINE_SHARE or stage.generator_cores >= _BUSY_GENERATOR_CORES:
+    is_full = stage.machine_share >= _BUSY_MACHINE_SHARE or stage.generator_cores >= _BUSY_GENERATOR_CORES
+    if is_full and not _has_failed_while_idle(stage, climb):
         return Bottleneck(Limit.MACHINE, "this machine had no CPU left")
-    if shortage := shortage_in(stage, max(stage.queue_delay_s, stage.last_median_s - stage.usual_median_s)):
+    delay_s = max(stage.queue_delay_s, stage.last_median_s - stage.usual_median_s)
+    if shortage := shortage_in(stage, max(delay_s, FAILS_REQUESTS_S) if has_errors(stage) else delay_s):
         return Bottleneck(Limit.MACHINE, f"this machine was busy: {shortage}")
     if climb.is_serial and is_slowing(stage):
         return Bottleneck(Limit.NONE, "sim's one user could not write faster")
     if not stage.containers and not is_behind(stage) and not has_errors(stage):
         return Bottleneck(Limit.NONE, "requests waited, perhaps in the API server's port-forward")
     return None
+
+
+def _has_failed_while_idle(stage: Stage, climb: Climb) -> bool:
+    """Whether requests failed while the containers hardly computed. Then they waited for something else than a core.
+
+    The scheduler gives a container that wants to compute its share, also of a machine that is full.
+    """
+    if not has_errors(stage) or not stage.containers:
+        return False
+    held_cores = max((_cores_used(other) for other in climb.stages if has_held(other)), default=0.0)
+    return _cores_used(stage) < max(_IDLE_CORES, held_cores / 2)
+
+
+def _cores_used(stage: Stage) -> float:
+    return sum(use.cores for use in stage.containers)
 
 
 def _oom_kill(stage: Stage, restarts: Sequence[Restart]) -> Bottleneck | None:

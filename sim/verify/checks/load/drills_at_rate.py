@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 
 from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.fast import MIN_ANSWERS, objective_text
+from sim.verify.checks.load.bottleneck import FAILS_REQUESTS_S
 from sim.verify.checks.load.overload import how_it_ended, stage_text
 from sim.verify.checks.load.stages import has_errors, rounded
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.events.application_load import DrillAtRate, Pods, Stage
 
 CAPACITY_LOST = Rule(
@@ -24,7 +27,7 @@ CAPACITY_LOST = Rule(
     finds="At the rate of its objective, a journey or a Service misses that objective during a rollout, a drain or the "
     "deletion of a pod. Without such a rate it is a warning: requests fail in a rollout at 80 % of the rate that held, "
     "or the pods that the rollout leaves Ready carry less than that rate. So is a drain of several "
-    "pods that need not have shared a node.",
+    "pods that need not have shared a node. An application that stays down after the load is always an error.",
     reason="The other pods get the traffic of those that are replaced. They fall behind and fail their probes, which "
     "leaves still fewer.",
     mend="Add replicas until the others carry that rate without the pods that are replaced.",
@@ -33,23 +36,30 @@ _DURING = {"rollout": "a rollout", "drain": "a drain", "delete": "the loss of a 
 _KEEP_ALL_PODS = "Set strategy.rollingUpdate.maxUnavailable: 0, or add replicas."
 _HAND_OVER = "Let new pods become Ready only once they are warm, and give old ones a preStop sleep of about 5 s."
 _SPREAD = "Add a PodDisruptionBudget with maxUnavailable: 1, and replicas until the others carry that rate."
-_FAILS_PROBES_S = 3
-"""With no core free for so long, requests and probes may time out."""
 _CLEARLY_LESS = 0.9
 _CLEARLY_MORE = 2.0
+
+
+@dataclass(frozen=True, slots=True)
+class _Excuse:
+    """Without a ``reason``, it leaves the verdict open. ``shortage``: the other work, if another attempt may help."""
+
+    why: str
+    reason: NotChecked | None
+    shortage: str = ""
 
 
 def judge_drills_at_rate(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     subjects = Subjects(inventory)
     for drill in DrillAtRate.all_in(observations):
         details: Details = {"aspect": f"{drill.flow}, {drill.option}", "place": subjects.place(drill.target)}
-        if drill.objective is None or drill.has_evicted_several:
+        if not drill.evidence and (drill.objective is None or drill.has_evicted_several):
             details["severity"] = Severity.WARNING
         if drill.stage and (is_missed(drill) or drill.is_ok):
             yield _judge(drill, drill.stage, subjects, details)
         else:
             message = f"{drill.label} was not measured during {_DURING[drill.option]}: {drill.message}."
-            yield CAPACITY_LOST.unknown(drill.target, message, **details | NOT_CHECKED)
+            yield CAPACITY_LOST.unknown(drill.target, message, **details | not_checked(drill.not_checked))
 
 
 def is_missed(drill: DrillAtRate) -> bool:
@@ -72,25 +82,34 @@ def shortage_behind_miss(drill: DrillAtRate) -> str:
     if stage is None or not is_missed(drill):
         return ""
     allowed_s = drill.objective.p99_ms / 1000 if drill.objective else 0.0
-    return shortage_in(stage, _FAILS_PROBES_S if _has_failures(drill, stage) else stage.p99_s - allowed_s)
+    return shortage_in(stage, FAILS_REQUESTS_S if _has_failures(drill, stage) else stage.p99_s - allowed_s)
 
 
 def _is_of_the_machine(drill: DrillAtRate, stage: Stage) -> bool:
-    """A pod's start takes the cores from those that serve here, which in production have other nodes."""
-    if _has_failures(drill, stage):
-        return stage.saturated_s >= _FAILS_PROBES_S
-    return drill.objective is not None and stage.calm_p99_s * 1000 <= drill.objective.p99_ms
+    """A pod's start takes the cores from those that serve here, which in production have other nodes.
+
+    That explains only what happened while no core was free: the other seconds must be as they should.
+    """
+    objective = drill.objective
+    if objective and stage.calm_p99_s * 1000 > objective.p99_ms:
+        return False
+    if not _has_failures(drill, stage):
+        return objective is not None
+    allowed = (objective.error_share if objective else 0.0) * (stage.acknowledged + stage.failed)
+    return stage.saturated_s >= FAILS_REQUESTS_S and stage.calm_failed <= allowed
 
 
 def _judge(drill: DrillAtRate, stage: Stage, subjects: Subjects, details: Details) -> Result:
     subject = drill.target
     message = f"During {_DURING[drill.option]}, {drill.label} at {stage_text(stage)}."
+    if drill.evidence:
+        message = f"{message} Then {drill.evidence}."
     fewer = [pods for pods in drill.pods if pods.fewest_ready < pods.wanted]
     evidence = [
         _asked(drill),
         *(f"{subjects.name(pods.workload)} had as few as {_ready(pods)}" for pods in fewer),
         *(f"{subjects.name(restart.workload)} {how_it_ended(restart)}" for restart in drill.restarts),
-        *filter(None, (stage.message, drill.evidence)),
+        *filter(None, [stage.message]),
     ]
     if drill.has_evicted_several:
         evidence.append("several of its pods were on the drained node, which its manifests allow")
@@ -98,9 +117,8 @@ def _judge(drill: DrillAtRate, stage: Stage, subjects: Subjects, details: Detail
     details["facts"] = Facts(values=(drill.option,))
     if is_missed(drill):
         if excuse := _excuse(drill, stage):
-            is_undecided = bool(drill.objective) and excuse == shortage_behind_miss(drill)
-            details |= {"origin": Origin.SIM, "shortage": excuse} if is_undecided else NOT_CHECKED
-            return CAPACITY_LOST.unknown(subject, f"{message[:-1]}, but {excuse}.", *evidence, **details)
+            details |= {"origin": Origin.SIM, "not_checked": excuse.reason, "shortage": excuse.shortage}
+            return CAPACITY_LOST.unknown(subject, f"{message[:-1]}, but {excuse.why}.", *evidence, **details)
         return CAPACITY_LOST.failed(subject, message, *evidence, **details | {"mend": _fix(drill, fewer)})
     if fewer and (carried_per_s := _carried_by_fewest_per_s(drill)) is not None:
         less = (
@@ -114,13 +132,22 @@ def _judge(drill: DrillAtRate, stage: Stage, subjects: Subjects, details: Detail
     return CAPACITY_LOST.passed(subject, message, *evidence, **details)
 
 
-def _excuse(drill: DrillAtRate, stage: Stage) -> str:
-    if 2 * stage.turned_away > stage.failed and _has_failures(drill, stage):
-        return "it turned sim's one user away"
+def _excuse(drill: DrillAtRate, stage: Stage) -> _Excuse | None:
+    """Nothing excuses an application that stays down, and no delay makes a process exit or exceed its limit."""
+    if drill.evidence or any(not restart.is_by_a_probe for restart in drill.restarts):
+        return None
+    if 2 * stage.turned_away > stage.failed and not drill.restarts and _has_failures(drill, stage):
+        return _Excuse("it turned sim's one user away", None if drill.objective else NotChecked.ONE_USER)
     is_usual = not has_errors(stage, _CLEARLY_MORE * drill.usual_error_share)
-    if is_usual and not (drill.objective or drill.restarts or drill.evidence):
-        return "about as many fail without a fault"
-    return "this machine had no CPU left" if _is_of_the_machine(drill, stage) else shortage_behind_miss(drill)
+    if is_usual and not (drill.objective or drill.restarts):
+        return _Excuse("about as many fail without a fault", NotChecked.NO_BASELINE)
+    if _is_of_the_machine(drill, stage):
+        return _Excuse(
+            "this machine had no CPU left", None if drill.objective and drill.restarts else NotChecked.MACHINE
+        )
+    if shortage := shortage_behind_miss(drill):
+        return _Excuse(shortage, None, shortage) if drill.objective else _Excuse(shortage, NotChecked.MACHINE)
+    return None
 
 
 def _carried_by_fewest_per_s(drill: DrillAtRate) -> float | None:

@@ -8,9 +8,10 @@ from itertools import pairwise
 
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.verify.checks.load.stages import rounded
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.events.application_load import Gauge, Growth, Holding
 
 GROWS = Rule(
@@ -120,7 +121,9 @@ def _judge_workload(growth: Growth, details: Details) -> Iterator[Result]:
         yield from (_leak(trend, details) for trend in leaks.values())
     elif not trends:
         yield GROWS.unknown(
-            growth.target, "Its growth was not measured: too few batches worked.", **details | NOT_CHECKED
+            growth.target,
+            "Its growth was not measured: too few batches worked.",
+            **details | not_checked(NotChecked.NO_BASELINE),
         )
     elif unclear:
         gauge = unclear[-1].gauge
@@ -129,7 +132,7 @@ def _judge_workload(growth: Growth, details: Details) -> Iterator[Result]:
             f" collector of {gauge.runtime} may still free."
         )
         details["mend"] = "For a verdict, set load = {soak_s = 600} in sim.toml."
-        yield GROWS.unknown(growth.target, message, **details | NOT_CHECKED)
+        yield GROWS.unknown(growth.target, message, **details | not_checked(NotChecked.TOO_LONG))
     else:
         yield GROWS.passed(growth.target, f"No leak showed in {requests} requests.", growth.message, **details)
 

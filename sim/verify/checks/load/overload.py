@@ -6,9 +6,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from sim.checks.recovery import lasted
-from sim.facts import Facts
+from sim.facts import NO_FACTS, Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.support.settings.objectives import Objective
 from sim.support.wording import counted
@@ -17,7 +18,7 @@ from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.fast import MIN_ANSWERS, SLOW_SERVICE, objective_text
 from sim.verify.checks.load.bottleneck import Bottleneck, Limit, bottleneck_in, bottleneck_of
 from sim.verify.checks.load.stages import highest_held, is_behind, meets, overloads, rounded
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named, last_error_line
+from sim.verify.checks.subjects import Subjects, container_named, last_error_line, not_checked
 from sim.verify.events.application_load import AfterLoad, BatchErrors, Climb, Restart, Stage, WriteCount
 from sim.verify.events.symptoms import OOM_KILLED
 
@@ -150,26 +151,37 @@ class _Flow:
         if after.writes:
             evidence.append(f"all {after.writes.examined} acknowledged writes that were counted have arrived")
         if highest_held(climb.stages) is None:
-            is_explained = self._bottleneck.limit is not Limit.APPLICATION or bool(self._restarts)
-            return NOT_SURVIVED.unknown(
-                climb.target, capacity, *evidence, **details | {"beyond_fidelity": is_explained}
-            )
+            return NOT_SURVIVED.unknown(climb.target, capacity, *evidence, **details | self._why_no_rate_held())
         evidence.append(f"it worked {lasted(after.waited_s * 1000)} after the load")
         return NOT_SURVIVED.passed(climb.target, capacity, *evidence, **details)
+
+    def _why_no_rate_held(self) -> Details:
+        """Without a known limit that was reached, the UNKNOWN counts."""
+        limit = self._bottleneck.limit
+        if limit is Limit.APPLICATION and not self._restarts:
+            return {}
+        reasons = {Limit.MACHINE: NotChecked.MACHINE, Limit.REFUSALS: NotChecked.ONE_USER}
+        return {"not_checked": reasons.get(limit, NotChecked.NO_OBJECTIVE)}
 
     def _without_load(self) -> Result:
         climb, details = self.climb, self._details
         if climb.is_unexplained:
             message = f"It worked at first, and failed before any load: {climb.message}."
             return NOT_SURVIVED.unknown(climb.target, message, **details)
-        return NOT_SURVIVED.unknown(climb.target, f"No load was sent: {climb.message}.", **details | NOT_CHECKED)
+        reason = NotChecked.ONE_USER if climb.was_turned_away else NotChecked.REPORTED_ELSEWHERE
+        return NOT_SURVIVED.unknown(
+            climb.target, f"No load was sent: {climb.message}.", **details | not_checked(reason)
+        )
 
     def _not_recovered(self, after: AfterLoad, capacity: str) -> Result:
         details = self._details | {"place": self.subjects.place(after.target)}
         message = f"It still failed {after.waited_s:.0f} s after the load had ended: {after.message}."
         evidence = [capacity, *last_error_line(after.log)]
+        if after.may_be_broken:
+            details["mend"] = "If that answer means a quota, raise it for this test. Otherwise read the quoted log."
+            return NOT_SURVIVED.unknown(after.target, message, *evidence, **details)
         if after.was_turned_away:
-            return NOT_SURVIVED.unknown(after.target, message, *evidence, **details | NOT_CHECKED)
+            return NOT_SURVIVED.unknown(after.target, message, *evidence, **details | not_checked(NotChecked.ONE_USER))
         if shortage := shortage_in(after, after.waited_s - _LONGEST_RECOVERY_S):
             return NOT_SURVIVED.unknown(after.target, message, *evidence, shortage, **details | undecided_by(after))
         return NOT_SURVIVED.failed(after.target, message, *evidence, **details)
@@ -181,7 +193,9 @@ class _Flow:
             why_unknown = "older writes are gone as well, so it may keep only the latest"
         if why_unknown:
             message = f"{capacity} Its writes were not counted: {why_unknown}."
-            return NOT_SURVIVED.unknown(climb.target, message, **details | NOT_CHECKED)
+            if writes.not_checked:
+                details |= not_checked(writes.not_checked)
+            return NOT_SURVIVED.unknown(climb.target, message, **details)
         if not writes.lost and not writes.stuck:
             return None
         count, fate = (writes.lost, "lost") if writes.lost else (writes.stuck, "left stuck")
@@ -200,10 +214,15 @@ class _Flow:
             when = f"at {rounded(stage.rate_per_s)} a second of {climb.message}"
             result = _restarted(restart, when, climb.flow, self.subjects)
             result = replace(result, numbers={"rate_per_s": round(stage.rate_per_s, 1)})
+            objective = climb.objective
+            is_within_objective = objective and (
+                stage.is_for_objective or stage.rate_per_s <= (objective.rate_per_s or 0)
+            )
             if self._bottleneck.limit is Limit.MACHINE:
                 evidence = (*result.evidence, self._bottleneck.what)
-                yield replace(result, status=Status.UNKNOWN, beyond_fidelity=True, origin=Origin.SIM, evidence=evidence)
-            elif climb.objective and (stage.is_for_objective or stage.rate_per_s <= (climb.objective.rate_per_s or 0)):
+                reason = None if is_within_objective else NotChecked.MACHINE
+                yield replace(result, status=Status.UNKNOWN, not_checked=reason, origin=Origin.SIM, evidence=evidence)
+            elif is_within_objective:
                 yield replace(
                     result, severity=Severity.ERROR, message=f"{result.message} That is within its objective."
                 )
@@ -220,6 +239,7 @@ class _Flow:
 
     def judge_objective(self, objective: Objective) -> Result:
         climb, details = self.climb, self._details
+        details["facts"] = replace(details.get("facts", NO_FACTS), measured=(climb.flow,))
         stage = next((stage for stage in reversed(climb.stages) if stage.is_for_objective), None)
         if stage is None:
             return SLOW_SERVICE.unknown(climb.target, f"The objective of {climb.flow} was not measured.", **details)

@@ -12,12 +12,13 @@ from sim.manifests.discover.connections.pools import Pool, pools_in
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.discovered.capacity import ConnectionLimit
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.tuning import with_all_flags
 from sim.topology.object_id import ObjectId
-from sim.verify.checks.subjects import NOT_CHECKED
+from sim.verify.checks.subjects import not_checked
 
 POOLS_EXCEED_LIMIT = Rule(
     "pools-exceed-connections",
@@ -142,7 +143,7 @@ def _judged(demands: Sequence[_Demand], limit: ConnectionLimit, inventory: Inven
 
 
 def _unknown(subject: ObjectId, message: str, evidence: str, details: Details) -> Result:
-    return POOLS_EXCEED_LIMIT.unknown(subject, message, evidence, **details | NOT_CHECKED)
+    return POOLS_EXCEED_LIMIT.unknown(subject, message, evidence, **details | not_checked(NotChecked.NO_ACCESS))
 
 
 def _pods_that_share(demands: Sequence[_Demand]) -> int:

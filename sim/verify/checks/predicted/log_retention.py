@@ -8,11 +8,12 @@ from collections.abc import Iterator
 from sim.facts import Facts
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.discovered.capacity import DAY_S, KeptLog, size_text
 from sim.servers.discovered.tuning import with_all_flags
 from sim.support.wording import counted
-from sim.verify.checks.subjects import NOT_CHECKED
+from sim.verify.checks.subjects import not_checked
 
 LOG_FILLS_VOLUME = Rule(
     "log-fills-volume",
@@ -57,7 +58,7 @@ def _judged(server: Server, log: KeptLog, volume_bytes: int, inventory: Inventor
     else:
         return LOG_FILLS_VOLUME.passed(subject, f"{needs} of {pvc}", *evidence, **details)
     if server.has_unread_settings:
-        details |= NOT_CHECKED
+        details |= not_checked(NotChecked.NO_ACCESS)
         return LOG_FILLS_VOLUME.unknown(subject, "sim could not read all of its settings", message, **details)
     details["mend"] = f"{log.fix}, or request a larger PVC."
     return LOG_FILLS_VOLUME.failed(subject, message, *evidence, **details)

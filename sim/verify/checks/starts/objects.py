@@ -7,10 +7,11 @@ from collections.abc import Iterator, Sequence
 from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.model import Workload
+from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.discovered.container import FieldPath
 from sim.verify.checks.starts.workloads import NOT_STARTED
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines
+from sim.verify.checks.subjects import Subjects, log_lines, not_checked
 from sim.verify.events.start import ApplyRejected, ImageUnavailable, NotOperated
 
 NOT_APPLIED = Rule(
@@ -45,7 +46,7 @@ def judge_rejections(observations: Sequence[Observation], subjects: Subjects) ->
         details: Details = {"place": subjects.place(subject)}
         if rejection.no_operator:
             message = "This cluster has no operator for its kind, so nothing was created from it."
-            yield NOT_APPLIED.unknown(subject, message, error, **details | NOT_CHECKED)
+            yield NOT_APPLIED.unknown(subject, message, error, **details | not_checked(NotChecked.NO_OPERATOR))
         else:
             details["facts"] = Facts(quotes=(error,))
             yield NOT_APPLIED.failed(subject, "The API server rejected it.", error, **details)
@@ -58,7 +59,7 @@ def judge_not_operated(observations: Sequence[Observation], subjects: Subjects) 
         details: Details = {"place": subjects.place(subject)}
         if event.outcome is not Outcome.FAILED:
             details["mend"] = "Make that operator or image available: --pull, --image, or sim images import FILE."
-            yield NOT_STARTED.unknown(subject, f"It did not run: {event.message.rstrip('.')}.", **details | NOT_CHECKED)
+            yield NOT_STARTED.unknown(subject, f"It did not run: {event.message.rstrip('.')}.", **details)
             continue
         details["mend"] = "Run again with --keep, and read its status and its operator's log."
         namespace = subjects.ids[subject].created_in

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from sim.facts import Facts
 from sim.manifests.discover.model import Workload
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.discovered.container import FieldPath
 from sim.support.wording import counted, listed
@@ -14,12 +15,12 @@ from sim.verify.checks.contention import shortage_behind
 from sim.verify.checks.doubts.failure import Failure
 from sim.verify.checks.doubts.on_own_cluster import Doubts, failed_on_guesses
 from sim.verify.checks.subjects import (
-    NOT_CHECKED,
     ONLY_A_STAND_IN,
     Subjects,
     container_named,
     end_of_log,
     log_lines,
+    not_checked,
     not_ready_evidence,
     not_ready_facts,
 )
@@ -174,7 +175,9 @@ def _failed_on_guesses(start: Start, cause: NotReady, subjects: Subjects, doubts
         "mend": "Complete the report's lines for sim.toml, and add them to that file.",
     }
     message = f"It {meaning} here ({cause.reason}), but {why}."
-    return NOT_STARTED.unknown(start.target, message, *not_ready_evidence(cause), **details | NOT_CHECKED)
+    return NOT_STARTED.unknown(
+        start.target, message, *not_ready_evidence(cause), **details | not_checked(NotChecked.REPORTED_ELSEWHERE)
+    )
 
 
 def _crashed(start: Start, crash: Crash, subjects: Subjects, *, shared: bool) -> Result:
@@ -204,7 +207,9 @@ def _judge_not_started(start: Start, cause: NotReady, subjects: Subjects, doubts
     if missing := start.operators_object:
         message = f"It needs {missing}, which an operator would create. This cluster does not have that operator."
         details["mend"] = "--context, on a cluster that has it."
-        return NOT_STARTED.unknown(subject, message, cause.message, **details | NOT_CHECKED)
+        return NOT_STARTED.unknown(
+            subject, message, cause.message, **details | not_checked(NotChecked.REPORTED_ELSEWHERE)
+        )
     evidence = not_ready_evidence(cause)
     if host := cause.accepted_host:
         details["mend"] = f"Give its probes httpHeaders: [{{name: Host, value: {host}}}]."

@@ -13,10 +13,11 @@ from sim.manifests.audit.scaling_advice import database_file_fix, rolling_update
 from sim.manifests.audit.storage_advice import persistence_fix
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import volume_obstacle
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.verdict import Fidelity
 from sim.verify.checks.contention import shortage_in
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.checks.survives.drill_runs import DrillRun
 from sim.verify.events.clients import Sample
 from sim.verify.events.drill_names import ROLLOUT
@@ -139,10 +140,10 @@ def _judge_several_pods(workload: DrillSubject, drill: DrillRun, subjects: Subje
     if outage_s < threshold_s:
         if workload.mesh and not only(drill.history, ledger_ops.WRITE):
             message = f"{drill.name.capitalize()}: a pod stayed Ready, but no request was sent."
-            return INTERRUPTED.unknown(subject, message, *evidence, **details | NOT_CHECKED)
+            return INTERRUPTED.unknown(subject, message, *evidence, **details | not_checked(NotChecked.PROTOCOL))
         return INTERRUPTED.passed(subject, f"{what}.", *evidence, **details)
     if math.isfinite(outage_s) and (shortage := shortage_in(drill.healing, outage_s - threshold_s)):
-        details |= {"shortage": shortage, "beyond_fidelity": True}  # a warning would not fail, either
+        details |= {"shortage": shortage, "not_checked": NotChecked.MACHINE}  # a warning would not fail, either
         return INTERRUPTED.unknown(subject, f"{what}, but {shortage}.", *evidence, **details)
     probe = "livenessProbe" if _follows_a_liveness_kill(drill) else ""
     details["facts"] = Facts(problem=Problem.DOWN_WITH_A_POD_LEFT, drills=(drill.name,), probe=probe)

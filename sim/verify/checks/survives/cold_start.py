@@ -8,12 +8,13 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from sim.history import Observation
 from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
 from sim.support.wording import counted
 from sim.verify.checks.contention import doubt_of, shortage_in
 from sim.verify.checks.doubts.failure import NETWORK_ERROR
 from sim.verify.checks.predicted.start_order import DEADLOCK, GIVES_UP
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines, not_ready_evidence
+from sim.verify.checks.subjects import Subjects, log_lines, not_checked, not_ready_evidence
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
 from sim.verify.checks.survives.recovery import judge_not_recovered
 from sim.verify.events.common import NotReady
@@ -85,7 +86,7 @@ def _waiting(
     is_cycle = subject in awaited and all(subject in reachable(workload, waits_for) for workload in awaited)
     if not is_cycle:
         message = f"It did not start, but it needs {subjects.names(waits_for[subject])}, which did not either."
-        return _DEADLOCK.unknown(subject, message, **details | NOT_CHECKED)
+        return _DEADLOCK.unknown(subject, message, **details | not_checked(NotChecked.REPORTED_ELSEWHERE))
     names = subjects.names(awaited - {subject})
     evidence = not_ready_evidence(stuck[subject])
     for workload in sorted(awaited):  # one that is only slow holds the others back, too
@@ -114,13 +115,15 @@ def _judge_job(job: str, runs: Mapping[JobRun, JobState], subjects: Subjects, sh
         message = (
             f"It failed when it started before {servers}, but did not complete a second time with {servers} up either."
         )
-        return _GIVES_UP.unknown(job, message, *evidence, **details | NOT_CHECKED)
+        return _GIVES_UP.unknown(job, message, *evidence, **details | not_checked(NotChecked.NO_BASELINE))
     if _has_restarted_too_quickly(early, failure):
         message = "It reached its backoffLimit, but containers restart sooner on sim's nodes than on yours."
-        return _GIVES_UP.unknown(job, message, *evidence, **details | NOT_CHECKED)
+        return _GIVES_UP.unknown(job, message, *evidence, **details | not_checked(NotChecked.OTHER_NODES))
     if early.state != "Failed" and shortage:
         message = f"It failed permanently while {servers} was starting, but {shortage}."
-        return _GIVES_UP.unknown(job, message, *evidence, **details | NOT_CHECKED | {"shortage": shortage})
+        return _GIVES_UP.unknown(
+            job, message, *evidence, **details | not_checked(NotChecked.MACHINE) | {"shortage": shortage}
+        )
     return _gave_up(early, servers, evidence, details)
 
 

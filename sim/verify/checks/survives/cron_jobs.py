@@ -10,12 +10,13 @@ from sim.facts import Facts, Problem
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import is_supplied
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import listed, some
 from sim.verdict import Status
 from sim.verify.checks.doubts.failure import FROM_A_SERVER, NETWORK_ERROR, NO_FILE, NO_SCHEMA, Failure
 from sim.verify.checks.starts.workloads import NOT_STARTED, judge_workloads
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, log_lines
+from sim.verify.checks.subjects import Subjects, log_lines, not_checked
 from sim.verify.checks.telling_lines import error_lines
 from sim.verify.events.common import NotReady
 from sim.verify.events.cron_jobs import ContentsCompared, CronJobRun, CronJobSkipped, WritesReadBack
@@ -56,7 +57,11 @@ def judge_cron_jobs(observations: Sequence[Observation], inventory: Inventory) -
     subjects, starts = Subjects(inventory), Start.all_in(observations)
     for skipped in CronJobSkipped.all_in(observations):
         details: Details = {"place": subjects.place(skipped.target), "mend": skipped.fix}
-        yield FAILS.unknown(skipped.target, f"It was not run: {skipped.message}.", **details | NOT_CHECKED)
+        yield FAILS.unknown(
+            skipped.target,
+            f"It was not run: {skipped.message}.",
+            **details | not_checked(NotChecked.REPORTED_ELSEWHERE),
+        )
     destructive: list[CronJobRun] = []
     for run in CronJobRun.all_in(observations):
         earlier = [other.target for other in destructive if not set(other.needs).isdisjoint(run.needs)]
@@ -86,7 +91,9 @@ def _judge_run(
     elif cause and _is_still_running(run):
         details["mend"] = "With --complete, sim waits longer."
         message = "It was still running when sim stopped waiting."
-        yield FAILS.unknown(run.target, message, cause.message, *log_lines(cause.log), **details | NOT_CHECKED)
+        yield FAILS.unknown(
+            run.target, message, cause.message, *log_lines(cause.log), **details | not_checked(NotChecked.TOO_LONG)
+        )
     elif cause is None and (errors := error_lines(run.log)):
         details["mend"] = "If that error matters, let the script fail on it: set -e -o pipefail."
         message = "It completes, but its log has an error."
@@ -146,7 +153,9 @@ def _judge_data(run: CronJobRun, observations: Sequence[Observation], subjects: 
         ]
         yield DELETES_DATA.passed(run.target, f"Still there after its run: {some(kept)}.", *moves, *unread)
     elif run.is_ok:
-        yield DELETES_DATA.unknown(run.target, "sim could read no data within its reach.", *unread, **NOT_CHECKED)
+        yield DELETES_DATA.unknown(
+            run.target, "sim could read no data within its reach.", *unread, **not_checked(NotChecked.NO_ACCESS)
+        )
 
 
 def _lost_writes(read: WritesReadBack) -> tuple[Severity, str] | None:

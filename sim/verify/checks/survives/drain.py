@@ -7,8 +7,9 @@ from collections.abc import Iterator, Sequence
 from sim.history import Observation
 from sim.manifests.audit.rules import budgets
 from sim.manifests.audit.scaling_advice import ALLOW_ONE_EVICTION
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.checks.survives.drill_runs import DrillRun
 from sim.verify.events.drill_names import DRAINED
 from sim.verify.events.drills import DrillSubject, Injection, Spared
@@ -82,7 +83,7 @@ def judge_node_binding(
         yield CANNOT_MOVE.failed(subject, f"Its data is on {volume}, which stays on its node.", *stranded, **details)
     elif stranded and not shared and any(words in stranded[0] for words in _OF_THESE_NODES):
         message = "Its new pod was unschedulable during the drain, but your nodes may differ from sim's three."
-        yield CANNOT_MOVE.unknown(subject, message, stranded[0], **details | NOT_CHECKED)
+        yield CANNOT_MOVE.unknown(subject, message, stranded[0], **details | not_checked(NotChecked.OTHER_NODES))
     elif stranded:
         message = "Its new pod was unschedulable for as long as its node was cordoned."
         yield CANNOT_MOVE.failed(subject, message, stranded[0], **details)

@@ -10,12 +10,13 @@ from http import HTTPStatus
 from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step, measured
 from sim.support.wording import counted
 from sim.verdict import Status
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.predicted.readiness import EARLY_TRAFFIC
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.checks.survives.replacements import Replacement, replacement_in
 from sim.verify.checks.survives.requests import failures_in_words, how_it_failed
 from sim.verify.checks.survives.turns import all_needs, turns_in
@@ -96,7 +97,9 @@ def _judge_program(
             yield result
         elif result.rule is DROPPED:
             message = "Only its probes' paths were tested: the others failed before the fault."
-            yield DROPPED.unknown(subject, message, *missed, **details | NOT_CHECKED | {"mend": _NAME_A_PATH})
+            yield DROPPED.unknown(
+                subject, message, *missed, **details | not_checked(NotChecked.NO_BASELINE) | {"mend": _NAME_A_PATH}
+            )
 
 
 def _missed_beside_probes(replacements: Sequence[Replacement], tried: Sequence[RouteTried]) -> list[str]:

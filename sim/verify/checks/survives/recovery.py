@@ -10,9 +10,10 @@ from sim.history import Observation
 from sim.manifests.audit.scaling_advice import RECREATE, is_updated_by_surge, rolling_update_fix, single_writer_fix
 from sim.manifests.discover.connections.dependencies import likely_dependencies
 from sim.manifests.discover.scaling import placement_obstacle, volume_obstacle
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.verify.checks.contention import doubt_of, shortage_behind
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, not_ready_evidence, not_ready_facts
+from sim.verify.checks.subjects import Subjects, not_checked, not_ready_evidence, not_ready_facts
 from sim.verify.checks.survives.drain import eviction_refused
 from sim.verify.checks.survives.drill_runs import DrillRun
 from sim.verify.checks.telling_lines import misses_data
@@ -57,7 +58,9 @@ def _judge_missing_recovery(drill: DrillRun, details: Details, subjects: Subject
     if injection.by_budget:
         return eviction_refused(injection, details, subjects)
     if injection.left_out:
-        return NO_RETURN.unknown(subject, f"Not drilled ({drill.name}): {injection.evidence}.", **details | NOT_CHECKED)
+        return NO_RETURN.unknown(
+            subject, f"Not drilled ({drill.name}): {injection.evidence}.", **details | not_checked(NotChecked.NO_FAULT)
+        )
     if not drill.took_place:
         message = f"The drill did not take place ({drill.name})."
         return NO_RETURN.unknown(subject, message, injection.evidence, **details)
@@ -78,12 +81,14 @@ def judge_dropouts(history: Sequence[Observation], subjects: Subjects) -> Iterat
 def judge_not_disrupted(workload: DrillSubject, history: Sequence[Observation], subjects: Subjects) -> Result:
     """The UNKNOWN of a workload that did not run, or had no drill."""
     lacks_an_operator = any(start.operators_object for start in Start.all_in(history))
-    details: Details = {"place": subjects.place(workload.target), "beyond_fidelity": lacks_an_operator}
+    details: Details = {"place": subjects.place(workload.target)}
+    if lacks_an_operator:
+        details["not_checked"] = NotChecked.REPORTED_ELSEWHERE
     if not workload.is_ok:
         why = "it was not running"
     elif workload.no_drill:
         why = "none of the drills that ran applies to it"
-        details |= NOT_CHECKED
+        details |= not_checked(NotChecked.NOTHING_TO_TEST)
     else:
         why = "no drill of it was finished"
     return NO_RETURN.unknown(workload.target, f"It was not disrupted: {why}.", **details)

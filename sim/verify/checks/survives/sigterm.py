@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, measured
 from sim.support.wording import counted
 from sim.verify.checks.contention import shortage_in
@@ -50,7 +51,7 @@ def _killed(
     evidence = f"exit code 137 at the end of the grace period in {how_often} ({', '.join(drills)})"
     if shortage := _excusing_shortage(kills, stops, observations):
         message = f"Container {name} was killed after {grace_s} s, but {shortage}."
-        details |= {"shortage": shortage, "beyond_fidelity": True}  # a warning would not fail, either
+        details |= {"shortage": shortage, "not_checked": NotChecked.MACHINE}  # a warning would not fail, either
         return _RULE.unknown(subject, message, evidence, **details)
     message = f"Container {name} did not stop on SIGTERM, and was killed after {grace_s} s."
     return _RULE.failed(subject, message, evidence, **details)

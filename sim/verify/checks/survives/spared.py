@@ -9,9 +9,10 @@ from dataclasses import replace
 from sim.facts import Facts, Problem
 from sim.history import Observation
 from sim.manifests.audit.storage_advice import persistence_fix
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, Step
 from sim.verify.checks.left_out import left_out_rule
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named
+from sim.verify.checks.subjects import Subjects, container_named, not_checked
 from sim.verify.checks.survives.data.durability import WRITES_LOST, cache_fix, storage_facts
 from sim.verify.events.drill_facts import DrillFacts, Loss, Reason
 from sim.verify.events.drills import Spared
@@ -40,7 +41,9 @@ def judge_spared(observations: Sequence[Observation], subjects: Subjects) -> Ite
             details: Details = {"aspect": drills, "mend": fix, "place": subjects.place(subject)}
             message = f"Skipped ({drills}), because {reason.why}."
             answers = dict.fromkeys(spared.evidence for spared in occasions if spared.evidence)
-            yield left_out_rule(Step.SURVIVES).unknown(subject, message, *answers, **details | NOT_CHECKED)
+            yield left_out_rule(Step.SURVIVES).unknown(
+                subject, message, *answers, **details | not_checked(NotChecked.ON_YOUR_CLUSTER)
+            )
 
 
 def _how_to_see_it(subject: str, command: str, subjects: Subjects) -> str:

@@ -8,12 +8,13 @@ from dataclasses import dataclass
 
 from sim.facts import Facts
 from sim.history import Observation
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity
 from sim.servers.discovered.container import FieldPath
 from sim.support.wording import counted, some
 from sim.verdict import Status
 from sim.verify.checks.starts.running import Running
-from sim.verify.checks.subjects import NOT_CHECKED, container_named, end_of_log, last_error_line, log_lines
+from sim.verify.checks.subjects import container_named, end_of_log, last_error_line, log_lines, not_checked
 from sim.verify.checks.survives.copies import by_copy
 from sim.verify.checks.symptoms.attribution import Attribution, Explanation, Findings
 from sim.verify.checks.symptoms.requests import failed_requests
@@ -60,7 +61,7 @@ def judge_symptoms(
     """Yields the findings, and then the account itself. ``results``: those of all other live checks."""
     ends = {end.copy: end for end in reversed(WatchEnded.all_in(observations))}
     if FIRST_COPY not in ends or not ends[FIRST_COPY].pods:
-        yield EXPLAINED.unknown("", "No pod was watched.", **NOT_CHECKED)
+        yield EXPLAINED.unknown("", "No pod was watched.", **not_checked(NotChecked.NOTHING_TO_TEST))
         return
     findings = Findings(results, running)
     counts: Counter[Explanation] = Counter()

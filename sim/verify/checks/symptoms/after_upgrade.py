@@ -40,4 +40,4 @@ def judge_after_upgrade(upgraded: Sequence[Observation], running: Running, known
 
 
 def _is_open_error(result: Result) -> bool:
-    return result.status is not Status.PASS and result.severity.is_error and not result.beyond_fidelity
+    return result.status is not Status.PASS and result.severity.is_error and not result.not_checked

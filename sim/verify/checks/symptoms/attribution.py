@@ -64,7 +64,7 @@ class Findings:
         for result in results:
             if result.subject in failed_starts and result.rule.name in {"does-not-start", "does-not-recover"}:
                 self._not_started.add(result.subject)
-            if result.status is Status.PASS or result.beyond_fidelity or not result.severity.is_error:
+            if result.status is Status.PASS or result.not_checked or not result.severity.is_error:
                 continue
             is_error = result.status is Status.FAIL and result.was_measured
             if result.rule.name in _DOWN and (is_error or result.facts.reason):

@@ -6,12 +6,13 @@ from collections.abc import Iterator, Sequence
 from http import HTTPStatus
 
 from sim.facts import Facts
-from sim.history import Observation, Outcome
+from sim.history import Observation
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity
 from sim.support.contention import Contention
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.starts.running import Running
-from sim.verify.checks.subjects import NOT_CHECKED, end_of_log, last_error_line
+from sim.verify.checks.subjects import end_of_log, last_error_line, not_checked
 from sim.verify.checks.survives.requests import how_it_failed
 from sim.verify.checks.symptoms.rules import NOT_SERVED, PODS_DIFFER, REQUESTS_FAIL, ROUTE_FAILS, URL_FAILS
 from sim.verify.events.common import RATE_LIMITS, TURNED_AWAY
@@ -56,8 +57,8 @@ def _not_requested(route: RouteChecked, details: Details) -> Result:
     if route.fix:
         return rule.failed(subject, f"{route.name} leads nowhere: {route.message}.", **details | {"mend": route.fix})
     message = f"{route.name} was not requested: {route.message.rstrip('.') or 'its Service has no endpoint'}."
-    if route.outcome is Outcome.INDETERMINATE:
-        return rule.unknown(subject, message, **details | NOT_CHECKED)
+    if route.not_checked:
+        return rule.unknown(subject, message, **details | not_checked(route.not_checked))
     return rule.unknown(subject, message, **details | {"mend": "Correct the Service, or the URL in sim.toml."})
 
 
@@ -101,7 +102,7 @@ def _judge_failure(route: RouteChecked, wrong: Sequence[Reply], running: Running
         return rule.unknown(subject, f"{what}, but its port may not speak plain HTTP.", *evidence, **details)
     if not _is_client_error(first) and (absent := running.not_started_for(subject)):
         message = f"{what}, but {running.subjects.names(absent)} did not start."
-        return rule.unknown(subject, message, *evidence, **details | NOT_CHECKED)
+        return rule.unknown(subject, message, *evidence, **details | not_checked(NotChecked.REPORTED_ELSEWHERE))
     if doubt := running.doubts.about_answer(subject, route.log, is_client_error=_is_client_error(first)):
         return rule.unknown(subject, f"{what} here, but {doubt}.", *evidence, **details | {"mend": doubt.fix})
     if all(reply.failure == "timeout" for reply in wrong):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -15,6 +14,7 @@ from sim.errors import BadInput
 from sim.history import Outcome
 from sim.manifests.discover.connections.ingress_routes import IngressRoute, public_hosts
 from sim.manifests.discover.model import Workload
+from sim.not_checked import NotChecked
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
@@ -89,7 +89,8 @@ def check_routes(
     for route, rule in declared_routes(platform.inventory, options):
         trial = _Trial(route, Source.INGRESS if rule else Source.URL, rule)
         if obstacle := checks.obstacle(trial):
-            recorder.record(replace(checks.describe(trial), outcome=Outcome.INDETERMINATE, message=obstacle))
+            skipped = replace(checks.describe(trial), outcome=Outcome.INDETERMINATE)
+            recorder.record(replace(skipped, message=obstacle.message, not_checked=obstacle.reason))
         else:
             checks.trials.append(trial)
     http_ports = {_port_of(route) for route, answer in first.items() if answer.status}
@@ -112,16 +113,18 @@ def secrets_in_urls(options: LiveOptions) -> Iterator[str]:
 
 
 def _urls_to_nowhere(platform: Deployed, options: LiveOptions) -> Iterator[RouteChecked]:
-    """A URL that names another namespace is taken to be meant for other manifests."""
-    namespaces = {workload.namespace for workload in platform.inventory.workloads}
     for url, why in unusable_urls(platform.inventory, options):
         name = url.partition("?")[0].split("://")[-1].rpartition("@")[2]
-        _, *domain = re.split("[:/]", name)[0].split(".")
-        outcome = Outcome.INDETERMINATE if domain and domain[0] not in namespaces else Outcome.FAILED
-        event = RouteChecked(target=f"URL {name}", outcome=outcome, source=Source.URL, name=name, message=why)
+        event = RouteChecked(target=f"URL {name}", outcome=Outcome.FAILED, source=Source.URL, name=name, message=why)
         if dead_end := dead_end_of(url, platform.inventory):
             event = replace(event, target=str(dead_end.subject), message=dead_end.why, fix=dead_end.fix)
         yield event
+
+
+@dataclass(frozen=True, slots=True)
+class _Obstacle:
+    message: str
+    reason: NotChecked
 
 
 @dataclass(slots=True)
@@ -131,18 +134,22 @@ class _Checks:
     began_s: float
     trials: list[_Trial] = field(default_factory=list)
 
-    def obstacle(self, trial: _Trial) -> str:
-        """Says why the route cannot be tried; empty if it can."""
-        platform = self.platform
-        workloads = [workload for workload in trial.route.service.workloads if platform.view.ready_pods(workload)]
+    def obstacle(self, trial: _Trial) -> _Obstacle | None:
+        """Says why the route cannot be tried; None if it can."""
+        platform, selected = self.platform, trial.route.service.workloads
+        workloads = [workload for workload in selected if platform.view.ready_pods(workload)]
         if not workloads or any(workload.id not in platform.provided for workload in workloads):
-            return "its Service has no Ready pod"
+            should_have_one = any(workload.replicas and workload.id in platform.provided for workload in selected)
+            reason = NotChecked.REPORTED_ELSEWHERE if should_have_one else NotChecked.NOTHING_TO_TEST
+            return _Obstacle("its Service has no Ready pod", reason)
         for workload in workloads:
             if not platform.runs_own_program(workload) or leads_to_a_stand_in(platform, trial.route, workload):
-                return f"a stand-in runs for {workload.name}"
+                return _Obstacle(f"a stand-in runs for {workload.name}", NotChecked.REPORTED_ELSEWHERE)
             if workload not in platform.programs():
-                return f"{workload.name} is a server, whose pages sim's build may lack"
-        return trial.rule.obstacle if trial.rule else ""
+                return _Obstacle(f"{workload.name} is a server, whose pages sim's build may lack", NotChecked.PROTOCOL)
+        if trial.rule and trial.rule.obstacle:
+            return _Obstacle(trial.rule.obstacle, NotChecked.PROTOCOL)
+        return None
 
     def trial_of(self, route: Route) -> _Trial | None:
         wanted = _port_of(route), route.request

@@ -151,15 +151,30 @@ class Settler:
         unfinished = count.unfinished()
         if self._has_vanished(count):
             return unfinished
-        queues = {found.queue for found in unfinished}
+        queues = {found.queue for found in unfinished if not self._is_a_guess(found)}
         elsewhere = [found for found in count.set_aside(self.waiting_places) if found.queue not in queues]
         self.waiting_places.update(found.queue for found in elsewhere)
-        return [*unfinished, *elsewhere]
+        seen_in = {found.queue for found in elsewhere}
+        return [*(found for found in unfinished if found.queue not in seen_in), *elsewhere]
+
+    def _is_a_guess(self, found: Unfinished) -> bool:
+        """Whether that queue has only grown, and no write was ever seen to pass it."""
+        return not found.ids and not self.baseline.carries_writes(found.queue)
 
     def _require_evidence_of_loss(self, count: _Count, unfinished: Sequence[Unfinished]) -> None:
-        """Raises RigError if the missing writes may be waiting in a server that sim could not search."""
+        """Raises RigError if the missing writes may be waiting where sim cannot see them.
+
+        A job that is reserved or delayed makes a loss a mere warning, so it must be known to be one of the writes.
+        """
         baseline, unsearched = self.baseline, set(self.writer.session.browser.site.unsearched)
         unexplained = len(count.missing()) - _total(unfinished)
+        guesses = [found for found in unfinished if self._is_a_guess(found)]
+        on_their_way = [found for found in guesses if found.queue.location.role is not Role.QUEUED]
+        lacks_evidence = len(count.missing()) > _total(unfinished) - _total(on_their_way)
+        if on_their_way and unexplained <= 0 and lacks_evidence and not self._has_vanished(count):
+            places = listed(str(found.queue) for found in on_their_way)
+            what = f"{counted(len(count.missing()), 'write')} did not arrive, and may be lost or waiting in {places}"
+            raise RigError(f"{what}, where sim has never seen one", next_step="look at the jobs there, with --keep")
         if baseline.queues:
             unsearched &= {queue.workload for queue in baseline.queues}
         if unexplained > 0 and unsearched and baseline.has_queue and not self._has_vanished(count):
@@ -274,7 +289,7 @@ class _Count:
         return self._site.clock.now_s() - self._rebalance_began_s < _REBALANCE_TIMEOUT_S
 
     def unfinished(self) -> list[Unfinished]:
-        """The queues that have some of the missing writes, or more jobs than before any fault."""
+        """The queues that have some of the missing writes, or that may have them and have grown since the trial."""
         missing = set(self.missing())
         unfinished = []
         everywhere = self._site.search_everywhere(self.writer.prefix)
@@ -285,7 +300,8 @@ class _Count:
         with_ids = {found.queue.workload for found in unfinished}  # there, the others may only be their index
         for queue, count in sorted(other_jobs_in(everywhere).items()):
             growth = count - self.baseline.other_jobs.get(queue, 0)
-            if growth > 0 and queue.workload not in with_ids:
+            # Jobs that showed their ids before would still show them.
+            if growth > 0 and queue.workload not in with_ids and not self.baseline.has_jobs_with_ids:
                 unfinished.append(Unfinished(queue=queue, count=int(growth)))
         return [*unfinished, *self._grown_backlogs()]
 
@@ -313,6 +329,8 @@ class _Count:
         """Leaves out a queue that nobody consumed from the start: it grows whether or not writes arrive."""
         for (broker, name), backlog in sorted(self._site.backlogs().items()):
             before = self.baseline.backlogs.get((broker, name), _NO_BACKLOG)
+            if not self._may_have_writes(DataPlace(broker, backlog.location()), before):
+                continue
             growth = {
                 Role.QUEUED: backlog.waiting - before.waiting,
                 Role.IN_FLIGHT: backlog.in_flight - before.in_flight,
@@ -320,6 +338,13 @@ class _Count:
             for role, count in growth.items():
                 if count > 0 and (before.consumers or not before.waiting):
                     yield Unfinished(queue=DataPlace(broker, backlog.location(role)), count=count)
+
+    def _may_have_writes(self, queue: DataPlace, before: Backlog) -> bool:
+        """Once the writes' queues are known, only those may, and the dead-letter queues of their brokers."""
+        baseline = self.baseline
+        if not baseline.queues or baseline.carries_writes(queue):
+            return True
+        return not before.consumers and any(known.workload == queue.workload for known in baseline.queues)
 
 
 def _total(unfinished: Sequence[Unfinished]) -> int:

@@ -77,6 +77,17 @@ class Baseline:
         return self.has_workers or bool(self.queues)
 
     @property
+    def has_jobs_with_ids(self) -> bool:
+        """Whether a search has shown the first writes in a queue. A broker's messages cannot be searched."""
+        return any((queue.workload, queue.location.name) not in self.backlogs for queue in self.queues)
+
+    def carries_writes(self, queue: DataPlace) -> bool:
+        """Whether the first writes were seen to pass that queue, in whichever role."""
+        return any(
+            (known.workload, known.location.name) == (queue.workload, queue.location.name) for known in self.queues
+        )
+
+    @property
     def jobs_per_s(self) -> float:
         """What the workers get done at least."""
         return _FIRST_WRITES / max(self.latency_s, _POLL_S)

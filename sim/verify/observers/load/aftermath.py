@@ -11,7 +11,7 @@ from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.application_load import AfterLoad, ContainerUse, Restart
 from sim.verify.events.symptoms import OOM_KILLED, Kind
-from sim.verify.observers.load.flows import Flow, TurnedAwayError, first_failure
+from sim.verify.observers.load.flows import Flow, RejectedError, TurnedAwayError, first_failure
 from sim.verify.observers.reconnection import reconnect_timeout_s
 
 _REPORT_TIMEOUT_S = 15.0
@@ -46,6 +46,7 @@ def await_recovery(platform: Deployed, flow: Flow, timeout_s: float | None = Non
             outcome=Outcome.FAILED,
             message=failure.what,
             was_turned_away=isinstance(failure, TurnedAwayError),
+            may_be_broken=isinstance(failure, RejectedError),
             log=platform.log_with_error(flow.entry),
         )
     waited_s = round(clock.now_s() - began_s, 3)

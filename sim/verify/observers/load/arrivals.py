@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from sim.errors import SimError
 from sim.history import History, Outcome
+from sim.not_checked import NotChecked
 from sim.servers.discovered.usage import Role
 from sim.verify.checks.survives.journeys.accounting import TurnBalance, balance_of_one_count
 from sim.verify.cluster.recorder import Recorder
@@ -81,7 +82,7 @@ class Arrivals:
     def count(self, recorder: Recorder) -> WriteCount:
         """Counts as after a drill. The history gets only the sums, since there are thousands."""
         if self._baseline is None:
-            return WriteCount(message="its read is a list, which may leave some out")
+            return WriteCount(message="its read is a list, which may leave some out", not_checked=NotChecked.NO_ACCESS)
         writer = self._working.writer
         settler = Settler(writer, self._baseline)
         settler.forget()

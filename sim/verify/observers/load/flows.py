@@ -25,6 +25,7 @@ from sim.support.wording import listed
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import Backend
+from sim.verify.events.common import TURNED_AWAY
 from sim.verify.observers.clients import needs_of
 from sim.verify.observers.http.request_paths import Route
 from sim.verify.observers.journeys.observer import WorkingJourney
@@ -41,6 +42,10 @@ class TurnedAwayError(RigError):
     """The application works, and wants no more of this user: a rate limit, a quota, or an ended login."""
 
 
+class RejectedError(TurnedAwayError):
+    """A client error such as 404 or 422. It may be a quota, or the application may have lost its data."""
+
+
 class FailedRequestError(RigError):
     """The application has not answered, or with a server error other than 503, which may only say that it is busy."""
 
@@ -49,8 +54,10 @@ def error_of(what: str, response: HttpResponse | None) -> RigError:
     """Tells a failure from a refusal. Without a ``response``, nothing was sent."""
     if response is None or response.status == HTTPStatus.SERVICE_UNAVAILABLE:
         return RigError(what)
-    if HTTPStatus.MULTIPLE_CHOICES <= response.status < HTTPStatus.INTERNAL_SERVER_ERROR:
+    if response.status in TURNED_AWAY or HTTPStatus.MULTIPLE_CHOICES <= response.status < HTTPStatus.BAD_REQUEST:
         return TurnedAwayError(what)
+    if HTTPStatus.BAD_REQUEST <= response.status < HTTPStatus.INTERNAL_SERVER_ERROR:
+        return RejectedError(what)
     if response.failure not in _ANSWERED or response.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         return FailedRequestError(what)
     return RigError(what)

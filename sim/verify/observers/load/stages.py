@@ -5,14 +5,14 @@ from __future__ import annotations
 import random
 import re
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field, replace
 from itertools import chain
 
 from sim.actions.load.direct import DirectLoad
 from sim.actions.load.open_loop import Segment
-from sim.actions.load.samples import LoadReport
+from sim.actions.load.samples import Interval, LoadReport
 from sim.checks.statistics.histogram import Latencies
 from sim.manifests.discover.model import Workload
 from sim.verify.checks.load.stages import has_held, rounded
@@ -92,7 +92,8 @@ class StageRunner:
             containers=tuple(meter.uses(report.duration_s, limits)),
             contention=platform.contention(report.began_s),
             lost_s=platform.lost_s(report.began_s),
-            calm_p99_s=_calm_latencies(report, saturated).quantile_s(0.99),
+            calm_p99_s=_latencies_in(_calm_seconds(report, saturated)).quantile_s(0.99),
+            calm_failed=sum(second.errors for second in _calm_seconds(report, saturated)),
             saturated_s=_longest_run(saturated),
         )
         if has_held(stage):
@@ -123,11 +124,16 @@ class StageRunner:
                 yield line.text
 
 
-def _calm_latencies(report: LoadReport, saturated: Collection[int]) -> Latencies:
-    latencies = Latencies()
+def _calm_seconds(report: LoadReport, saturated: Collection[int]) -> Iterator[Interval]:
     for second in report.intervals:
         if not any(-1 <= second.at_s - busy <= _CATCHING_UP_S for busy in saturated):
-            latencies.merge(second.latencies)
+            yield second
+
+
+def _latencies_in(seconds: Iterable[Interval]) -> Latencies:
+    latencies = Latencies()
+    for second in seconds:
+        latencies.merge(second.latencies)
     return latencies
 
 

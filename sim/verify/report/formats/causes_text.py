@@ -165,7 +165,7 @@ class News:
 
 def _failed(results: Iterable[Result]) -> Iterable[Result]:
     """Without those that were merely not checked, such as a journey that has met no drill yet."""
-    return (result for result in results if not result.beyond_fidelity or result.evidence)
+    return (result for result in results if not result.not_checked or result.evidence)
 
 
 def _states_of(cause: Cause) -> set[Hashable]:

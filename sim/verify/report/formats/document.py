@@ -15,11 +15,12 @@ from sim.nesting import parse_stored_json
 from sim.report.groups import Alike
 from sim.result import Result, Step, StepRun
 from sim.verdict import Status
-from sim.verify.earlier_releases import with_facts
+from sim.verify.earlier_releases import with_facts, with_reasons
 from sim.verify.report.causes import Cause, cause_keys, causes_by_key, causes_of, summary_of
 from sim.verify.report.model import Against, Report
 from sim.verify.report.summary import StepLine, step_lines, verdict_sentence
 
+JSON_FILE = "verify.json"
 SCHEMA = 1
 FORMAT = "sim-verify"
 
@@ -43,6 +44,7 @@ def render_json(report: Report, folder: Path) -> str:
         "workloads": report.workloads,
         "units": [asdict(unit) for unit in report.units],
         "servers": [asdict(server) for server in report.servers],
+        "entries": [asdict(entry) | {"is_open": entry.is_open} for entry in report.entries],
         "steps": [_step(line) for line in step_lines(report)],
         "against": _comparison(report.against) if report.against else None,
         "since": asdict(report.since) if report.since else None,
@@ -135,6 +137,7 @@ def _results_with_causes(report: Report) -> list[dict[str, Any]]:
 def _result(result: Result) -> dict[str, Any]:
     fields = asdict(result)
     fields["facts"] = result.facts.as_dict()
+    fields["beyond_fidelity"] = result.not_checked is not None
     rule = fields.pop("rule")
     place = fields.pop("place")
     return {"rule": rule["name"], "step": rule["step"], "title": rule["title"], **place, **fields}
@@ -163,5 +166,5 @@ def _stored_result(entry: dict[str, Any]) -> Result:
     """Reads a result again, without its numbers. One from an earlier release gets its facts from its sentences."""
     rule = {"name": entry["rule"], "step": entry["step"], "severity": entry["severity"], "title": entry["title"]}
     place = {"file": entry["file"], "line": entry["line"]}
-    result = msgspec.convert({**entry, "rule": rule, "place": place, "numbers": {}}, Result)
+    result = msgspec.convert({**with_reasons(entry), "rule": rule, "place": place, "numbers": {}}, Result)
     return result if "facts" in entry else with_facts(result)

@@ -51,7 +51,7 @@ def _ending(results: Sequence[Result], report: Report) -> tuple[Ending, Sequence
         return Ending.FAILURE, failed
     if unknown := _counted_as(Status.UNKNOWN, results, report):
         return Ending.ERROR, unknown
-    if all(result.beyond_fidelity for result in results):
+    if all(result.not_checked for result in results):
         return Ending.SKIPPED, results
     return Ending.PASSED, [result for result in results if _is_noteworthy(result)]
 

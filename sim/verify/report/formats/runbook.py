@@ -30,9 +30,7 @@ def drill_runbook(report: Report, drill: str, history: Sequence[Observation]) ->
     own = [observation for observation in history if observation.scenario == drill]
     has_journeys = any(observation.op == ops.JOURNEY_WRITE for observation in own)
     seen = list(filter(None, (as_operation(observation, of_journeys=has_journeys) for observation in own)))
-    results = [
-        result for step in report.steps for result in step.results if result.subject and not result.beyond_fidelity
-    ]
+    results = [result for step in report.steps for result in step.results if result.subject and not result.not_checked]
     fixes = (f"{result.subject}: {result.mend}" for result in results if result.status is Status.FAIL and result.mend)
     hit = dict.fromkeys(observation.target for observation in seen if observation.op == ledger_ops.FAULT)
     return [

@@ -21,6 +21,7 @@ from sim.verify.report.summary import journey_advice
 _SCREEN_LINES = 23
 """Of 24, the prompt takes one."""
 _MAX_CAUSES_IN_FULL = 6
+_MAX_ACCEPTING_LINES = 3
 
 
 class View:
@@ -156,6 +157,8 @@ class View:
     def _end(self, report: Report, causes: Sequence[Cause], page: Path, *, with_scope: bool = False) -> Section:
         """The verdict, the path of the page and what to do next."""
         section = self._section()
+        if self._everything or report.status is Status.UNKNOWN:
+            section.lines_that_accept(report, None if self._everything else _MAX_ACCEPTING_LINES)
         section.verdict(report, with_scope=with_scope)
         section.outcome_of_fixes(report, causes)
         section.add_unwrapped("Report:", str(page))

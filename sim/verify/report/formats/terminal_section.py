@@ -9,6 +9,7 @@ from itertools import chain
 
 import click
 
+from sim.acceptance import FILE, line_that_accepts
 from sim.report.findings_text import styled
 from sim.report.groups import Alike, alike, carried_from, grouped, short_name
 from sim.report.labels import LABELS, with_place
@@ -16,6 +17,7 @@ from sim.report.printable import printable
 from sim.result import Result, Step
 from sim.support.wording import counted, some
 from sim.verdict import Status
+from sim.verify.checks.acceptance import accepted_as
 from sim.verify.checks.load.growth import GROWS
 from sim.verify.checks.load.overload import NOT_SURVIVED
 from sim.verify.checks.outcome import Application
@@ -102,6 +104,16 @@ class Section(CausesText):
             return
         self._lines += [click.style("To replace what sim has guessed, complete in sim.toml", bold=True)]
         self._lines += [*map(printable, report.supply_draft.splitlines()), ""]
+
+    def lines_that_accept(self, report: Report, limit: int | None = None) -> None:
+        """Adds the entries of the accepted findings that would settle each UNKNOWN, unwrapped."""
+        subjects = list(dict.fromkeys(filter(None, map(accepted_as, report.undecided))))
+        if not subjects or report.interrupted:
+            return
+        self._lines.append(click.style(f"To pass without evidence, give a reason in {FILE}", bold=True))
+        self._lines += [printable(line_that_accepts(subject)) for subject in subjects[:limit]]
+        if limit is not None and subjects[limit:]:
+            self.add(f"# and {len(subjects) - limit} more, which --all lists", dim=True)
 
     def applications(self, report: Report) -> None:
         """Adds what each application was seen to do, and what it was not asked."""

@@ -9,6 +9,7 @@ import pytest
 
 from sim.facts import NO_FACTS, Facts, Problem
 from sim.manifests.audit.audit import audit_manifests
+from sim.not_checked import NotChecked
 from sim.result import Origin, Result, Rule, Severity, Step
 from sim.verdict import Fidelity
 from sim.verify.checks.against import Changes, compare_results
@@ -26,15 +27,15 @@ _DB = "Deployment shop/db"
 _LOST = WRITES_LOST.failed(_DB, "lost", aspect="pod deleted")
 _KEPT = WRITES_LOST.passed(_DB, "kept", aspect="pod deleted")
 _KEPT_IN_A_CRASH = replace(_KEPT, aspect="pod killed")
-_NOT_WRITTEN = WRITES_LOST.unknown(_DB, "a stand-in ran", origin=Origin.STAND_IN, beyond_fidelity=True)
+_NOT_WRITTEN = WRITES_LOST.unknown(_DB, "a stand-in ran", origin=Origin.STAND_IN, not_checked=NotChecked.NO_ACCESS)
 _STARTS = NOT_STARTED.passed(_DB, "Ready")
-_STAND_IN = NOT_STARTED.unknown(_DB, "a stand-in ran", origin=Origin.STAND_IN, beyond_fidelity=True)
+_STAND_IN = NOT_STARTED.unknown(_DB, "a stand-in ran", origin=Origin.STAND_IN, not_checked=NotChecked.NO_ACCESS)
 _CRASHES_HERE = NOT_STARTED.unknown(_DB, "It crashes here, but its host is outside")
 _RECOVERS, _ALONE = NO_RETURN.passed(_DB, "back"), SINGLE_POINT.failed(_DB, "down")
 _OPEN = OPEN_SERVER.failed(_DB, "open")
 _BLIND = no_evidence(Step.SURVIVES).unknown("", "none of your programs ran")
 _REFUSED = Rule("refused", Step.ACCEPTED, Severity.ERROR, "An API server refuses it")
-_UNASKED = _REFUSED.unknown("", "--no-server", beyond_fidelity=True)
+_UNASKED = _REFUSED.unknown("", "--no-server", not_checked=NotChecked.NO_ACCESS)
 
 _CASES: dict[str, tuple[list[Result], list[Result], str]] = {
     "a loss is fixed": ([_LOST], [_KEPT], "better"),

@@ -110,7 +110,7 @@ def test_a_burst_without_writes_is_unknown_and_excused_only_if_it_was_not_tried(
     outcome: Outcome, is_excused: bool
 ) -> None:
     (result,) = judge_fast([replace(seen(ops.RATE, DATABASE, message="no account"), outcome=outcome)], SHOP)
-    assert (result.status, result.beyond_fidelity) == (Status.UNKNOWN, is_excused)
+    assert (result.status, bool(result.not_checked)) == (Status.UNKNOWN, is_excused)
 
 
 def test_a_load_test_that_did_not_run_is_unknown() -> None:

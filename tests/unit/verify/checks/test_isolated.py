@@ -171,7 +171,7 @@ def test_an_unreachable_host_is_an_error_only_if_the_manifests_are_surely_at_fau
 
 def test_a_host_outside_the_cluster_is_not_checked() -> None:
     (result,) = judge_needs([CANARY], inventory_of(deployment("web", env=env(DB_HOST="db.example.org"))))
-    assert (result.status, result.beyond_fidelity, "DB_HOST" in result.message) == (Status.UNKNOWN, True, True)
+    assert (result.status, bool(result.not_checked), "DB_HOST" in result.message) == (Status.UNKNOWN, True, True)
 
 
 def test_no_bucket_passes_if_the_test_of_one_broke_off() -> None:

@@ -86,17 +86,24 @@ def test_the_folder_is_judged_to_the_same_document_and_exit_code(options: tuple[
     assert "1 of 2 workloads ran their own application" in " ".join(_judge().stdout.split())
 
 
+_WEB_IS_ACCEPTED = "- {rule: not-verified, subject: Deployment shop/web, reason: it crashes here}\n"
+
+
 def test_accepted_findings_and_the_old_side_are_kept() -> None:
+    Path("sim-accepted.yaml").write_text(_WEB_IS_ACCEPTED)
     _verify("--no-topology", "--only", "survives")
     shutil.copytree(_LATEST, "old")
     assert (_verify("--no-topology", "--only", "survives", "--against", "old")[0], _judge().exit_code) == (0, 0)
-    Path("sim-accepted.yaml").write_text("- {rule: writes-lost, reason: test data, until: 2999-01-01}")
+    Path("sim-accepted.yaml").write_text(
+        _WEB_IS_ACCEPTED + "- {rule: writes-lost, reason: test data, until: 2999-01-01}"
+    )
     assert _verify("--no-topology", "--only", "survives")[0] == 0
     Path("sim-accepted.yaml").unlink()
     assert (_judge().exit_code, _judge("--strict").exit_code) == (0, 1)
 
 
 def test_the_history_decides_and_not_the_recorded_results() -> None:
+    Path("sim-accepted.yaml").write_text(_WEB_IS_ACCEPTED)
     _verify("--no-topology", "--only", "survives")
     healthy = [cluster(), started(DATABASE, own=True), *with_ledger(loses=False)]
     (_LATEST / "history.jsonl").write_text("".join(f"{each.to_json()}\n" for each in healthy))

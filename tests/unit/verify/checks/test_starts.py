@@ -42,7 +42,7 @@ def test_no_history_is_unknown() -> None:
 
 def test_a_ready_stand_in_proves_nothing_of_the_program() -> None:
     real, stand_in = judge_starts([start(WEB), start(WEB, stand_ins=["main"])], inventory_of(WEB))
-    assert (real.status, stand_in.status, stand_in.beyond_fidelity) == (Status.PASS, Status.UNKNOWN, True)
+    assert (real.status, stand_in.status, bool(stand_in.not_checked)) == (Status.PASS, Status.UNKNOWN, True)
 
 
 def test_a_stand_in_beside_the_real_program_is_named() -> None:

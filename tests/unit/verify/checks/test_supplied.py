@@ -7,12 +7,13 @@ import tomllib
 import pytest
 
 from sim.facts import Facts
+from sim.not_checked import NotChecked
 from sim.result import Origin, Step
 from sim.verdict import Status
 from sim.verify.checks.coverage import coverage_of
 from sim.verify.checks.judge import Evidence, judge_step
 from sim.verify.checks.outcome import step_status
-from sim.verify.checks.subjects import NOT_CHECKED
+from sim.verify.checks.subjects import not_checked
 from sim.verify.checks.supplied import about_applications
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.checks.survives.data.durability import WRITES_LOST
@@ -64,7 +65,7 @@ def step_3(*starts):
 def test_a_crash_on_guesses_is_not_checked_and_neither_is_that_of_its_client():
     starts = start(WEB, "CrashLoopBackOff", guesses=GUESSES), start(GATEWAY, "Unhealthy"), start(OTHER)
     results = step_3(*starts)
-    assert [(each.status, each.beyond_fidelity) for each in results[:2]] == [(Status.UNKNOWN, True)] * 2
+    assert [(each.status, bool(each.not_checked)) for each in results[:2]] == [(Status.UNKNOWN, True)] * 2
     assert (step_status(results, strict=False), step_status(results, strict=True)) == (Status.PASS, Status.UNKNOWN)
     assert coverage_of(history(*starts), INVENTORY).own_programs == 1
 
@@ -95,7 +96,7 @@ def test_a_withheld_host_is_no_pass():
 def test_a_supplied_server_is_no_evidence_and_its_failure_is_sims():
     assert step_status(step_3(start(SERVER)), strict=False) is Status.UNKNOWN
     failure, _ = step_3(start(SERVER, "CrashLoopBackOff"), start(WEB))
-    assert (failure.status, failure.origin, failure.beyond_fidelity) == (Status.UNKNOWN, Origin.SIM, False)
+    assert (failure.status, failure.origin, bool(failure.not_checked)) == (Status.UNKNOWN, Origin.SIM, False)
     coverage = coverage_of(history(start(SERVER), start(WEB)), INVENTORY)
     assert (coverage.workloads, coverage.stateful_servers) == (3, 0)
 
@@ -137,7 +138,7 @@ def test_a_server_counts_as_used_only_if_an_application_was_seen_there(observati
 
 def test_a_drill_that_its_clients_did_not_get_is_listed_and_one_that_they_got_is_not():
     facts = Facts(drills=("read-only failover",))
-    left_out = NO_RETURN.unknown(subject(SERVER), "Not drilled.", facts=facts, **NOT_CHECKED)
+    left_out = NO_RETURN.unknown(subject(SERVER), "Not drilled.", facts=facts, **not_checked(NotChecked.NO_FAULT))
     recovered = NO_RETURN.passed(subject(SERVER), "It had all its pods again.", facts=facts)
 
     assert list(about_applications([left_out, recovered], history(), INVENTORY)) == [left_out]

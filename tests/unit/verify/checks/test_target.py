@@ -105,7 +105,7 @@ def test_two_deployments_with_one_host() -> None:
 def test_node_pools_say_nothing_about_what_is_there() -> None:
     applied = _applied([workload("shop/web"), ingress("shop/web", "a.test"), pvc("shop/data"), _MONITOR])
     results = [*change_results(Target(), applied), *rejection_results(Target(), applied, Placement())]
-    assert [(result.status, result.beyond_fidelity) for result in results] == [(Status.UNKNOWN, True)] * 5
+    assert [(result.status, bool(result.not_checked)) for result in results] == [(Status.UNKNOWN, True)] * 5
 
 
 def test_a_rejection_has_its_field_and_not_the_value(tmp_path: Path) -> None:

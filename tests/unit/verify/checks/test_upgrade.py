@@ -162,7 +162,7 @@ def test_a_finding_is_worse_whatever_the_old_side_shows() -> None:
 def test_an_earlier_report_as_the_old_side_is_not_checked_and_changes_no_verdict() -> None:
     results = list(judge_upgrade([seen(ops.UPGRADE_LEFT_OUT, "", why="the old side is a report")], SHOP))
 
-    assert [each.beyond_fidelity for each in results] == [True]
+    assert [bool(each.not_checked) for each in results] == [True]
     assert compare_results(judged(read("c")), results).status is Status.PASS
 
 
@@ -173,7 +173,7 @@ def test_a_write_that_is_lost_during_the_upgrade_is_critical_too() -> None:
 
 def test_data_that_sim_did_not_read_is_not_checked() -> None:
     (result,) = judged(replace(seen(ops.DATA_READ, DB, message="no account"), outcome=Outcome.INDETERMINATE))
-    assert (result.status, result.beyond_fidelity) == (Status.UNKNOWN, True)
+    assert (result.status, bool(result.not_checked)) == (Status.UNKNOWN, True)
 
 
 def test_a_login_without_an_answer_is_unknown() -> None:

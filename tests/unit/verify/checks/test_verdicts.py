@@ -56,8 +56,7 @@ def said(results: Any, rule: str) -> list[str]:
     """As ``outcomes``, with "not checked" told from UNKNOWN."""
     own = [each for each in results if each.rule.name == rule]
     return [
-        "not checked" if each.beyond_fidelity else word
-        for each, (word, _) in zip(own, outcomes(own, rule), strict=True)
+        "not checked" if each.not_checked else word for each, (word, _) in zip(own, outcomes(own, rule), strict=True)
     ]
 
 
@@ -79,7 +78,7 @@ def test_a_run_of_stand_ins_does_not_pass(steps: tuple[Step, ...], own: bool, st
 
 @pytest.mark.parametrize("step", LIVE_STEPS)
 def test_a_run_without_any_workload_does_not_pass(step: Step) -> None:
-    assert any(each.status is Status.UNKNOWN and not each.beyond_fidelity for each in judged([cluster()], step)[0])
+    assert any(each.status is Status.UNKNOWN and not each.not_checked for each in judged([cluster()], step)[0])
 
 
 def test_a_failure_among_stand_ins_is_still_a_failure() -> None:

@@ -229,7 +229,7 @@ def test_a_resource_without_ready_pods_is_never_a_pass_or_an_error(outcome, coun
         replace(seen(ops.NOT_OPERATED, cluster(), message="the reason"), outcome=outcome),
     ]
     (result,) = (each for each in judge_starts(history, inventory_of(cluster())) if each.subject)
-    assert (result.status, result.beyond_fidelity, result.place.file) == ("UNKNOWN", not counts, "pg")
+    assert (result.status, bool(result.not_checked), result.place.file) == ("UNKNOWN", not counts, "pg")
     assert "the reason" in " ".join((result.message, *result.evidence))
 
 

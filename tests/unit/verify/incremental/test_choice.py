@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from sim.manifests.read.objects import GENERATED
+from sim.not_checked import NotChecked
 from sim.result import Result, Step
 from sim.topology.object_id import ObjectId
 from sim.verify.checks.fast import SLOW_SERVER
@@ -140,10 +141,10 @@ def test_a_changed_job_changes_the_server_that_it_prepares() -> None:
 
 def test_what_was_undecided_runs_again_but_not_what_a_stand_in_hides() -> None:
     web = subject(_shop()["web"])
-    busy = NO_RECONNECT.unknown(web, "", shortage="the CPU", beyond_fidelity=True)
+    busy = NO_RECONNECT.unknown(web, "", shortage="the CPU", not_checked=NotChecked.NO_ACCESS)
     for undecided in (NO_RECONNECT.unknown(web, ""), busy):
         assert _names(_after_editing("", [undecided]).drilled) == {"web"}
-    assert not _after_editing("", [NOT_STARTED.unknown(web, "", beyond_fidelity=True)]).needs_cluster
+    assert not _after_editing("", [NOT_STARTED.unknown(web, "", not_checked=NotChecked.NO_ACCESS)]).needs_cluster
     assert _after_editing("", [AS_WRITTEN.unknown("", "")]).probes_connections
 
 

@@ -42,6 +42,7 @@ READ = {"url": "http://web.shop/orders?note={id}"}
 JOBS = DataPlace(STORE, Location("list", "jobs", Role.QUEUED))
 TAKEN = DataPlace(STORE, Location("hash", "unacked", Role.IN_FLIGHT))
 REMINDERS = DataPlace(STORE, Location("sorted set", "schedule", Role.DELAYED))
+CHORES = DataPlace(STORE, Location("stream", "chores", Role.IN_FLIGHT))
 ORDERS = DataPlace(STORE, Location("list", "orders", Role.STORED))
 LEASES = DataPlace(STORE, Location("sorted set", "leases", Role.STORED))
 BY_DATE = DataPlace(STORE, Location("sorted set", "by-date", Role.STORED))
@@ -56,7 +57,11 @@ class Shop:
     job_s: float = 0.01
     is_broker: bool = False
     jobs_have_ids: bool = True
+    jobs_have_keys: bool = True
     has_reminders: bool = False
+    chores: int = 0
+    """Tasks that a worker has taken from another queue, which never has an order."""
+    dead_letters: int = 0
     redelivers_s: float = math.inf
     rebalances_until_s: float = 0.0
     listed: int = 0
@@ -137,18 +142,20 @@ class Shop:
         lists[BY_DATE], lists[LATEST] = by_key(self.posted), by_key(self.posted[-1:])
         if not self.is_broker:
             for queue, jobs in ((JOBS, self.jobs), (TAKEN, self.taken)):
-                lists[queue] = jobs if self.jobs_have_ids else [OTHER_JOBS] * len(jobs)
+                without_ids = by_key(jobs) if keys and self.jobs_have_keys else [OTHER_JOBS] * len(jobs)
+                lists[queue] = jobs if self.jobs_have_ids else without_ids
+            lists[CHORES] = [OTHER_JOBS] * self.chores
         if self.has_reminders:
             lists[REMINDERS] = [OTHER_JOBS] * len(self.posted)
         return {place: Counter(entries) for place, entries in lists.items() if entries}
 
     def watching_pushes(self, _prefix: str) -> Any:
-        return nullcontext(set() if self.is_broker else {JOBS, ORDERS, LOG})
+        return nullcontext({JOBS, ORDERS, LOG} if self.jobs_have_ids and not self.is_broker else set())
 
     def backlogs(self) -> Any:
         is_rebalancing = self.time_s < self.rebalances_until_s
         jobs = Backlog("jobs", len(self.jobs), len(self.taken), 1, len(self.posted), is_rebalancing=is_rebalancing)
-        backlogs = jobs, Backlog("mails", 0, 0, 1, 7)
+        backlogs = jobs, Backlog("mails", 0, self.chores, 1, 7), Backlog("dead", self.dead_letters, 0, 0, 0)
         return {(STORE, backlog.queue): backlog for backlog in backlogs if self.is_broker}
 
 

@@ -107,7 +107,7 @@ def test_a_worker_passes_only_the_drills_in_which_it_was_busy(idleness):
     drilled = Drilled(Shop())
     drilled.drill("pod killed", [WORKER, STORE], idleness=idleness)
     (unknown,) = (result for result in drilled.results() if result.subject == WORKER)
-    assert (unknown.status, unknown.beyond_fidelity) == ("UNKNOWN", True)
+    assert (unknown.status, bool(unknown.not_checked)) == ("UNKNOWN", True)
     assert unknown.message == "The journey order does not show that worker held a job (pod killed)."
     may_have_one_alone = idleness in {Idleness.NO_BACKLOG, Idleness.BACKLOG_NOT_COUNTED}
     assert bool(unknown.facts.drills) is may_have_one_alone

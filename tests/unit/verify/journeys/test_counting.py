@@ -189,12 +189,12 @@ def test_a_worker_is_suspected_only_where_there_is_one(workers, advice):
     assert advice in failure.value.next_step
 
 
-def test_a_loss_after_sim_has_run_the_jobs_again_is_not_checked():
+def test_a_loss_after_sim_has_run_the_jobs_again_leaves_the_verdict_open():
     drilled = Drilled(Shop())
     job = {"run": "early", "state": "", "backoff_limit": 0, "in_place": False, "helm_hook": False}
     drilled.recorder.of("cold start").record(JobState(target="Job shop/migrate", outcome=Outcome.OK, **job))
     drilled.drill("cold start", [STORE, WEB], lambda shop: shop.orders.clear())
-    assert [(result.status, result.beyond_fidelity) for result in drilled.results()] == [("UNKNOWN", True)]
+    assert [(result.status, bool(result.not_checked)) for result in drilled.results()] == [("UNKNOWN", False)]
 
 
 def test_no_evidence_is_no_pass():
@@ -204,7 +204,7 @@ def test_no_evidence_is_no_pass():
     drilled.recorder.of("rollout").record(
         JourneyCounted(target="Journey order", outcome=Outcome.OK, hit=(WEB,), when="")
     )
-    assert [(result.status, result.beyond_fidelity) for result in drilled.results()] == [("UNKNOWN", False)]
+    assert [(result.status, bool(result.not_checked)) for result in drilled.results()] == [("UNKNOWN", False)]
 
 
 @pytest.mark.parametrize(("outcome", "is_open"), [(Outcome.FAILED, True), (Outcome.INDETERMINATE, False)])
@@ -212,7 +212,7 @@ def test_a_journey_that_fails_leaves_the_verdict_open_and_one_that_is_left_out_d
     detail = {"message": "POST /orders answered 500"}
     tried = Observation(0.0, ops.SURVIVES, "rig", ops.JOURNEY, "Journey order", outcome, detail)
     (result,) = judge_journeys([tried], INVENTORY)
-    assert (result.status, result.beyond_fidelity) == ("UNKNOWN", not is_open)
+    assert (result.status, bool(result.not_checked)) == ("UNKNOWN", not is_open)
     assert "POST /orders answered 500" in result.message
 
 
@@ -239,7 +239,7 @@ def test_an_application_that_takes_no_more_writes_after_the_last_drill_does_not_
     assert drilled.not_passed() == [("journey-not-tested", "web", "UNKNOWN")]
     (unknown,) = (result for result in drilled.results() if result.status == "UNKNOWN")
     assert "POST /orders answered 503" in unknown.message
-    assert not unknown.beyond_fidelity
+    assert not unknown.not_checked
 
 
 def _reserve_a_job_for_90_s(shop):
@@ -261,3 +261,49 @@ def test_a_job_with_only_a_rows_key_is_followed_by_the_size_of_its_queue(fault, 
     drilled = Drilled(Shop(jobs_have_ids=False, has_reminders=has_reminders))
     drilled.drill("pod killed", [WORKER], fault)
     assert drilled.not_passed() == findings
+
+
+def _leave_a_chore(shop):
+    shop.chores += 1
+
+
+def _drop_a_job_and_leave_a_chore(shop):
+    shop.jobs.pop(0)
+    _leave_a_chore(shop)
+
+
+@_QUEUES
+@pytest.mark.parametrize(
+    ("fault", "findings"),
+    [(_drop_a_job_and_leave_a_chore, [("journey-loses-writes", "worker", "critical")]), (_leave_a_chore, [])],
+)
+def test_a_queue_that_never_had_a_write_excuses_no_loss(is_broker, fault, findings):
+    drilled = Drilled(Shop(is_broker=is_broker))
+    drilled.drill("pod killed", [WORKER], fault)
+    assert drilled.not_passed() == findings
+
+
+def test_a_dead_letter_queue_of_the_writes_broker_may_have_them():
+    def reject_a_job(shop):
+        shop.jobs.pop(0)
+        shop.dead_letters += 1
+
+    drilled = Drilled(Shop(is_broker=True))
+    drilled.drill("pod killed", [WORKER], reject_a_job)
+    assert drilled.not_passed() == [("journey-writes-stuck", "worker", "error")]
+
+
+@pytest.mark.parametrize(
+    ("fault", "findings"),
+    [
+        (_hold_a_job, [("journey-not-tested", "web", "UNKNOWN")]),
+        (_drop_a_job_and_leave_a_chore, [("journey-not-tested", "web", "UNKNOWN")]),
+        (_drop_jobs, [("journey-loses-writes", "worker", "critical")]),
+        (_reserve_a_job_for_90_s, []),
+    ],
+)
+def test_where_jobs_show_nothing_a_reserved_one_is_neither_a_loss_nor_an_excuse(fault, findings):
+    drilled = Drilled(Shop(jobs_have_ids=False, jobs_have_keys=False))
+    drilled.drill("pod killed", [WORKER], fault)
+    assert drilled.not_passed() == findings
+    assert not any(result.not_checked for result in drilled.results())

@@ -80,7 +80,7 @@ def test_whose_fault_it_is(shop: Shop, settings: dict, culprit: str | None) -> N
     if culprit:
         assert (result.status, result.subject, result.evidence[-1]) == ("FAIL", culprit, "log: ERROR no such queue")
     else:
-        assert (result.status, result.beyond_fidelity) == ("UNKNOWN", False)
+        assert (result.status, bool(result.not_checked)) == ("UNKNOWN", False)
 
 
 def _worker_search(lines: list[str], *more: dict) -> WorkerSearch:

@@ -26,7 +26,7 @@ def outcome(event):
     (result,) = judged(judge_drills_at_rate, event)
     if result.status is Status.FAIL:
         return result.severity.value
-    return "not checked" if result.beyond_fidelity else result.status.value
+    return "not checked" if result.not_checked else result.status.value
 
 
 @pytest.mark.parametrize(
@@ -37,7 +37,9 @@ def outcome(event):
         ({"failed": 20}, "error", "warning"),
         ({"failed": 20, "saturated_s": 2}, "error", "warning"),
         ({"failed": 20, "saturated_s": 3}, "not checked", "not checked"),
-        ({"failed": 20, "turned_away": 20}, "not checked", "not checked"),
+        ({"failed": 20, "turned_away": 20}, "UNKNOWN", "not checked"),
+        ({"failed": 20, "saturated_s": 3, "calm_failed": 15}, "error", "warning"),
+        (SLOW | {"failed": 20, "saturated_s": 3}, "error", "not checked"),
         ({"failed": 20} | OTHER_WORK, "UNKNOWN", "not checked"),
         ({"failed": 20} | OTHER_WORK | {"lost_s": 1.0}, "error", "warning"),
         (SLOW, "error", "PASS"),
@@ -60,13 +62,28 @@ def test_a_restart_and_a_lasting_failure_miss_any_objective(harm):
     assert outcome(drill(objective=OBJECTIVE, **harm)) == "error"
 
 
+@pytest.mark.parametrize("excuse", [{"saturated_s": 20}, OTHER_WORK, {"turned_away": 577}])
+@pytest.mark.parametrize("objective", [OBJECTIVE, None])
+def test_nothing_excuses_an_application_that_stays_down(excuse, objective):
+    down = drill({"failed": 577} | excuse, objective=objective, evidence="it still failed 77 s after the load")
+    (result,) = judged(judge_drills_at_rate, down)
+    assert (outcome(down), "77 s" in result.message) == ("error", True)
+    assert outcome(drill({"failed": 577} | excuse, objective=objective)) != "error"
+
+
+@pytest.mark.parametrize(("reason", "expected"), [("livenessProbe", "UNKNOWN"), ("OOMKilled", "error")])
+def test_a_full_machine_may_fail_a_probe_and_ends_no_process(reason, expected):
+    restarts = (Restart(workload=WEB, container="main", reason=reason),)
+    assert outcome(drill({"saturated_s": 20}, objective=OBJECTIVE, restarts=restarts)) == expected
+
+
 @pytest.mark.parametrize(
     ("failed", "more", "expected"),
     [
         (0, {}, "PASS"),
         (4, {}, "not checked"),
         (12, {}, "warning"),
-        (4, {"evidence": "it still failed"}, "warning"),
+        (4, {"evidence": "it still failed"}, "error"),
         (4, {"objective": Objective(p99_ms=200, rate_per_s=50, error_share=0.001)}, "error"),
     ],
 )

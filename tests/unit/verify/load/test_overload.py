@@ -4,6 +4,7 @@ import pytest
 
 from sim.errors import BadInput
 from sim.history import Outcome
+from sim.not_checked import NotChecked
 from sim.support.settings.load_settings import LoadSettings
 from sim.support.settings.objectives import Objective
 from sim.support.settings.project import find_project
@@ -61,6 +62,10 @@ def test_the_search_never_exceeds_the_rate_that_is_allowed():
         (SLOW | {"generator_cores": 0.9}, "machine"),
         (SLOW | {"contention": ((0, 2, 0.6),), "lost_s": 1.2}, "machine"),
         (SLOW | {"contention": ((0, 2, 0.1),), "lost_s": 0.2}, "application"),
+        (SLOW | FAILING | BUSY | {"containers": use(cores=1.2)}, "machine"),
+        (SLOW | FAILING | BUSY | {"containers": use(cores=0.09)}, "application"),
+        (SLOW | FAILING | {"contention": ((0, 9, 0.6),), "lost_s": 5.4}, "machine"),
+        (SLOW | FAILING | {"contention": ((0, 2, 0.6),), "lost_s": 1.2}, "application"),
         (KILLED | BUSY, "memory-limit"),
         (KILLED | BUSY | SLOW, "machine"),
         (FAILING | {"containers": use(DB, connections=9, max_connections=10)}, "connections"),
@@ -102,9 +107,12 @@ def test_a_server_that_is_throttled_at_any_rate_is_not_called_below_its_limits(t
         (after(writes=WriteCount(examined=9)), "PASS"),
         (after(writes=WriteCount(examined=9, lost=1)), "error"),
         (after(writes=WriteCount(examined=9, stuck=1)), "error"),
-        (after(writes=WriteCount(examined=9, lost=3, vanished=2)), "not checked"),
+        (after(writes=WriteCount(examined=9, lost=3, vanished=2)), "UNKNOWN"),
         (after(writes=WriteCount(examined=9, lost=3, vanished=2), restarts=OOM), "error"),
-        (after(writes=WriteCount()), "not checked"),
+        (after(writes=WriteCount()), "UNKNOWN"),
+        (after(writes=WriteCount(message="the search did not get to the end")), "UNKNOWN"),
+        (after(writes=WriteCount(message="its read is a list", not_checked=NotChecked.NO_ACCESS)), "not checked"),
+        (after(Outcome.FAILED, was_turned_away=True, may_be_broken=True), "UNKNOWN"),
         (after(Outcome.FAILED, waited_s=60), "error"),
         (after(Outcome.FAILED, waited_s=60, contention=((0, 60, 0.5),), lost_s=30), "UNKNOWN"),
         (after(Outcome.FAILED, was_turned_away=True), "not checked"),

@@ -55,5 +55,5 @@ def not_passed(results) -> str:
     for result in results:
         if result.status is not Status.PASS:
             outcome = result.severity if result.status is Status.FAIL else result.status
-            words.append(f"{'unchecked' if result.beyond_fidelity else outcome} {result.rule.name}")
+            words.append(f"{'unchecked' if result.not_checked else outcome} {result.rule.name}")
     return ", ".join(words)

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from sim.history import Outcome
+from sim.not_checked import NotChecked
 from sim.result import Severity, Step
 from sim.verify.checks.judge import Evidence, judge_step
 from sim.verify.checks.survives.clients.reconnects import NO_RECONNECT
@@ -175,7 +176,7 @@ def test_contention_excuses_only_a_delay_of_its_own_size(symptom, share: float, 
         (WRITES_LOST.failed(DB, ""), ""),
         (NO_RECONNECT.failed(WEB, "", severity=Severity.WARNING), "error requests-fail"),
         (NO_RECONNECT.failed(BLOG, ""), "error requests-fail"),
-        (WRITES_LOST.unknown(DB, "", beyond_fidelity=True), "error requests-fail"),
+        (WRITES_LOST.unknown(DB, "", not_checked=NotChecked.NO_ACCESS), "error requests-fail"),
         (WRITES_LOST.passed(DB, ""), "error requests-fail"),
     ],
 )

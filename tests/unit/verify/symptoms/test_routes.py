@@ -6,6 +6,7 @@ import pytest
 
 from sim.history import Outcome
 from sim.manifests.discover.connections.ingress_routes import ingress_routes
+from sim.not_checked import NotChecked
 from sim.verify.checks.symptoms.routes import judge_routes
 from sim.verify.events.routes import Reply, RouteChecked, Source
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made, service
@@ -86,7 +87,8 @@ _BUSY = {"contention": ((0, 30, 0.8, 0, 0),)}
         (Source.URL, ["timeout"], _BUSY, "UNKNOWN url-fails"),
         (Source.URL, ["timeout"], {"contention": ((0, 30, 0.2, 0, 0),)}, "error url-fails"),
         (Source.URL, [], {}, "UNKNOWN url-fails"),
-        (Source.URL, [], {"outcome": Outcome.INDETERMINATE}, "unchecked url-fails"),
+        (Source.URL, [], {"outcome": Outcome.INDETERMINATE}, "UNKNOWN url-fails"),
+        (Source.URL, [], {"outcome": Outcome.INDETERMINATE, "not_checked": NotChecked.PROTOCOL}, "unchecked url-fails"),
         (Source.GUESS, [404], {}, ""),
         (Source.GUESS, [501], {}, ""),
         (Source.GUESS, [200, 404], {}, "error requests-fail"),

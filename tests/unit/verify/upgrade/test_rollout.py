@@ -160,4 +160,4 @@ def test_a_drill_that_breaks_off_leaves_the_step_undecided(sides):
 
     shop.cluster.patch = fail
     (result,) = shop.step().results
-    assert (result.rule, result.status, result.beyond_fidelity) == (unfinished(Step.SURVIVES), Status.UNKNOWN, False)
+    assert (result.rule, result.status, bool(result.not_checked)) == (unfinished(Step.SURVIVES), Status.UNKNOWN, False)

@@ -11,6 +11,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import Objects
 from sim.manifests.target.stripping import in_target
+from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule
 from sim.topology.object_id import ObjectId
 
@@ -50,5 +51,5 @@ class Applied:
         return rule.failed(written, message, *evidence, **located)
 
 
-def not_checked(rule: Rule, why: str, *evidence: str, subject: object = "") -> Result:
-    return rule.unknown(subject, why, *evidence, origin=Origin.SIM, beyond_fidelity=True)
+def not_checked(rule: Rule, reason: NotChecked, why: str, subject: object = "") -> Result:
+    return rule.unknown(subject, why, origin=Origin.SIM, not_checked=reason)

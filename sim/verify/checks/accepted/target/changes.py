@@ -13,6 +13,7 @@ from sim.manifests.read.objects import Objects
 from sim.manifests.target.model import Placement, Target, hpa_bounds
 from sim.manifests.target.reading import is_canary
 from sim.manifests.target.stripping import DEFAULT_CLASS
+from sim.not_checked import NotChecked
 from sim.result import Result, Rule, Severity
 from sim.support.wording import counted, listed, plural
 from sim.topology.marked_yaml import Plain
@@ -62,7 +63,9 @@ def rejection_results(target: Target, applied: Applied, placement: Placement) ->
 
 def _without_failure(rule: Rule, unlisted: list[str]) -> Result:
     if unlisted:
-        return not_checked(rule, f"The target does not say which {listed(map(plural, unlisted))} it has.")
+        return not_checked(
+            rule, NotChecked.NO_ACCESS, f"The target does not say which {listed(map(plural, unlisted))} it has."
+        )
     return rule.passed("", f"Not found: {rule.title[0].lower()}{rule.title[1:]}")
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from sim.facts import Facts
 from sim.manifests.target.model import Answer, Placement, Question, Shortfall, Target, workload_of
+from sim.not_checked import NotChecked
 from sim.result import Result, Severity
 from sim.support.wording import counted, listed
 from sim.topology.object_id import ObjectId
@@ -40,15 +41,19 @@ def fit_results(target: Target, applied: Applied, placement: Placement) -> Itera
         failures = [_failure(target, applied, placement, answer, short) for answer, short in _worst(answers)]
         yield from failures
         if not answers and (why := doubt or _why_not_asked(question, placement)):
-            yield not_checked(rule, why)
+            yield not_checked(rule, NotChecked.NO_ACCESS if doubt else NotChecked.NOTHING_TO_TEST, why)
         elif answers and not failures:
-            yield not_checked(rule, doubt) if doubt else _success(answers)
+            yield not_checked(rule, NotChecked.NO_ACCESS, doubt) if doubt else _success(answers)
     preempted = list(_preempted(placement))
     yield from preempted or [
-        not_checked(rules.PREEMPTS, doubt) if doubt else rules.PREEMPTS.passed("", "No pod is preempted.")
+        not_checked(rules.PREEMPTS, NotChecked.NO_ACCESS, doubt)
+        if doubt
+        else rules.PREEMPTS.passed("", "No pod is preempted.")
     ]
     for known, why in placement.left_out.items():
-        yield not_checked(rules.NO_ROOM, f"It was left out of the placement: {why}.", subject=known)
+        yield not_checked(
+            rules.NO_ROOM, NotChecked.NO_OPERATOR, f"It was left out of the placement: {why}.", subject=known
+        )
 
 
 def _doubt(target: Target, applied: Applied, placement: Placement) -> str:

@@ -7,9 +7,10 @@ from dataclasses import dataclass
 
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import counted, listed
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.checks.survives.clients.liveness import judge_liveness
 from sim.verify.checks.survives.requests import failed, failures_in_words
 from sim.verify.checks.survives.turns import Turn, turns_in
@@ -84,7 +85,7 @@ def _judge_outage(turn: Turn, outage: Held, subjects: Subjects) -> Result:
     details: Details = {"aspect": turn.drill, "place": subjects.place(subject), "numbers": numbers}
     if not affected and not any(impact.sent for impact in impacts):
         message = f"{what}: its clients stayed Ready, but sim knows no HTTP path of theirs that answered before it."
-        return BLAST_RADIUS.unknown(subject, message, **details | NOT_CHECKED)
+        return BLAST_RADIUS.unknown(subject, message, **details | not_checked(NotChecked.NO_BASELINE))
     evidence = [f"{subjects.name(impact.program)}: {_describe_impact(impact)}" for impact in impacts]
     if together := other_dependencies_down(turn, outage, affected):
         evidence.append(f"at the same time as {subjects.names(together)}, which some of them need too")

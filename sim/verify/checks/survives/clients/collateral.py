@@ -9,10 +9,11 @@ from dataclasses import dataclass
 from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import listed
 from sim.verify.checks.contention import shortage_in
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.checks.survives.requests import failed, fails_mostly, failures_in_words
 from sim.verify.checks.survives.turns import Turn, turns_in
 from sim.verify.events.clients import Request, RouteName, TriedAlone
@@ -136,7 +137,7 @@ def _fails_with_it(exposure: _Exposure, routes: Sequence[RouteName], proof: str,
     if is_a_hang:
         details["mend"] = _ADD_A_TIMEOUT.format(names)
         if shortage := shortage_in(turn.end, _STALL_S):
-            return COLLATERAL.unknown(program, message, failures, shortage, **details | NOT_CHECKED)
+            return COLLATERAL.unknown(program, message, failures, shortage, **details | not_checked(NotChecked.MACHINE))
     return COLLATERAL.failed(program, message, failures, proof, **details)
 
 

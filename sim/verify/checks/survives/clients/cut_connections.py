@@ -7,8 +7,9 @@ from collections.abc import Iterator, Sequence
 from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Severity
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, last_error_line
+from sim.verify.checks.subjects import Subjects, last_error_line, not_checked
 from sim.verify.checks.survives.clients.reconnects import NO_RECONNECT
 from sim.verify.events.connections import ConnectionCut
 
@@ -33,7 +34,7 @@ def _judge_cut(cut: ConnectionCut, subjects: Subjects) -> Result:
     what = f"Its connection to {peer} kept receiving data, and had not returned {cut.waited_s:.0f} s after it was cut."
     if cut.outcome is Outcome.INDETERMINATE and not cut.message:
         why = "no restart brought it back either, so it may not be needed"
-        return NO_RECONNECT.unknown(cut.target, what, why, **details | NOT_CHECKED)
+        return NO_RECONNECT.unknown(cut.target, what, why, **details | not_checked(NotChecked.NO_BASELINE))
     effect = f"{cut.message} until sim restarted its pods" if cut.message else "it returned when sim restarted its pods"
     details |= {"mend": _OPEN_AGAIN, "severity": Severity.ERROR if cut.message else Severity.WARNING}
     return NO_RECONNECT.failed(cut.target, what, effect, *last_error_line(cut.log), **details)

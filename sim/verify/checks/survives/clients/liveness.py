@@ -7,11 +7,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from sim.facts import Facts
+from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Severity, measured
 from sim.support.wording import counted
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.predicted.liveness import CASCADE
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named
+from sim.verify.checks.subjects import Subjects, container_named, not_checked
 from sim.verify.checks.survives.turns import Turn
 from sim.verify.events.drill_names import HANG
 from sim.verify.events.drills import Held
@@ -144,11 +145,11 @@ def _judge_not_restarted(program: str, exposures: Sequence[_Exposure], details: 
     if too_short := [exposure for exposure in exposures if exposure.was_too_short]:
         acts_after_s = too_short[0].acts_after_s
         message = f"Its liveness probe acts only after {acts_after_s:.0f} s, which is longer than sim holds a fault."
-        return _RULE.unknown(program, message, **details | NOT_CHECKED)
+        return _RULE.unknown(program, message, **details | not_checked(NotChecked.TOO_LONG))
     names = subjects.names(exposure.outage.target for exposure in exposures)
     if any(exposure.has_half_the_signs() for exposure in exposures):
         message = f"Its liveness probe failed or a container was restarted without {names}, but sim did not see both."
-        return _RULE.unknown(program, message, **details | NOT_CHECKED)
+        return _RULE.unknown(program, message, **details | not_checked(NotChecked.NO_FAULT))
     shortest_s = min(exposure.outage.held_s for exposure in exposures)
     drills = ", ".join(dict.fromkeys(exposure.turn.drill for exposure in exposures))
     message = f"Its liveness probe restarted nothing in {shortest_s:.0f} s without {names} ({drills})."

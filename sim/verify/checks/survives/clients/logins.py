@@ -8,7 +8,7 @@ from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Rule, Severity, Step
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, log_lines
+from sim.verify.checks.subjects import Subjects, end_of_log, log_lines
 from sim.verify.events.connections import LoginRejected
 
 LOGIN_REJECTED = Rule(
@@ -38,7 +38,7 @@ def _rejected(rejection: LoginRejected, subjects: Subjects) -> Result:
     evidence += log_lines(rejection.log)
     if rejection.doubt:
         message = f"{server} rejects its logins here, but {rejection.doubt}."
-        return LOGIN_REJECTED.unknown(program, message, *evidence, **details | NOT_CHECKED)
+        return LOGIN_REJECTED.unknown(program, message, *evidence, **details)
     details["facts"] = Facts(referenced=rejection.server, quotes=end_of_log(rejection.log))
     message = f"{server} rejects its logins."
     if rejection.has_session:

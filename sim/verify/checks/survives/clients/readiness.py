@@ -10,10 +10,11 @@ from http import HTTPStatus
 from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_in, undecided_by
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named
+from sim.verify.checks.subjects import Subjects, container_named, not_checked
 from sim.verify.checks.survives.requests import how_it_failed
 from sim.verify.checks.survives.turns import Turn, turns_in
 from sim.verify.events.clients import CutOffPath, ReadinessTried
@@ -135,7 +136,7 @@ def _not_taken_down(exposures: Sequence[_Exposure], subjects: Subjects) -> Resul
             # Other work may have failed the path before the outage, and must not hide that it was cut off.
             if exposure.tried.cut_off and not exposure.has_restarted and (shortage := shortage_in(end)):
                 return READINESS_CASCADE.unknown(program, message, shortage, **details | undecided_by(end))
-            return READINESS_CASCADE.unknown(program, message, **details | NOT_CHECKED)
+            return READINESS_CASCADE.unknown(program, message, **details | not_checked(NotChecked.NO_FAULT))
     evidence = [
         f"without {subjects.names(exposure.faulted)}: "
         + ("none of the paths that sim knows worked" if exposure.tried.needs_it else "its probe was not seen to fail")

@@ -11,12 +11,13 @@ from sim.history import Observation, Outcome
 from sim.manifests.audit.storage_advice import persistence_fix
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import is_supplied
+from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.discovered.usage_access import Waits
 from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.doubts.failure import NETWORK_ERROR
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, log_lines
+from sim.verify.checks.subjects import Subjects, end_of_log, log_lines, not_checked
 from sim.verify.checks.survives.requests import failed, how_it_failed
 from sim.verify.checks.survives.turns import Turn, all_needs, turns_in
 from sim.verify.checks.telling_lines import misses_data
@@ -220,7 +221,7 @@ def _never_stuck(
         message = (
             f"It is not known whether it reconnects: sim saw no request fail without {names} and succeed afterwards."
         )
-        yield NO_RECONNECT.unknown(program, message, **details | NOT_CHECKED)
+        yield NO_RECONNECT.unknown(program, message, **details | not_checked(NotChecked.NO_BASELINE))
 
 
 def _with_recovery_time(passed: Result, turns: Sequence[Turn]) -> Result:

@@ -17,10 +17,11 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import is_declared_cache
 from sim.manifests.read.values import entries
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.discovered.container import FieldPath
 from sim.verify.checks.contention import doubt_of
-from sim.verify.checks.subjects import NOT_CHECKED, ONLY_A_STAND_IN, Subjects, log_lines
+from sim.verify.checks.subjects import ONLY_A_STAND_IN, Subjects, log_lines, not_checked
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
 from sim.verify.events.common import NotReady
 from sim.verify.events.drills import DrillSubject
@@ -154,7 +155,9 @@ def judge_not_drilled(server: Server, why: str, subjects: Subjects) -> Result:
     details: Details = {"place": subjects.inventory.locate(server.workload.id)}
     if server.store.ledger is None and not server.is_operated:
         details["mend"] = "Add a journey with a read whose writes only this server keeps. Its drills then count for it."
-    return WRITES_LOST.unknown(server.workload.id, f"Its writes were not checked: {why}.", **details | NOT_CHECKED)
+    return WRITES_LOST.unknown(
+        server.workload.id, f"Its writes were not checked: {why}.", **details | not_checked(NotChecked.NO_ACCESS)
+    )
 
 
 def predicted_loss(server: Server, subjects: Subjects) -> Result | None:

@@ -6,10 +6,11 @@ from collections.abc import Iterator, Sequence
 
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted.failover import NO_FAILOVER
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, fidelity_of
+from sim.verify.checks.subjects import Subjects, fidelity_of, not_checked
 from sim.verify.events.servers import Failover
 
 _RULE = measured(NO_FAILOVER)
@@ -34,14 +35,14 @@ def _judge(failover: Failover, details: Details) -> Result:
     cut_off = f"{failover.primary} was cut off from its replicas and from {monitor} for {waited_s:.0f} s"
     if failover.outcome is Outcome.INDETERMINATE:
         message = "No replica took over. Its operator may wait for the node to fail, and that stayed Ready."
-        return _RULE.unknown(subject, message, cut_off, **details | NOT_CHECKED)
+        return _RULE.unknown(subject, message, cut_off, **details | not_checked(NotChecked.OTHER_NODES))
     if failover.message:
         obstacle = f"{monitor} cannot fail over: {failover.message}"
         details = details | {"mend": failover.fix}
         return _RULE.failed(subject, "No replica takes over from the primary.", cut_off, obstacle, **details)
     if waited_s < failover.allowed_s:
         message = f"No replica took over, but the settings of {monitor} allow {failover.allowed_s:.0f} s."
-        return _RULE.unknown(subject, message, cut_off, **details | NOT_CHECKED)
+        return _RULE.unknown(subject, message, cut_off, **details | not_checked(NotChecked.TOO_LONG))
     if shortage := shortage_in(failover):
         message = f"No replica took over, but {shortage}."
         return _RULE.unknown(subject, message, cut_off, **details | {"shortage": shortage})

@@ -12,10 +12,11 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries
+from sim.not_checked import NotChecked
 from sim.result import Result, Rule, Severity, Step
 from sim.servers.discovered.container import FieldPath
 from sim.support.wording import counted, some
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, container_named
+from sim.verify.checks.subjects import Subjects, container_named, not_checked
 from sim.verify.events.event import copy_of
 from sim.verify.events.files import DATABASE, DIRECTORY, DataFiles, FilesCompared
 from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, journey_name
@@ -68,7 +69,8 @@ def judge_files(observations: Sequence[Observation], inventory: Inventory) -> It
             yield _kept(subject, kept, subjects)
         elif unchecked := [turn for turn in turns if not turn.at_risk]:
             message = f"Its files were not checked: {unchecked[0].message or 'it had none'}."
-            yield FILES_LOST.unknown(subject, message, **NOT_CHECKED | {"place": subjects.place(subject)})
+            reason = NotChecked.NO_ACCESS if unchecked[0].message else NotChecked.NOTHING_TO_TEST
+            yield FILES_LOST.unknown(subject, message, **not_checked(reason) | {"place": subjects.place(subject)})
 
 
 def _is_on_a_journey(subject: str, observations: Sequence[Observation]) -> bool:

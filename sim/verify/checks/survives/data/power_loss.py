@@ -8,12 +8,13 @@ from dataclasses import replace
 from sim.checks.findings import Findings
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
 from sim.servers.discovered.container import parse_image
 from sim.servers.discovered.tuning import Unsynced
 from sim.verdict import Status
 from sim.verify.checks.predicted.flush import UNSAFE_FLUSH, describe_risks, fix_details, named
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.checks.survives.data.durability import entries_of, judge_drill
 from sim.verify.checks.survives.data.server_settings import TunedServer, tuned_servers
 from sim.verify.checks.survives.drill_runs import DrillRun, drills_in
@@ -94,7 +95,9 @@ def _judge_not_started(
         return down
     if any(container.init for container in tuned.server.workload.containers):
         doubt = "its init containers may repair that: they run again after a node's reboot, and did not here"
-        return down.rule.unknown(subject, down.message, *down.evidence, doubt, **details | NOT_CHECKED)
+        return down.rule.unknown(
+            subject, down.message, *down.evidence, doubt, **details | not_checked(NotChecked.OTHER_NODES)
+        )
     to_blame = [setting for setting in unsynced if setting.tears_its_log or not setting.window]
     if not to_blame or cause.reason != "CrashLoopBackOff":
         return down

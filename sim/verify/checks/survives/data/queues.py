@@ -8,11 +8,12 @@ from collections.abc import Iterator, Sequence
 from sim.checks.recovery import lasted
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step, measured
 from sim.servers.discovered.clustering import Queue, Queues
 from sim.support.wording import counted
 from sim.verify.checks.predicted.queues import NOT_DURABLE, ON_ONE_NODE
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, fidelity_of
+from sim.verify.checks.subjects import Subjects, fidelity_of, not_checked
 from sim.verify.checks.survives.drill_runs import by_workload, drills_in
 from sim.verify.events.servers import QueueModel, QueuesRead
 
@@ -42,7 +43,9 @@ def judge_queues(observations: Sequence[Observation], inventory: Inventory) -> I
         details: Details = {"place": subjects.place(subject), "fidelity": fidelity_of(subject, history)}
         successful = [read for read in reads if read.is_ok]
         if not successful:
-            yield _ON_ONE_NODE.unknown(subject, "Its queues were not read.", reads[0].message, **details | NOT_CHECKED)
+            yield _ON_ONE_NODE.unknown(
+                subject, "Its queues were not read.", reads[0].message, **details | not_checked(NotChecked.NO_ACCESS)
+            )
             continue
         for queue in _as_first_seen(successful):
             yield from _judge_queue(queue, successful[0].pods, broker, history, details | {"aspect": queue.label})

@@ -12,11 +12,12 @@ from sim.checks.ledger import named
 from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity
 from sim.servers.discovered.usage import Role
 from sim.support.wording import listed
 from sim.verify.checks.starts.running import Running
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, last_error_line
+from sim.verify.checks.subjects import Subjects, end_of_log, last_error_line, not_checked
 from sim.verify.checks.survives.journeys.blame import Blame
 from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_UPGRADE, JOURNEY_FAILS, NOT_TESTED, RuleSet
 from sim.verify.checks.survives.journeys.turns import Turn, turns_of
@@ -77,7 +78,7 @@ def judge_trials(observations: Sequence[Observation], inventory: Inventory) -> I
         if journey.culprit:
             yield _not_working(journey, Running(observations, inventory))
         else:
-            yield judge.works() if journey.is_ok else replace(judge.not_tried(), beyond_fidelity=False)
+            yield judge.works() if journey.is_ok else replace(judge.not_tried(), not_checked=None)
 
 
 def transcripts_in(observations: Sequence[Observation]) -> dict[str, list[str]]:
@@ -162,7 +163,9 @@ class _Judge:
             if by_drill:
                 what = f"does not show that {self.subjects.name(worker)} held a job ({', '.join(by_drill)})."
                 reasons = sorted(set(by_drill.values()))
-                details = NOT_CHECKED | {"mend": " ".join(_KEEP_BUSY[reason] for reason in reasons)}
+                details = not_checked(NotChecked.NO_FAULT) | {
+                    "mend": " ".join(_KEEP_BUSY[reason] for reason in reasons)
+                }
                 details["facts"] = Facts(
                     drills=tuple(drill for drill in by_drill if by_drill[drill] in _WITHOUT_BACKLOG)
                 )
@@ -260,7 +263,7 @@ class _Judge:
         if not count.is_ok:
             return count.message, count.outcome is Outcome.FAILED
         if balance.vanished and turn.drill in self.drills_with_jobs:
-            return "they are gone, but sim has run the Jobs again, and one may have removed them", False
+            return "they are gone, but sim has run the Jobs again, and one may have removed them", True
         if not balance.acknowledged and not (balance.lost or balance.repeated):
             failure = balance.writes[-1].message if balance.writes else "none was sent"
             return f"none was acknowledged: {failure}", True
@@ -277,9 +280,9 @@ class _Judge:
         if reasons := [*stops, *reasons]:
             what, is_open = max(reasons, key=lambda reason: reason[1])
             others = dict.fromkeys(f"it {other}" for other, _ in reasons if other != what)
-            yield self._unknown(f"{what}.", {} if is_open else NOT_CHECKED, *others)
+            yield self._unknown(f"{what}.", {} if is_open else not_checked(NotChecked.REPORTED_ELSEWHERE), *others)
         elif not turns:
-            yield self._unknown("met no drill.", NOT_CHECKED)
+            yield self._unknown("met no drill.", not_checked(NotChecked.NOTHING_TO_TEST))
 
     def works(self) -> Result:
         subject = self.journey.entries[0]
@@ -292,9 +295,13 @@ class _Judge:
         details: Details = {"mend": journey.fix}
         evidence = journey.evidence.splitlines()
         if journey.part == ops.UPGRADE:  # the new version may have added its requests
-            return self._unknown(f"did not run on the old version: {journey.message}.", NOT_CHECKED, *evidence)
+            return self._unknown(
+                f"did not run on the old version: {journey.message}.", not_checked(NotChecked.NO_BASELINE), *evidence
+            )
         if journey.outcome is Outcome.INDETERMINATE:
-            return self._unknown(f"was not checked: {journey.message}.", details | NOT_CHECKED, *evidence)
+            return self._unknown(
+                f"was not checked: {journey.message}.", details | not_checked(NotChecked.REPORTED_ELSEWHERE), *evidence
+            )
         return self._unknown(f"fails before any fault: {journey.message.removesuffix('.')}.", details, *evidence)
 
     def _unknown(self, what: str, details: Details, *evidence: str, subject: str = "") -> Result:

@@ -6,10 +6,11 @@ from collections.abc import Sequence
 
 from sim.history import Observation, Outcome
 from sim.manifests.discover.model import Server
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
 from sim.support.wording import some
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.checks.survives.data.durability import entries_of, storage_facts
 from sim.verify.checks.survives.drill_runs import acknowledged_writes
 from sim.verify.events.upgrade import DataRead, KeptData, StartChange
@@ -22,7 +23,9 @@ def judge_data(read: DataRead, history: Sequence[Observation], began_s: float, s
     server = subjects.servers[subject]
     details: Details = {"place": predicted.data_place(server, subjects.inventory)}
     if read.outcome is Outcome.INDETERMINATE:
-        return LOSES_DATA.unknown(subject, f"Its data was not checked: {read.message}.", **details | NOT_CHECKED)
+        return LOSES_DATA.unknown(
+            subject, f"Its data was not checked: {read.message}.", **details | not_checked(NotChecked.NO_ACCESS)
+        )
     if data is None:
         return LOSES_DATA.unknown(subject, "Its data could not be read afterwards.", read.message, **details)
     written = acknowledged_writes(history)

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from sim.facts import Facts
+from sim.not_checked import NotChecked
 from sim.result import Details, Place, Result, Severity
 from sim.support.wording import some
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.checks.survives.data.files import what_is_kept, what_is_lost, where_it_was
 from sim.verify.checks.survives.upgrade.data import LOSES_DATA
 from sim.verify.events.files import DataFiles, FilesUpgraded, MountAfterUpgrade
@@ -19,7 +20,7 @@ def judge_upgraded_files(seen: FilesUpgraded, subjects: Subjects) -> Result:
     details: Details = {"aspect": predicted.OF_FILES, "place": subjects.place(subject)}
     if not seen.is_ok or not seen.mounts:
         message = f"Its files were not checked: {seen.message or 'its pod had no PVC'}."
-        return LOSES_DATA.unknown(subject, message, **details | NOT_CHECKED)
+        return LOSES_DATA.unknown(subject, message, **details | not_checked(NotChecked.NO_ACCESS))
     left = [mount for mount in seen.mounts if mount.moved and not mount.is_still_mounted]
     if with_data := [mount for mount in left if not mount.has_only_transient_files]:
         return _left_behind(seen, with_data, subjects)
@@ -29,7 +30,7 @@ def judge_upgraded_files(seen: FilesUpgraded, subjects: Subjects) -> Result:
     if others := [mount.path for mount in seen.mounts if not mount.is_still_mounted or mount.path in with_losses]:
         why = "had only logs, caches or temporary files" if left else "may be filled in a way that sim cannot follow"
         message = f"Its files were not checked: its new pods have another volume at {some(others)}, which {why}."
-        return LOSES_DATA.unknown(subject, message, **details | NOT_CHECKED)
+        return LOSES_DATA.unknown(subject, message, **details | not_checked(NotChecked.NO_ACCESS))
     message = f"Its new pods have the volume that the old ones had at {some([mount.path for mount in seen.mounts])}"
     if kept := list(map(what_is_kept, seen.data)):
         message += f", with {some(kept)}"

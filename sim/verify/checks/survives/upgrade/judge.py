@@ -7,11 +7,12 @@ from dataclasses import replace
 
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step, measured
 from sim.support.wording import counted
 from sim.verify.checks.contention import doubt_of, shortage_behind
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, not_ready_evidence, not_ready_facts
+from sim.verify.checks.subjects import Subjects, not_checked, not_ready_evidence, not_ready_facts
 from sim.verify.checks.survives.drill_runs import by_workload
 from sim.verify.checks.survives.upgrade.data import judge_data
 from sim.verify.checks.survives.upgrade.files import judge_upgraded_files
@@ -61,7 +62,9 @@ def judge_upgrade(observations: Sequence[Observation], inventory: Inventory) -> 
     """The results of the drill's own part of the history. Without an old side there is no such part."""
     subjects = Subjects(inventory)
     for omission in UpgradeLeftOut.all_in(observations):
-        yield NOT_TRIED.unknown("", f"The upgrade over data was not checked: {omission.why}.", **NOT_CHECKED)
+        yield NOT_TRIED.unknown(
+            "", f"The upgrade over data was not checked: {omission.why}.", **not_checked(NotChecked.NO_FAULT)
+        )
     began = UpgradeBegan.first_in(observations)
     if began is None:
         return
@@ -104,7 +107,7 @@ def _judge_update(update: Update, subjects: Subjects) -> Iterator[Result]:
         yield REJECTED.failed(subject, message, update.message, **details | {"severity": Severity.ERROR, "mend": fix})
     else:  # such as a larger PVC, which depends on the storage class
         message = "sim's cluster did not accept its update, and yours may."
-        yield REJECTED.unknown(subject, message, update.message, **details | NOT_CHECKED)
+        yield REJECTED.unknown(subject, message, update.message, **details | not_checked(NotChecked.OTHER_NODES))
 
 
 def _judge_server_side_update(dry_run: ServerSideUpdate, subjects: Subjects) -> Result:
@@ -120,7 +123,9 @@ def _judge_rollout(rollout: Upgraded, subjects: Subjects) -> Result:
     subject, cause = rollout.target, rollout.cause
     details: Details = {"place": subjects.place(subject), "fidelity": rollout.fidelity}
     if rollout.outcome is Outcome.INDETERMINATE or (rollout.is_ok and rollout.not_shown):
-        return STALLS.unknown(subject, f"Its upgrade was not checked: {rollout.not_shown}.", **details | NOT_CHECKED)
+        return STALLS.unknown(
+            subject, f"Its upgrade was not checked: {rollout.not_shown}.", **details | not_checked(NotChecked.NO_FAULT)
+        )
     if cause is None:
         message = "Its new pods became Ready." if rollout.replaced else "It is Ready, and kept its pods."
         return STALLS.passed(subject, message, **details)

@@ -6,9 +6,10 @@ from collections.abc import Iterator, Sequence
 
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects
+from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.events import operations as ops
 from sim.verify.events.upgrade import Login
 
@@ -43,7 +44,9 @@ def _judge_not_broken(server: Server, after: Sequence[Login], details: Details) 
     accepted = [login.account for login in after if login.is_ok]
     if untestable := [login for login in after if not login.is_ok and (login.is_new or not accepted)]:
         message = "sim cannot log in with these accounts on an empty volume, either."
-        return BREAKS_LOGIN.unknown(server.workload.id, message, *_describe_logins(untestable), **details | NOT_CHECKED)
+        return BREAKS_LOGIN.unknown(
+            server.workload.id, message, *_describe_logins(untestable), **details | not_checked(NotChecked.NO_BASELINE)
+        )
     return BREAKS_LOGIN.passed(server.workload.id, f"After the upgrade it accepts: {', '.join(accepted)}.", **details)
 
 

@@ -9,11 +9,12 @@ from http import HTTPStatus
 from sim.checks.recovery import lasted
 from sim.facts import Facts, Problem
 from sim.history import Observation, Outcome
+from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import counted
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import NOT_CHECKED, Subjects, end_of_log, log_lines
+from sim.verify.checks.subjects import Subjects, end_of_log, log_lines, not_checked
 from sim.verify.checks.survives.requests import failures_in_words, how_it_failed, requests_after_good_baseline
 from sim.verify.events.clients import Request
 from sim.verify.events.upgrade import Answers, ServiceGap
@@ -91,7 +92,7 @@ def judge_downtime(gap: ServiceGap, history: Sequence[Observation], began_s: flo
     details["mend"] = "Let old and new pods both work during the rollout, and be Ready only when they do."
     if (shortage := shortage_in(gap)) and any(request.failure == "timeout" for request in failures):
         details["shortage"] = shortage
-        return DOWNTIME.unknown(gap.target, message, *evidence, shortage, **details | NOT_CHECKED)
+        return DOWNTIME.unknown(gap.target, message, *evidence, shortage, **details | not_checked(NotChecked.MACHINE))
     return _judge_downtime(gap, message, evidence, details)
 
 
@@ -99,7 +100,9 @@ def _judge_downtime(gap: ServiceGap, message: str, evidence: Sequence[str], deta
     """FAIL, unless every rollout has that downtime."""
     if gap.expected:
         details = details | {"severity": Severity.WARNING, "mend": ""}
-        return DOWNTIME.unknown(gap.target, message, gap.expected, *evidence, **details | NOT_CHECKED)
+        return DOWNTIME.unknown(
+            gap.target, message, gap.expected, *evidence, **details | not_checked(NotChecked.AS_DESIGNED)
+        )
     return DOWNTIME.failed(gap.target, message, *evidence, **details)
 
 
@@ -114,7 +117,9 @@ def _judge_no_downtime_seen(
     on_any_path = _longest_failure(during)
     if _duration_s(on_any_path) >= _NO_ANSWER_THRESHOLD_S:
         message = "Its requests failed during the upgrade, but some had done so before it, too."
-        return DOWNTIME.unknown(gap.target, message, failures_in_words(on_any_path), **details | NOT_CHECKED)
+        return DOWNTIME.unknown(
+            gap.target, message, failures_in_words(on_any_path), **details | not_checked(NotChecked.NO_BASELINE)
+        )
     message = "It had an endpoint throughout"
     if with_baseline:
         message += f", and {counted(len(with_baseline), 'request')} saw no downtime"

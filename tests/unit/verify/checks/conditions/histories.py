@@ -48,4 +48,4 @@ def verdicts(results: Iterable[Result], rule: str) -> str:
 def _verdict(result: Result) -> str:
     if result.status is Status.FAIL:
         return result.severity.value
-    return "not checked" if result.beyond_fidelity else result.status.value
+    return "not checked" if result.not_checked else result.status.value

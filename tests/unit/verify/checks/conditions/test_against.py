@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 
 from sim.facts import Facts
+from sim.not_checked import NotChecked
 from sim.result import Result, Rule, Severity, Step
 from sim.verdict import Fidelity, Status
 from sim.verify.checks.against import compare_results
@@ -47,7 +48,7 @@ _ON_ANOTHER_IMAGE = replace(_KEPT, fidelity=Fidelity.SAME_SOFTWARE)
 _AUDITED = Rule("audited", Step.ACCEPTED, Severity.ERROR, "A mistake")
 _CASES = {
     "a new doubt": ([_KEPT], [_DOUBT], "undecided"),
-    "newly not checked, although its image ran": ([_KEPT], [replace(_DOUBT, beyond_fidelity=True)], ""),
+    "newly not checked, although its image ran": ([_KEPT], [replace(_DOUBT, not_checked=NotChecked.NO_ACCESS)], ""),
     "new, but accepted": ([_KEPT], [replace(_ERROR, accepted="a cache")], ""),
     "a new note": ([_KEPT], [_NOTE], ""),
     "a warning became a note": ([_WARNING], [_NOTE], "unchanged"),
@@ -69,7 +70,7 @@ _CASES = {
         "worse, better",
     ),
     "new in step 1, of which a part was not checked": (
-        [_AUDITED.unknown("", "no server", beyond_fidelity=True)],
+        [_AUDITED.unknown("", "no server", not_checked=NotChecked.NO_ACCESS)],
         [_AUDITED.failed(_DB, "no")],
         "worse",
     ),

@@ -219,7 +219,7 @@ def test_a_busy_machine_does_not_hide_a_path_that_was_cut_off_by_failing_it_befo
 
     (result,) = judge_readiness([*during, end], SHOP)
 
-    assert (result.status, result.beyond_fidelity, bool(result.shortage)) == (
+    assert (result.status, bool(result.not_checked), bool(result.shortage)) == (
         "UNKNOWN",
         not lost_share,
         bool(lost_share),

@@ -154,3 +154,21 @@ def test_a_bucket_is_missing_only_if_its_real_job_has_completed_and_all_were_lis
     job = deployment("setup") | {"kind": "Job", "apiVersion": "batch/v1"}
     history = [start(job, **of_job), seen(ops.BUCKETS_MADE, job, buckets=["images"], path=[]), *tests]
     assert verdicts(judge_buckets(history, inventory_of(STORE, job), None), "bucket-missing") == expected
+
+
+@pytest.mark.parametrize(
+    ("spec", "expected"),
+    [
+        ({"endpointSelector": {}}, "not checked"),
+        ({"endpointSelector": {"matchLabels": {"k8s:app": DATABASE["metadata"]["name"]}}}, "not checked"),
+        ({"endpointSelector": {"matchLabels": {"io.cilium.k8s.policy.serviceaccount": "cache"}}}, "not checked"),
+        ({"selector": "app == 'blog'"}, "not checked"),
+        ({"endpointSelector": {"matchLabels": {"app": "blog"}}}, "warning"),
+        ({"selector": {"matchLabels": {"app": "blog"}}}, "warning"),
+    ],
+)
+def test_a_foreign_policy_excuses_an_open_connection_only_of_pods_that_it_may_select(spec, expected):
+    foreign = made("CiliumNetworkPolicy", "deny", "cilium.io/v2", spec=spec)
+    history = [CANARY, probe(ops.STRANGER, DATABASE, "connected")]
+    results = judge_isolated(history, inventory_of(DATABASE, foreign), None, {})
+    assert verdicts(results, "server-open-to-cluster") == expected

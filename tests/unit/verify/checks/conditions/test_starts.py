@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import pytest
 
-from sim.result import Step
 from sim.verify.checks.doubts.failure import Failure
 from sim.verify.checks.doubts.on_foreign_nodes import doubt_about_api_server
-from sim.verify.checks.judge import Evidence, judge_step
-from sim.verify.checks.outcome import step_status
+from sim.verify.checks.doubts.on_own_cluster import doubt_about_login
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.starts.running import Running
+from sim.verify.checks.subjects import Subjects
 from sim.verify.deployment.operators.ignored import ignored_fields
 from sim.verify.events import operations as ops
+from sim.verify.events.start import Start
 from tests.unit.samples.verifications.verify_live_sample import (
     deployment,
     env,
@@ -30,6 +28,7 @@ from tests.unit.verify.checks.starts_helpers import start
 _WEB = deployment("web", "shop/app:1.2")
 _OUTSIDE = deployment("web", env=env(PAY_URL="https://pay.example.com"))
 _INSIDE = deployment("web", env=env(API_URL="http://api"))
+_PRIVILEGED = deployment("web", securityContext={"privileged": True})
 _MISSES_A_SECRET = {"reason": "FailedMount", "message": 'secret "tls" not found'}
 _A_VALUE = {"guesses": [{"holder": "app", "keys": ["key"], "readers": ["API_KEY", "/keys"], "has_all_keys": True}]}
 _ANY_VALUES = {"guesses": [{"holder": "app"}]}
@@ -92,6 +91,13 @@ _CASES = {
         _MISSES_A_SECRET,
         "UNKNOWN",
     ),
+    "one with a longer name": (
+        [_WEB, made("SealedSecret", "tl")],
+        {**_MISSES_A_SECRET, "message": "shop/tls"},
+        "error",
+    ),
+    "privileges that it lacks": ([_PRIVILEGED], {"log": "mount: operation not permitted"}, "UNKNOWN"),
+    "which misspell no script": ([_PRIVILEGED], {"log": "python: can't open file '/mian.py'"}, "error"),
     "in another namespace": ([_WEB, made("SealedSecret", "tls", namespace="blog")], _MISSES_A_SECRET, "error"),
 }
 
@@ -146,18 +152,6 @@ def test_a_stand_in_excuses_a_closed_port_only_if_that_has_a_number(is_open, sta
     )
 
 
-@pytest.mark.parametrize(("has_started", "status"), [(True, "PASS"), (False, "UNKNOWN")])
-def test_a_doubt_does_not_let_the_step_pass_beside_a_healthy_application(has_started, status):
-    other = deployment("other")
-    starts = [
-        seen(ops.CLUSTER, "", shared=False),
-        start(other, is_application=True, own_program=True),
-        start(_WEB, ok=has_started, ignored_fields=[], **_A_VALUE),
-    ]
-    evidence = Evidence([replace(each, scenario=ops.STARTS) for each in starts], inventory_of(_WEB, other), None)
-    assert step_status(judge_step(Step.STARTS, [Step.STARTS], evidence, finished=True), strict=False) == status
-
-
 @pytest.mark.parametrize(
     ("field", "real_groups", "is_ignored"),
     [("additionalConfig", (), False), ("advancedConfig", (), True), ("advancedConfig", ["rabbitmq.com"], False)],
@@ -166,3 +160,12 @@ def test_a_stand_in_says_which_fields_it_ignores(field, real_groups, is_ignored)
     broker = made("RabbitmqCluster", "mq", "rabbitmq.com/v1beta1", spec={"replicas": 1, "rabbitmq": {field: "a"}})
     ignored = ignored_fields(inventory_of(broker, _WEB), real_groups=real_groups)
     assert list(ignored.values()) == [[f"spec.rabbitmq.{field} of RabbitmqCluster mq"]] * is_ignored
+
+
+@pytest.mark.parametrize(("needs", "is_doubted"), [(["Deployment shop/db"], True), ([], False)])
+def test_a_job_that_did_not_run_may_explain_only_a_login_to_a_server_that_it_uses(needs, is_doubted):
+    database = deployment("db", "mysql:8.0")
+    job = made("Job", "set-up", "batch/v1", spec=deployment("set-up")["spec"])
+    starts = Start.all_in([start(_WEB), start(database), start(job, stand_ins=["main"], needs=needs)])
+    by_subject, subjects = {each.target: each for each in starts}, Subjects(inventory_of(_WEB, database, job))
+    assert bool(doubt_about_login(subject(_WEB), subject(database), by_subject, subjects)) is is_doubted

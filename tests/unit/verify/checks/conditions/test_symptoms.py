@@ -9,6 +9,7 @@ import pytest
 
 from sim.facts import Facts
 from sim.history import Outcome
+from sim.not_checked import NotChecked
 from sim.result import Result, Severity
 from sim.verdict import Status
 from sim.verify.checks.fast import SLOW_SERVER
@@ -143,7 +144,7 @@ _AFTER = [fault(DB), *at(CRASH, 200)]
         (_NOT_BACK, [replace(fault(BLOG), near=(BLOG,)), *at(CRASH, 200)], "error"),
         (_NOT_BACK, [_DOWN], ""),
         (_UNDECIDED, _AFTER, ""),
-        (replace(_UNDECIDED, beyond_fidelity=True), _AFTER, "error"),
+        (replace(_UNDECIDED, not_checked=NotChecked.NO_ACCESS), _AFTER, "error"),
         (NO_RETURN.unknown(DB, "not disrupted"), _AFTER, "error"),
         (WRITES_LOST.failed(DB, "predicted", facts=Facts(predicted=True)), _AFTER, "error"),
         (DRAIN_BLOCKED.failed(DB, "never evicted"), [_LOAD, CRASH], "error"),
@@ -190,7 +191,7 @@ _STALLED = STALLS.failed(WEB, "down", severity=Severity.ERROR)
         ([CRASH], [_STALLED], ""),
         ([CRASH], [replace(_STALLED, status=Status.PASS)], "error"),
         ([CRASH], [replace(_STALLED, severity=Severity.WARNING)], "error"),
-        ([CRASH], [replace(_STALLED, status=Status.UNKNOWN, beyond_fidelity=True)], "error"),
+        ([CRASH], [replace(_STALLED, status=Status.UNKNOWN, not_checked=NotChecked.NO_ACCESS)], "error"),
         ([replace(CRASH, is_old=True)], [], "error"),
         ([replace(STUCK, was_ready=False)], [], "error"),
         ([CRASH, replace(_DB_CRASHES, is_old=True, was_ready=False)], [], ""),

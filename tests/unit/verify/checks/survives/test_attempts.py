@@ -100,7 +100,7 @@ def test_the_result_shows_the_earlier_attempt() -> None:
 
 def test_a_drill_that_has_changed_its_targets_is_not_repeated_and_counts_for_the_verdict() -> None:
     result = _Rollouts([(_TIMES_OUT, _BUSY)]).run_until_decided(is_as_before=False)
-    assert (result.status, result.shortage, result.beyond_fidelity) == (Status.UNKNOWN, BUSY_WORDS, False)
+    assert (result.status, result.shortage, bool(result.not_checked)) == (Status.UNKNOWN, BUSY_WORDS, False)
 
 
 def test_what_failed_in_one_attempt_stays_failed_when_another_result_has_the_drill_repeated() -> None:

@@ -134,7 +134,7 @@ def test_queues_are_judged_as_the_broker_has_them(queue: Queue, pods: int, expec
 
 def test_queues_that_were_not_read_are_not_checked() -> None:
     (found,) = judge_queues([seen(ops.QUEUES, BROKER, ok=False, message="no API")], INVENTORY)
-    assert (found.status, found.beyond_fidelity) == ("UNKNOWN", True)
+    assert (found.status, bool(found.not_checked)) == ("UNKNOWN", True)
 
 
 @pytest.mark.parametrize(

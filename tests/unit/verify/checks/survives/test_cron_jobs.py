@@ -74,7 +74,7 @@ def _judged(*events: Event) -> list[Result]:
 
 def _in_a_word(results: list[Result], rule: str) -> str:
     (result,) = (result for result in results if result.rule.name == rule)
-    return "not checked" if result.beyond_fidelity else outcomes(results, rule)[0][0]
+    return "not checked" if result.not_checked else outcomes(results, rule)[0][0]
 
 
 @pytest.mark.parametrize(

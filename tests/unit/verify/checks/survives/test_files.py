@@ -151,7 +151,7 @@ def test_files_that_cannot_be_listed_are_not_checked() -> None:
     pods = Pods(web(PVC))
     pods.list_files = lambda containers, *_: {container: Listing() for container in containers}
     (result,) = replaced(web(PVC), FILLED, FILLED, pods=pods)
-    assert (result.status, result.beyond_fidelity) == ("UNKNOWN", True)
+    assert (result.status, bool(result.not_checked)) == ("UNKNOWN", True)
     assert list(judge_files([], pods.inventory)) == []
 
 

@@ -155,7 +155,7 @@ def test_a_running_workload_that_no_chosen_drill_suits_is_not_checked(
     no_drill: bool, runs: bool, is_excused: bool
 ) -> None:
     (found,) = judge_survives([seen(ops.SUBJECT, WEB, ok=runs, no_drill=no_drill)], SHOP)
-    assert (found.status, found.beyond_fidelity) == (Status.UNKNOWN, is_excused)
+    assert (found.status, bool(found.not_checked)) == (Status.UNKNOWN, is_excused)
 
 
 def _not_injected(**why: Any) -> list[Observation]:
@@ -221,7 +221,7 @@ def test_overlapping_pdbs_are_named_as_what_blocks_the_drain() -> None:
 def test_a_fault_that_was_not_injected_is_unknown_and_excused_only_if_it_was_left_out(left_out: bool) -> None:
     history = _not_injected(left_out=left_out)
     (result,) = (result for result in judge_survives(history, SHOP) if result.rule.name == "does-not-recover")
-    assert (result.status, result.beyond_fidelity) == (Status.UNKNOWN, left_out)
+    assert (result.status, bool(result.not_checked)) == (Status.UNKNOWN, left_out)
 
 
 def test_a_service_that_never_answered_shows_nothing_about_the_drill() -> None:

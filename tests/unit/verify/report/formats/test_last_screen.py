@@ -14,6 +14,7 @@ import pytest
 
 from sim.acceptance import parse_acceptances
 from sim.facts import Facts
+from sim.not_checked import NotChecked
 from sim.result import Origin, Place, Result, Rule, Severity, Step
 from sim.verify.checks.acceptance import with_acceptances
 from sim.verify.checks.against import compare_results
@@ -57,14 +58,16 @@ def formats(report: Report) -> list[str]:
     return [screen(report), everything, render_markdown(report), html.unescape(render_page(report))]
 
 
-@pytest.mark.parametrize("unknown", [SLOW_START, NO_JOURNEY, UNREAD, replace(SLOW_START, beyond_fidelity=True)])
+@pytest.mark.parametrize(
+    "unknown", [SLOW_START, NO_JOURNEY, UNREAD, replace(SLOW_START, not_checked=NotChecked.NO_ACCESS)]
+)
 def test_a_fail_has_what_is_undecided_between_its_errors_and_its_warnings(unknown: Result) -> None:
     for text in formats(report_of(*WARNINGS, unknown, LOSS)):
         assert text.index(LOSS.message) < text.index(unknown.message) < text.index("Untidy")
 
 
 def test_a_stand_in_is_no_failed_start_and_counts_only_with_strict() -> None:
-    stand_in = NOT_STARTED.unknown(API, "A stand-in ran.", origin=Origin.STAND_IN, beyond_fidelity=True)
+    stand_in = NOT_STARTED.unknown(API, "A stand-in ran.", origin=Origin.STAND_IN, not_checked=NotChecked.NO_ACCESS)
     report = report_of(*WARNINGS, stand_in, LOSS)
     assert "NOT TESTED" not in screen(report)
     assert "NOT TESTED Whether workloads start (api)" in screen(replace(report, strict=True))
@@ -112,7 +115,7 @@ def test_a_new_warning_that_fails_a_comparison_keeps_its_line() -> None:
 @pytest.mark.parametrize("is_comparing", [False, True])
 def test_a_failed_start_or_journey_is_news_once(is_comparing: bool) -> None:
     news = News(200, is_comparing=is_comparing)
-    results = [*WARNINGS, UNREAD, NOT_TESTED.unknown(API, "It met no drill.", beyond_fidelity=True)]
+    results = [*WARNINGS, UNREAD, NOT_TESTED.unknown(API, "It met no drill.", not_checked=NotChecked.NO_ACCESS)]
     assert bool(news.text(report_of(*results))) is not is_comparing
     for result in (SLOW_START, NO_JOURNEY, crash(WEB), crash("Pod other")):
         results.append(result)

@@ -1,0 +1,229 @@
+"""Closes the verdict: each source, workload, journey and objective has evidence, or gets an UNKNOWN that counts."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from sim.acceptance import NOT_VERIFIED as NOT_VERIFIED_NAME
+from sim.not_checked import NotChecked
+from sim.result import NOWHERE, Origin, Place, Result, Rule, Severity, Step, StepRun, unfinished
+from sim.verdict import Entry, EntryKind, Status
+from sim.verify.checks.coverage import Covered
+from sim.verify.checks.judge import LIVE_STEPS
+from sim.verify.checks.starts.objects import NO_IMAGE, NOT_APPLIED
+from sim.verify.checks.starts.workloads import NOT_STARTED
+from sim.verify.checks.subjects import FOR_A_STAND_IN
+
+NOT_VERIFIED = Rule(
+    NOT_VERIFIED_NAME,
+    Step.ACCEPTED,
+    Severity.ERROR,
+    "Something that you named was not verified",
+    promise="All that you named was verified",
+    finds="A source, workload, journey, objective or scenario has no evidence, and no option of yours leaves it out. "
+    "The result is UNKNOWN. In sim-accepted.yaml, this rule accepts every UNKNOWN of its `subject`, and no failure.",
+    reason="A PASS would let something into production that nothing has tested.",
+    mend="Use the option that the result names, or accept it with the lines that the report prints.",
+    can_fail=False,
+)
+_OF_A_START = frozenset({NOT_STARTED.name, NOT_APPLIED.name, NO_IMAGE.name})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Asked:
+    """An entry as it is known before the run. ``why`` and ``fix`` are told if nothing else says why it lacks evidence.
+
+    ``step``: the one that should have its evidence. ``measured``: for an objective, all that it may be measured on;
+    for a journey, the aspect of its results.
+    """
+
+    kind: EntryKind
+    name: str
+    step: Step
+    why: str = ""
+    fix: str = ""
+    place: Place = NOWHERE
+    measured: tuple[str, ...] = ()
+    is_read: bool = False
+    """Reading it is all that this run does with it, and that has worked."""
+    is_left_out: bool = False
+    is_scheduled: bool = False
+    """It is a CronJob, which has no start and no drill."""
+    needs_a_drill: bool = False
+    """All drills run, so one must hit it."""
+
+
+def closed(
+    asked: Sequence[Asked], runs: Sequence[StepRun], covered: Mapping[str, Covered]
+) -> tuple[list[StepRun], list[Entry]]:
+    """The steps with an UNKNOWN for each entry that lacks evidence, and the entries before any is accepted."""
+    closing = _Closing(runs, covered)
+    entries = [closing.entry_of(one) for one in asked]
+    closing.count_what_nothing_explains()
+    return closing.runs(), entries
+
+
+def with_accepted(entries: Iterable[Entry], results: Iterable[Result]) -> tuple[Entry, ...]:
+    """An open entry is accepted once all its UNKNOWNs are."""
+    reasons: dict[str, list[str]] = defaultdict(list)
+    for result in results:
+        if result.entry and result.status is Status.UNKNOWN and not result.not_checked:
+            reasons[result.entry].append(result.accepted)
+    settled = []
+    for entry in entries:
+        own = reasons[entry.name]
+        settled.append(replace(entry, accepted=own[0]) if entry.is_open and own and all(own) else entry)
+    return tuple(settled)
+
+
+class _Closing:
+    """Has the results of all steps in one list, and changes them by their position in it."""
+
+    def __init__(self, runs: Sequence[StepRun], covered: Mapping[str, Covered]) -> None:
+        self._runs = runs
+        self._covered = covered
+        self._results = [result for run in runs for result in run.results]
+        self._steps = [run.step for run in runs for _ in run.results]
+        self._is_cut_short = any(result.rule.name == unfinished(result.rule.step).name for result in self._results)
+        self._has_left_out_a_workload = False
+        self._positions: dict[str, list[int]] = defaultdict(list)
+        for position, result in enumerate(self._results):
+            for handle in _handles(result, self._steps[position]):
+                self._positions[handle].append(position)
+        self._operands: dict[str, list[str]] = defaultdict(list)
+        for subject, workload in covered.items():
+            self._operands[workload.created_for or subject].append(subject)
+
+    def runs(self) -> list[StepRun]:
+        by_step: dict[Step, list[Result]] = defaultdict(list)
+        for step, result in zip(self._steps, self._results, strict=True):
+            by_step[step].append(result)
+        return [replace(run, results=tuple(by_step[run.step])) for run in self._runs]
+
+    def entry_of(self, asked: Asked) -> Entry:
+        entry = Entry(asked.kind, asked.name)
+        if all(run.step is not asked.step for run in self._runs):
+            return replace(entry, not_checked=NotChecked.LEFT_OUT)
+        positions = sorted({at for handle in asked.measured or (asked.name,) for at in self._positions[handle]})
+        results = [self._results[position] for position in positions]
+        if asked.kind is EntryKind.JOURNEY:
+            self._mark(positions, asked)
+        if self._has_evidence(asked, results):
+            return replace(entry, has_evidence=True)
+        if asked.is_left_out or _is_beside_the_chosen_drills(asked, results):
+            self._leave_out(asked, positions)
+            return replace(entry, not_checked=NotChecked.LEFT_OUT)
+        self._report(asked, positions)
+        return entry
+
+    def _has_evidence(self, asked: Asked, results: Sequence[Result]) -> bool:
+        if asked.kind is EntryKind.SOURCE:
+            return asked.is_read or any(map(_is_an_error, results))
+        if asked.kind is not EntryKind.WORKLOAD or asked.is_scheduled:
+            return any(result.status is not Status.UNKNOWN for result in results)
+        if asked.is_read or any(_is_an_error(result) and result.rule.name in _OF_A_START for result in results):
+            return True
+        return self._has_run(asked) and (not asked.needs_a_drill or self._has_met_the_drills(asked))
+
+    def _has_run(self, asked: Asked) -> bool:
+        subjects = self._operands[asked.name]
+        return bool(subjects) and all(self._covered[subject].has_started for subject in subjects)
+
+    def _has_met_the_drills(self, asked: Asked) -> bool:
+        """Whether one has hit it or its twin, or a result of step 5 says why none has."""
+        for subject in self._operands[asked.name]:
+            if self._covered[subject].disrupted:
+                return True
+            for position in self._positions[subject]:
+                result = self._results[position]
+                if self._steps[position] is Step.SURVIVES and (result.same_as or result.status is not Status.PASS):
+                    return True
+        return False
+
+    def _mark(self, positions: Iterable[int], asked: Asked) -> None:
+        for position in positions:
+            result = self._results[position]
+            if result.status is Status.UNKNOWN and not result.entry:
+                self._results[position] = replace(result, entry=asked.name)
+
+    def _leave_out(self, asked: Asked, positions: Iterable[int]) -> None:
+        self._has_left_out_a_workload |= asked.kind is EntryKind.WORKLOAD and not asked.is_scheduled
+        for position in positions:
+            if self._results[position].not_checked:
+                self._results[position] = replace(self._results[position], not_checked=NotChecked.LEFT_OUT)
+
+    def _report(self, asked: Asked, positions: Sequence[int]) -> None:
+        """Lets the result count that says why it has no evidence, or else adds one."""
+        if asked.kind is EntryKind.WORKLOAD and not asked.is_scheduled:
+            positions = [position for position in positions if _says_why_it_did_not_run(self._results[position])]
+        unknown = [position for position in positions if self._results[position].status is Status.UNKNOWN]
+        unknown = [position for position in unknown if self._results[position].entry in {"", asked.name}]
+        self._mark(unknown, asked)
+        if any(self._results[position].is_undecided for position in unknown):
+            return
+        if unknown:
+            first = self._results[unknown[0]]
+            self._results[unknown[0]] = replace(first, not_checked=None, mend=first.mend or asked.fix)
+        elif not self._is_cut_short:  # that is the reason then, and has its result
+            self._results.append(self._not_verified(asked))
+            self._steps.append(asked.step)
+
+    def _not_verified(self, asked: Asked) -> Result:
+        why, fix = asked.why, asked.fix
+        covered = self._covered.get(asked.name)
+        if covered and covered.has_stand_in:
+            why, fix = "A stand-in ran in its pod: the real application was not tested.", FOR_A_STAND_IN
+        elif covered and covered.start_failed:
+            why, fix = "It did not start.", "Add step 3, which says why."
+        elif asked.needs_a_drill and self._has_run(asked):
+            why, fix = "No drill has hit it.", "Drill it alone, with --workload."
+        rule = replace(NOT_VERIFIED, step=asked.step)
+        subject = "" if asked.place.file and asked.kind is EntryKind.SOURCE else asked.name  # its place names it
+        return rule.unknown(subject, why, place=asked.place, mend=fix, origin=Origin.SIM, entry=asked.name)
+
+    def count_what_nothing_explains(self) -> None:
+        """A check may point to another result only if there is one."""
+        live = [position for position, step in enumerate(self._steps) if step in LIVE_STEPS]
+        if self._has_left_out_a_workload or any(_may_explain_others(self._results[position]) for position in live):
+            return
+        for position in live:
+            if self._results[position].not_checked is NotChecked.REPORTED_ELSEWHERE:
+                self._results[position] = replace(self._results[position], not_checked=None)
+
+
+def _handles(result: Result, step: Step) -> Iterable[str]:
+    """The names under which the entries look for it."""
+    if step not in LIVE_STEPS:
+        return filter(None, [result.entry])
+    # The result of an upgrade has more after a comma.
+    of_a_journey = result.aspect.partition(",")[0] if step is Step.SURVIVES else ""
+    objectives = map(objective_handle, result.facts.measured)
+    return filter(None, (result.subject, of_a_journey, *objectives))
+
+
+def objective_handle(measured: str) -> str:
+    """Tells the results of an objective from all others about the same server, Service or journey."""
+    return f"objective of {measured}"
+
+
+def _is_an_error(result: Result) -> bool:
+    return result.status is Status.FAIL and result.severity.is_error
+
+
+def _is_beside_the_chosen_drills(asked: Asked, results: Sequence[Result]) -> bool:
+    """Whether it is a journey that works, and that none of the drills which the user has chosen concerns."""
+    if asked.kind is not EntryKind.JOURNEY or asked.needs_a_drill:
+        return False
+    return all(result.not_checked not in {None, NotChecked.REPORTED_ELSEWHERE} for result in results)
+
+
+def _says_why_it_did_not_run(result: Result) -> bool:
+    return result.rule.name in _OF_A_START or (result.is_undecided and result.rule.step is Step.SURVIVES)
+
+
+def _may_explain_others(result: Result) -> bool:
+    if result.status is Status.FAIL:
+        return result.severity.is_error or bool(result.facts.reason)
+    return result.status is Status.UNKNOWN and not result.not_checked

@@ -1,0 +1,30 @@
+"""Keeps the verdict of a report that a release before 0.8 has stored. Its run had no list of entries to close."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from sim.not_checked import NotChecked
+from sim.result import Result, StepRun
+from sim.verify.checks.outcome import no_evidence
+
+
+def as_recorded(runs: Sequence[StepRun], recorded: Sequence[StepRun]) -> list[StepRun]:
+    """The steps as today's checks judge them, but each UNKNOWN counts as it did in the ``recorded`` ones."""
+    recorded_results = {run.step: run.results for run in recorded}
+    return [_step_as_recorded(run, recorded_results.get(run.step, ())) for run in runs]
+
+
+def _step_as_recorded(run: StepRun, recorded: Sequence[Result]) -> StepRun:
+    did_not_count = {result.key for result in recorded if result.not_checked}
+    did_not_count -= {result.key for result in recorded if result.is_undecided}
+    results = []
+    for result in run.results:
+        is_excused = result.is_undecided and result.key in did_not_count
+        results.append(replace(result, not_checked=NotChecked.EARLIER_RELEASE) if is_excused else result)
+    # Some of what was then the step's lack of evidence is now told by the entries.
+    rule = no_evidence(run.step)
+    if all(result.rule.name != rule.name for result in results):
+        results += [replace(result, rule=rule) for result in recorded if result.rule.name == rule.name]
+    return replace(run, results=tuple(results))
