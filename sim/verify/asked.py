@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from sim.backends.kubernetes.drilled import is_stand_in
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.units.finding import Unit
@@ -18,6 +19,7 @@ from sim.verify.checks.entries import Asked, objective_handle
 from sim.verify.checks.judge import LIVE_STEPS
 from sim.verify.context import Verification
 from sim.verify.events.journeys import journey_target
+from sim.verify.images import wanted_image
 from sim.verify.options import NO_DRILLS
 
 _NARROWED_BY_WORKLOADS = frozenset({Step.SURVIVES, Step.FAST})
@@ -94,11 +96,16 @@ def _workloads(context: Verification, live_steps: Sequence[Step]) -> Iterator[As
             continue
         place = inventory.locate(workload.id)
         asked = replace(asked, step=live_steps[0], is_read=False, why="It did not run.", place=place)
+        stand_ins = [
+            each.name for each in workload.containers if is_stand_in(wanted_image(workload, each, options.images))
+        ]
         if workload.id.kind == "CronJob":
-            yield replace(asked, step=Step.SURVIVES, is_scheduled=True, is_left_out=workload.id not in cron_jobs)
+            is_left_out = workload.id not in cron_jobs or bool(stand_ins)
+            yield replace(asked, step=Step.SURVIVES, is_scheduled=True, is_left_out=is_left_out)
             continue
         yield replace(
             asked,
+            chosen_stand_ins=tuple(stand_ins),
             fix=_how_to_run(workload, inventory),
             is_left_out=is_narrowed and workload.id not in options.workloads,
             needs_a_drill=_has_all_drills(context) and not workload.runs_to_completion,

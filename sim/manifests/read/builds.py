@@ -58,7 +58,7 @@ def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, file
     if OUTSIDE_ITS_FOLDER in built.error and not recipe.unrestricted and not any(_outside(recipe, inputs)):
         # Flux allows that, and Argo CD often does.
         found = read_build(replace(recipe, unrestricted=True), inputs, prepare, files)
-        refusal = replace(_failure(built, inputs, files), doubtful=True, names=frozenset())
+        refusal = replace(_failure(built, inputs, files), doubtful=True, names=frozenset(), was_read=True)
         return replace(found, failures=[refusal, *found.failures])
     absent = [
         Unread(

@@ -81,12 +81,16 @@ class Unread:
     lacking_value: str = ""
     ignored_by: Path | None = None
     part: str = ""
+    was_read: bool = False
+    """Its objects are there all the same, as the tool that deploys them would read them."""
     not_checked: NotChecked | None = None
 
     @property
     def hides_objects(self) -> bool:
         """Whether objects or fields are deployed that sim has not seen as they will be."""
-        return self.cause in {Cause.INVALID, Cause.NOT_BUILT, Cause.UNAVAILABLE, Cause.GUESSED} and not self.not_checked
+        if self.was_read or self.not_checked:
+            return False
+        return self.cause in {Cause.INVALID, Cause.NOT_BUILT, Cause.UNAVAILABLE, Cause.GUESSED}
 
     def entry_name(self, base: Path) -> str:
         """Its name in the verdict and in ``sim-accepted.yaml``. It has no line, which the next edit would move."""

@@ -210,7 +210,7 @@ def failure_of(file: Path, error: ParseError, *, is_named: bool) -> Unread:
     invalid = Unread(Cause.INVALID, place, error.message, names=names, path=error.path)
     if error.repeated_key:  # kustomize refuses that, but kubectl takes the later value without a word
         next_step = "remove one of them: the earlier has no effect"
-        return replace(invalid, next_step=next_step, doubtful=True, names=frozenset())
+        return replace(invalid, next_step=next_step, doubtful=True, names=frozenset(), was_read=True)
     if _APPLICATION_SET.search(error.text):  # its templates work only inside strings
         return invalid
     action = _ACTION.search(error.text)

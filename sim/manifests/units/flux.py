@@ -98,7 +98,7 @@ def _undefined_variables(by: Manifest, names: set[str]) -> Unread:
     """Reports variables without a value. It is doubtful, because a variable may be meant to be empty."""
     message = f"Kustomization {by.id.name} has no value for {listed(names)}: Flux empties such a variable, or fails"
     next_step = "define it in postBuild, or write $${NAME} for one that a shell is to expand"
-    return Unread(Cause.NOT_BUILT, by.locate("spec", "postBuild"), message, next_step, doubtful=True)
+    return Unread(Cause.NOT_BUILT, by.locate("spec", "postBuild"), message, next_step, doubtful=True, was_read=True)
 
 
 def _before_artifact(scope: Scope, source: Mapping[str, Plain], path: str) -> str:

@@ -118,6 +118,15 @@ reason. sim prints a note for an entry that has expired or matches nothing.
   reason: Sessions may be lost; customers log in again.
 ```
 
+## Accepting an UNKNOWN
+The rule `not-verified` accepts that something [has no evidence](verify-reports.md#what-pass-covers), and never a failure.
+The last screen prints the entry, and you add the reason. An entry for a rule that can fail accepts only its failures.
+
+```yaml
+- {{rule: not-verified, subject: "Deployment shop/mailer", reason: Its image needs a licence.}}
+- {{rule: not-verified, subject: "Source apps/monitoring/*", reason: The platform team verifies these charts.}}
+```
+
 ## The keys of an entry
 {_table(ENTRY_KEYS)}
 

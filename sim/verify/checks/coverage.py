@@ -43,8 +43,8 @@ class Covered:
     writes: tuple[JourneyWrites, ...] = ()
     through_journey: bool = False
     has_started: bool = False
-    """It became Ready or has completed, with no stand-in in its pod."""
-    has_stand_in: bool = False
+    stand_ins: tuple[str, ...] = ()
+    """The containers in which one ran."""
     created_for: str = ""
     """The custom resource for which an operator has created it."""
 
@@ -95,8 +95,8 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
     applications = applications_in(observations, inventory)
     starts = Start.all_in(observations)
     not_started = {start.target for start in starts if start.cause}
-    with_stand_ins = {start.target for start in starts if start.stand_ins}
-    started = {start.target for start in starts} - not_started - with_stand_ins
+    stand_ins = {start.target: start.stand_ins for start in starts}
+    started = stand_ins.keys() - not_started
     resources = {
         str(workload.id): str(workload.created_for) for workload in inventory.workloads if workload.created_for
     }
@@ -115,7 +115,7 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
             writes=tuple(writes.get(subject, ())),
             through_journey=subject in through_journeys,
             has_started=subject in started,
-            has_stand_in=subject in with_stand_ins,
+            stand_ins=stand_ins.get(subject, ()),
             created_for=resources.get(subject, ""),
         )
         for subject in sorted(workloads | servers | options.keys() | writes.keys())

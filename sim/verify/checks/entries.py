@@ -49,6 +49,8 @@ class Asked:
     is_read: bool = False
     """Reading it is all that this run does with it, and that has worked."""
     is_left_out: bool = False
+    chosen_stand_ins: tuple[str, ...] = ()
+    """The containers for which ``--image`` has chosen one."""
     is_scheduled: bool = False
     """It is a CronJob, which has no start and no drill."""
     needs_a_drill: bool = False
@@ -112,7 +114,11 @@ class _Closing:
             self._mark(positions, asked)
         if self._has_evidence(asked, results):
             return replace(entry, has_evidence=True)
-        if asked.is_left_out or _is_beside_the_chosen_drills(asked, results):
+        if (
+            asked.is_left_out
+            or self._has_run_with_chosen_stand_ins(asked)
+            or _is_beside_the_chosen_drills(asked, results)
+        ):
             self._leave_out(asked, positions)
             return replace(entry, not_checked=NotChecked.LEFT_OUT)
         self._report(asked, positions)
@@ -128,8 +134,14 @@ class _Closing:
         return self._has_run(asked) and (not asked.needs_a_drill or self._has_met_the_drills(asked))
 
     def _has_run(self, asked: Asked) -> bool:
-        subjects = self._operands[asked.name]
-        return bool(subjects) and all(self._covered[subject].has_started for subject in subjects)
+        workloads = [self._covered[subject] for subject in self._operands[asked.name]]
+        return bool(workloads) and all(workload.has_started and not workload.stand_ins for workload in workloads)
+
+    def _has_run_with_chosen_stand_ins(self, asked: Asked) -> bool:
+        covered = self._covered.get(asked.name)
+        if covered is None or not (covered.has_started and covered.stand_ins):
+            return False
+        return set(covered.stand_ins) <= set(asked.chosen_stand_ins)
 
     def _has_met_the_drills(self, asked: Asked) -> bool:
         """Whether one has hit it or its twin, or a result of step 5 says why none has."""
@@ -173,7 +185,7 @@ class _Closing:
     def _not_verified(self, asked: Asked) -> Result:
         why, fix = asked.why, asked.fix
         covered = self._covered.get(asked.name)
-        if covered and covered.has_stand_in:
+        if covered and covered.stand_ins:
             why, fix = "A stand-in ran in its pod: the real application was not tested.", FOR_A_STAND_IN
         elif covered and covered.start_failed:
             why, fix = "It did not start.", "Add step 3, which says why."

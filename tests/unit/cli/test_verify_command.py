@@ -119,10 +119,12 @@ def test_a_cause_is_accepted_with_its_consequences(step_five: Callable[[Any], No
     step_five(lambda _: [DEAD_PORT.failed(service["subjects"][0], "Port 80 leads to port web.")])
     Path("sim-accepted.yaml").write_text("- {rule: service-port-unknown, reason: a sidecar}\n")
     assert _verify(_WRONG_PORT, only="1,5").return_value == 1
-    Path("sim-accepted.yaml").write_text(f"- {{cause: {service['key']}, reason: a sidecar}}\n")
+    no_cluster = "- {rule: not-verified, reason: this test starts no workload}"
+    Path("sim-accepted.yaml").write_text(f"- {{cause: {service['key']}, reason: a sidecar}}\n{no_cluster}")
     ran = _verify(_WRONG_PORT, only="1,5")
     assert (ran.return_value, "ERROR" in ran.stderr) == (0, False)
-    assert [each["cause"] for each in _document()["results"] if each["accepted"]] == [service["key"]] * 2
+    failures = [each for each in _document()["results"] if each["status"] == "FAIL"]
+    assert [each["cause"] for each in failures if each["accepted"]] == [service["key"]] * 2
     assert judge_folder(_LATEST).status is Status.PASS
 
 

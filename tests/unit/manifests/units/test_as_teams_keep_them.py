@@ -69,7 +69,7 @@ def test_a_value_that_is_given_at_the_installation_is_named_and_the_rest_is_chec
         "KEY", '{{ required "give it" .Values.key }}'
     )
     found = verified(chart("web", secret + app("web", target=target)), "web")
-    assert (found.exit_code, "the value key is given" in found.not_read) == (int(target != "http"), True)
+    assert (found.exit_code, "the value key is given" in found.not_read) == (3 if target == "http" else 1, True)
     given = verified({}, ".", "--set", "key=Zq81-not-for-reports")
     assert (given.not_read, "Zq81" in str(given.report)) == ("", False)
 
@@ -97,7 +97,7 @@ def test_charts_that_depend_on_each_other_get_a_message():
     assert "depends on itself" in verified(files, "one").of("FAIL", "error")[0]["message"]
 
 
-def test_a_remote_dependency_is_not_checked_until_it_is_pulled(tmp_path):
+def test_a_remote_dependency_is_unknown_until_it_is_pulled(tmp_path):
     served, helm = tmp_path / "served", program_path("helm")
     write(chart(str(tmp_path / "cache"), app("cache", target="absent")))
     subprocess.run([helm, "package", tmp_path / "cache", "--destination", served], check=True, capture_output=True)
@@ -108,7 +108,7 @@ def test_a_remote_dependency_is_not_checked_until_it_is_pulled(tmp_path):
         without = verified(chart("web", app("web") + service("cache-read", app="cache"), dependencies=needs), "web")
         pulled = verified({}, "web", "--pull")
         server.shutdown()
-    assert (without.exit_code, without.not_read) == (0, "the dependency cache is not downloaded")
+    assert (without.exit_code, without.not_read) == (3, "the dependency cache is not downloaded")
     assert (pulled.report["workloads"], pulled.not_read, len(pulled.errors)) == (2, "", 1)
 
 

@@ -19,12 +19,11 @@ def test_an_archive_unless_it_is_an_application(name, exit_code):
     assert verified(_WEB | {"archive/all.yaml": app(name, target="htp")}).exit_code == exit_code
 
 
-@pytest.mark.parametrize(("value", "exit_code"), [("site.name", 0), ("stie.name", 3)])
-def test_a_value_that_is_left_empty_or_misspelt(value, exit_code):
+@pytest.mark.parametrize(("value", "workloads"), [("site.name", 1), ("stie.name", 0)])
+def test_a_value_that_is_left_empty_or_misspelt(value, workloads):
     files = chart("chart", app("web") + f"# {{{{ upper .Values.{value} }}}}\n", "site:\n  name:\n")
-    assert (
-        verified(files | {"ship.sh": 'helm upgrade web chart --set site.name="$SITE"'}, "chart").exit_code == exit_code
-    )
+    found = verified(files | {"ship.sh": 'helm upgrade web chart --set site.name="$SITE"'}, "chart")
+    assert (found.exit_code, found.report["workloads"]) == (3, workloads)
 
 
 @pytest.mark.parametrize(("target", "exit_code"), [("http", 0), ("htp", 3)])
@@ -133,7 +132,7 @@ def test_a_chart_that_gets_its_version_when_it_is_packed(version, exit_code):
     assert verified(chart("chart", app("web"), version=version)).exit_code == exit_code
 
 
-@pytest.mark.parametrize(("namespace", "exit_code"), [("<YOUR NAMESPACE>", 0), ("Your Namespace", 1)])
+@pytest.mark.parametrize(("namespace", "exit_code"), [("<YOUR NAMESPACE>", 3), ("Your Namespace", 1)])
 def test_a_placeholder_of_several_words(namespace, exit_code):
     assert verified({"all.yaml": app("web", namespace)}).exit_code == exit_code
 

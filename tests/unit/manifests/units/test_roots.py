@@ -80,9 +80,9 @@ def test_an_application_set_is_followed(generator, name, is_go, target, exit_cod
     ("generator", "name", "is_go"),
     [({"pullRequest": {}}, "{{branch}}", False), (_LIST, "{{ap}}", False), (_LIST, "{{ slugify .app }}", True)],
 )
-def test_one_that_sim_cannot_evaluate_is_not_checked(generator, name, is_go):
+def test_one_that_sim_cannot_evaluate_is_unknown(generator, name, is_go):
     found = verified(IN_GIT | _CHART | _application_set(generator, name, is_go=is_go))
-    assert (found.exit_code, "is not followed" in found.not_read) == (0, True)
+    assert (found.exit_code, "is not followed" in found.not_read) == (3, True)
 
 
 @pytest.mark.parametrize(("target", "exit_code"), [("http", 0), ("htp", 3)])

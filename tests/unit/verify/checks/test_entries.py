@@ -119,6 +119,12 @@ def test_a_stand_in_counts_without_step_3_unless_another_workload_is_named(verif
     assert verify(_BOTH, history, "--only", "3,5", "--workload", "web")[0] == 3
 
 
+def test_a_stand_in_that_the_user_has_chosen_is_left_out(verify):
+    history = [*_WEB_RAN, started(_OTHER, own=False)]
+    assert verify(_BOTH, history, "--only", "3", "--image", "other=sim/stand-in") == (0, [])
+    assert verify(_BOTH, history, "--only", "3", "--image", "other=shop/other:2")[0] == 3
+
+
 def test_a_workload_that_no_drill_has_hit_is_open_unless_the_drills_were_chosen(verify):
     history = [*_WEB_RAN, started(_OTHER, own=True), *drill(WEB, gap_s=0, left=1)]
     assert verify(_BOTH, history, "--only", "3,5") == (3, ["Deployment shop/other"])

@@ -222,14 +222,14 @@ def test_the_service_for_reading_is_written_to_if_nobody_names_the_other(clients
     assert [each.service.id.name for each in writers_to(inventory.servers[0], inventory)] == written
 
 
-@pytest.mark.parametrize(("outcome", "counts"), [(Outcome.INDETERMINATE, False), (Outcome.FAILED, True)])
-def test_a_resource_without_ready_pods_is_never_a_pass_or_an_error(outcome, counts):
+@pytest.mark.parametrize("outcome", [Outcome.INDETERMINATE, Outcome.FAILED])
+def test_a_resource_without_ready_pods_is_never_a_pass_or_an_error(outcome):
     history = [
         seen(ops.APPLY, cluster(), ok=False, message="no matches", no_operator=True),
         replace(seen(ops.NOT_OPERATED, cluster(), message="the reason"), outcome=outcome),
     ]
     (result,) = (each for each in judge_starts(history, inventory_of(cluster())) if each.subject)
-    assert (result.status, bool(result.not_checked), result.place.file) == ("UNKNOWN", not counts, "pg")
+    assert (result.is_undecided, result.place.file) == (True, "pg")
     assert "the reason" in " ".join((result.message, *result.evidence))
 
 
