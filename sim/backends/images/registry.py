@@ -225,7 +225,7 @@ class Registries:
         if failure.for_the_run:
             self._unavailable[host] = failure.cause.removeprefix("registry ")
             self._next_steps[host] = failure.next_step
-        return ImageUnavailableError(failure.cause, evidence, next_step=failure.next_step)
+        return ImageUnavailableError(failure.cause, evidence, next_step=failure.next_step, is_absent=failure.is_absent)
 
 
 def _told(error: Exception) -> str:

@@ -18,6 +18,10 @@ _NOT_AUTHORISED = re.compile(
 )
 _DENIED = re.compile(rf"access denied|requested access|denied:|forbidden|{_STATUS}403\b", re.IGNORECASE)
 _NO_SUCH_IMAGE = re.compile(r"manifest unknown|not found|does not exist|name unknown|no such manifest", re.IGNORECASE)
+# With the containerd store, this answer ends in "not found" too.
+_NO_VARIANT = re.compile(
+    r"no matching manifest for|no match for platform|does not (?:provide|match) the specified platform"
+)
 COLLECTED = re.compile(r"content digest \S+ not found")
 """The containerd store collected the remains of a pull that broke off while the next pull was using them."""
 _NO_SPACE = re.compile(r"no space left on device", re.IGNORECASE)
@@ -35,18 +39,19 @@ _LOGIN_IN_URL = re.compile(r"(?<=://)[^\s/]*@")
 _QUERY_IN_URL = re.compile(r"(://[^\s?\"]*\?)[^\s\"]+")  # a link to a layer is signed
 _AUTHORIZATION = re.compile(r"\b(Basic|Bearer) [A-Za-z0-9._~+/=-]{8,}")
 _LONGEST_EVIDENCE = 300
-_NO_SUCH_TAG, _NO_SUCH_DIGEST = "the registry has no such image", "the registry has no image of this digest"
-IS_ABSENT = re.compile(rf"(?:{_NO_SUCH_TAG}|{_NO_SUCH_DIGEST})(?!,)")
-"""In a cause: the registry has said so itself, and did not only deny access."""
 
 
 @dataclass(frozen=True, slots=True)
 class PullFailure:
-    """With ``for_the_run``, the registry is not asked for further images."""
+    """With ``for_the_run``, the registry is not asked for further images.
+
+    ``is_absent``: the registry has said itself that it lacks the image, and did not only deny access.
+    """
 
     cause: str
     next_step: str
     for_the_run: bool = False
+    is_absent: bool = False
 
 
 BROKE_OFF = PullFailure("the pull was interrupted", "check the connection to the registry")
@@ -72,9 +77,9 @@ def failure_of(reference: str, error: str, *, logged_in: bool) -> PullFailure:
         limited = f"{login} for a higher limit, or pull again later"
         refused = ("the registry asks for a login (401)", login)
     if "@" in reference:
-        absent = (_NO_SUCH_DIGEST, "check the digest, or sim images lock")
+        absent = ("the registry has no image of this digest", "check the digest, or sim images lock")
     else:
-        absent = (_NO_SUCH_TAG, "check the name and the tag")
+        absent = ("the registry has no such image", "check the name and the tag")
     known = {
         RATE_LIMITED: PullFailure("rate limit reached (429)", limited, for_the_run=True),
         _NOT_AUTHORISED: PullFailure(*refused),
@@ -82,7 +87,8 @@ def failure_of(reference: str, error: str, *, logged_in: bool) -> PullFailure:
         # Docker Hub answers so for a name that does not exist, too.
         _DENIED: PullFailure("the registry has no such image, or denies access to it", f"check the name, or {login}"),
         COLLECTED: BROKE_OFF,
-        _NO_SUCH_IMAGE: PullFailure(*absent),
+        _NO_VARIANT: PullFailure("it has no variant for this processor", "build it here, as with --build"),
+        _NO_SUCH_IMAGE: PullFailure(*absent, is_absent=True),
         _BROKE_OFF: BROKE_OFF,
         NO_CONNECTION: UNREACHABLE,
     }

@@ -23,12 +23,15 @@ class Found:
 class ImageUnavailableError(Exception):
     """This way to get an image failed; the next one is tried. The reason is shown to the user."""
 
-    def __init__(self, reason: str, evidence: str = "", *, told: bool = False, next_step: str = "") -> None:
+    def __init__(
+        self, reason: str, evidence: str = "", *, told: bool = False, next_step: str = "", is_absent: bool = False
+    ) -> None:
         super().__init__(reason)
         self.reason = reason
         self.evidence = evidence
         self.told = told  # the reason was already reported, once for all components
         self.next_step = next_step
+        self.is_absent = is_absent  # its registry has answered that it does not exist
 
     def __str__(self) -> str:
         return f"{self.reason}. Try: {self.next_step}" if self.next_step else self.reason

@@ -100,6 +100,22 @@ def absent_images(client: docker.DockerClient, references: Iterable[str]) -> lis
     ]
 
 
+def still_to_pull(client: docker.DockerClient, references: Iterable[str]) -> list[str]:
+    """Returns the known images that the engine lacks, and that sim prefers to its own build under that very name."""
+    lock, topology, local = load_lock(), load_topology(), local_images(client)
+    wanted = []
+    for reference in references:
+        component = component_of(reference, lock, topology)
+        if component is None or lock.components[component].is_repository_of(reference) or _is_there(client, reference):
+            continue
+        is_its_own = short_reference(reference) in _references(component, lock.components[component], topology)
+        named = "" if is_its_own else reference.removeprefix("docker.io/").removeprefix("library/")
+        best = next(iter(candidates(lock, component, named, chosen_versions())), None)
+        if best and best.pull and short_reference(best.pull) == short_reference(reference) and not local.present(best):
+            wanted.append(reference)
+    return wanted
+
+
 def _is_there(client: docker.DockerClient, reference: str) -> bool:
     try:
         return bool(client.api.inspect_image(reference))

@@ -14,9 +14,8 @@ from sim.backends.containers.engine import connect
 from sim.backends.images.building import new_stop, stop_builds
 from sim.backends.images.own_build import build_image
 from sim.backends.images.registry import Registries
-from sim.backends.images.registry_errors import IS_ABSENT
 from sim.backends.images.resolution import ImageUnavailableError
-from sim.backends.kubernetes.documented_images import absent_images
+from sim.backends.kubernetes.documented_images import absent_images, still_to_pull
 from sim.backends.kubernetes.drilled import DrilledCluster, Provided
 from sim.backends.kubernetes.nodes.images import prepare_for_nodes
 from sim.backends.kubernetes.resources import NODES
@@ -49,6 +48,8 @@ class _Obtained:
     evidence: str = ""
     build_failed: bool = False
     has_no_substitute: bool = False
+    is_absent: bool = False
+    """Its registry has answered that it does not have it."""
 
 
 @contextmanager
@@ -166,19 +167,17 @@ def _failure(
     image: str, obtained: _Obtained, provided: Provided | None, options: ImageOptions
 ) -> ImageUnavailable | None:
     """The event, without its target, if the image is missing, did not build, or is absent from its registry."""
-    why = obtained.why_not if provided is None or obtained.build_failed else provided.reason
     is_missing = provided is None and bool(obtained.why_not)
-    is_absent = bool(IS_ABSENT.search(why))
-    if not (is_missing or obtained.build_failed or is_absent):
+    if not (is_missing or obtained.build_failed or obtained.is_absent):
         return None
     return ImageUnavailable(
         target="",
         outcome=Outcome.FAILED,
         image=image,
-        message=why,
+        message=obtained.why_not,
         evidence=obtained.evidence,
         option=obtained.option,
-        is_absent=is_absent and not _may_be_built_first(image, options),
+        is_absent=obtained.is_absent and not _may_be_built_first(image, options),
         build_failed=obtained.build_failed,
     )
 
@@ -210,9 +209,12 @@ class _ImageFetcher:
         builds = [image for image in references if image in self.options.builds]
         absent = [image for image in absent_images(self.registries.client, references) if image not in builds]
         allowed = [image for image in absent if can_be_pulled(image) and (self.options.pull or needs_no_consent(image))]
-        self.registries.expected = allowed
+        # sim's own build may run for these, which must not hide that a tag does not exist.
+        servers = [image for image in still_to_pull(self.registries.client, references) if image not in builds]
+        self.registries.expected = [*allowed, *servers]
         obtained = {image: self._explain_not_pulled(image) for image in absent if image not in allowed}
-        return obtained | self._build_and_pull(builds, allowed)
+        obtained |= self._build_and_pull(builds, [*allowed, *servers])
+        return {image: outcome for image, outcome in obtained.items() if outcome.is_absent or image not in servers}
 
     def _build_and_pull(self, builds: Iterable[str], pulls: Iterable[str]) -> dict[str, _Obtained]:
         obtained = {}
@@ -245,7 +247,9 @@ class _ImageFetcher:
             self.registries.pull(f"{image.repository}@{image.digest}" if image.digest else reference)
         except ImageUnavailableError as error:
             option = self._option(reference, "--image")
-            return _Obtained(why_not=f"it was not pulled: {error}", option=option, evidence=error.evidence)
+            return _Obtained(
+                why_not=f"it was not pulled: {error}", option=option, evidence=error.evidence, is_absent=error.is_absent
+            )
         return _Obtained()
 
     def _build(self, reference: str) -> _Obtained:

@@ -26,13 +26,30 @@ _URL = "https://registry.example:429/v2/shop/cart/manifests/1"
         ("failed to copy: short read: expected 401 bytes but got 429: unexpected EOF", "was interrupted", "connection"),
         ("failed to copy: write /var/lib/docker/x: no space left on device", "disk is full", "docker system df"),
         (f'Get "{_URL}": dial tcp 127.0.0.1:401: connect: connection refused', "cannot be reached", "network"),
-        ("no matching manifest for linux/arm64/v8", "no matching manifest for linux/arm64", "docker pull"),
+        ("no matching manifest for linux/arm64/v8", "no variant for this processor", "--build"),
+        ("unsupported media type text/html", "unsupported media type", "docker pull"),
     ],
 )
 def test_each_failure_has_its_cause_and_a_next_step(error: str, cause: str, next_step: str) -> None:
     failure = failure_of(_IMAGE, error, logged_in=False)
     assert cause in failure.cause
     assert next_step in failure.next_step
+
+
+@pytest.mark.parametrize(
+    ("error", "is_absent"),
+    [
+        ("manifest for cart:1 not found: manifest unknown", True),
+        ('failed to resolve reference "cart:1": cart:1: not found', True),
+        (
+            "no matching manifest for linux/arm64/v8 in the manifest list entries: no match for platform: not found",
+            False,
+        ),
+        ("pull access denied for cart, repository does not exist or may require 'docker login'", False),
+    ],
+)
+def test_an_image_is_absent_only_if_its_registry_says_so(error: str, *, is_absent: bool) -> None:
+    assert failure_of(_IMAGE, error, logged_in=False).is_absent is is_absent
 
 
 def test_a_stored_login_that_is_rejected_is_named_as_the_cause() -> None:
