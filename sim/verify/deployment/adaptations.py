@@ -40,6 +40,10 @@ _NOT_APPLIED = {
     "PersistentVolume": "PVCs get new, empty volumes",
 }
 _VOLUME_BINDING_FIELDS = ("volumeName", "selector", "dataSource", "dataSourceRef")
+_NEEDS_A_DRIVER = frozenset(
+    {"csi", "nfs", "cephfs", "glusterfs", "iscsi", "fc", "rbd", "flexVolume", "azureFile", "azureDisk", "cinder"}
+    | {"awsElasticBlockStore", "gcePersistentDisk", "vsphereVolume", "portworxVolume"}
+)
 _SCALED = frozenset({"Deployment", "StatefulSet", "ReplicaSet"})
 _CLASSES = {
     "priorityClassName": ("PriorityClass", ("priority", "preemptionPolicy")),
@@ -197,9 +201,22 @@ def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, 
     pod = mapping_at(body, *workload.path)
     _drop_unmatched_node_labels(adapted, workload, pod, supply)
     _drop_absent_classes(adapted, inventory, workload, pod)
+    if supply.storage_class is None:
+        _replace_volumes_without_driver(adapted, workload, pod)
     if supply.storage_class is None and node_bound_volume(inventory, workload):
         _allow_pvcs_on_any_node(adapted, inventory, workload)
     _set_images(adapted, inventory, workload, supply)
+
+
+def _replace_volumes_without_driver(adapted: Adapted, workload: Workload, pod: Object) -> None:
+    """Makes an emptyDir of each inline volume that needs a driver or a file server of the user's cluster."""
+    for volume in mappings_in(pod.get("volumes")):
+        for source in _NEEDS_A_DRIVER.intersection(volume):
+            if volume.pop(source) is not None:
+                volume["emptyDir"] = {}
+                adapted.note(
+                    workload.id, f"{source} volume {volume.get('name')} became an emptyDir: its driver is not here"
+                )
 
 
 def _drop_unmatched_node_labels(adapted: Adapted, workload: Workload, pod: Object, supply: Supply) -> None:
