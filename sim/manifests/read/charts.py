@@ -69,7 +69,7 @@ class ChartOptions:
     ``settings`` are those of ``--set``. ``inline``: the values that a GitOps object has, each with helm's flag for a
     setting or else as YAML. ``is_complete``: nobody adds values when it is installed. ``pull``: dependencies may be
     downloaded. ``application``: the Argo CD Application that renders it. Without ``has_defaults``, its
-    ``values.yaml`` is not read.
+    ``values.yaml`` is not read. ``is_named``: the user has named this release.
     """
 
     values: Sequence[Path] = ()
@@ -82,6 +82,7 @@ class ChartOptions:
     application: Manifest | None = None
     is_upgrade: bool = False
     has_defaults: bool = True
+    is_named: bool = False
 
     @property
     def has_settings(self) -> bool:
@@ -93,6 +94,9 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     own = Location(folder / CHART_FILE)
     for sign, what in ((_LIBRARY, "a library chart"), (_SCAFFOLD, "a scaffold for new charts")):
         if sign.search(text_of(own.file)):
+            if options.is_complete or options.is_named:
+                unread = Unread(Cause.UNAVAILABLE, own, f"{folder.name} is {what}, and cannot be installed as it is")
+                return ManifestSet([folder], (), [unread], entries=frozenset({own.file}))
             note = f"skipped, because it is {what}: {folder.name}"
             return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
     require_shallow_values(folder, options.values)

@@ -17,11 +17,13 @@ from sim.manifests.read.charts import CHART_FILE, ChartOptions, read_chart
 from sim.manifests.read.documents import Parsed, ParseError, Prepare, parse_objects
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread, join_sets
-from sim.manifests.read.recognising import is_patch, may_be_manifest
+from sim.manifests.read.patches import is_named_like_a_patch, is_patch
+from sim.manifests.read.recognising import may_be_manifest
 from sim.support.redaction import GATE
 from sim.support.wording import some
 from sim.topology.policy.files import ManifestErrors, found_files, read_text
 from sim.topology.policy.kustomizations import BuildInputs, kustomization_in, sources_of
+from sim.topology.policy.workloads import WORKLOADS
 
 _ACTION = re.compile(r"\{\{-?\s*(?:\.[A-Z]|\$|(?:if|range|with|include|define|template|end|toYaml|tpl)\b)")
 _VARIABLE = re.compile(r"\{\{|\$\{\w+|<%|#\{|\bname: +#")
@@ -29,7 +31,13 @@ _APPLICATION_SET = re.compile(r"^kind:\s*[\"']?ApplicationSet\b", re.MULTILINE)
 _CONTENT = re.compile(r"^[ \t]*[^#\s-]", re.MULTILINE)
 _WORD = re.compile(r"[\w.-]+")
 _LISTED_FILES = 10
-_ENCRYPTED, _OTHER_DOCUMENTS = "encrypted", "other documents"
+_ENCRYPTED, _PATCHES, _OTHER_DOCUMENTS = (
+    "they are encrypted:",
+    "they are patches:",
+    "they are not Kubernetes objects: documents of",
+)
+"""Why files are skipped."""
+_WORKLOAD_KIND = re.compile(rf"""^kind:\s*["']?(?:{"|".join(WORKLOADS)})\b""", re.MULTILINE)
 _SIGNS_OF_ENCRYPTION = (b"\0GITCRYPT", b"Salted__", b"age-encryption.org")
 _SAMPLED_BYTES = 2**16
 _TEMPLATE_SUFFIXES = (".tmpl", ".tpl", ".template", ".in", ".j2", ".erb", ".envsubst")
@@ -87,7 +95,10 @@ def _without_shared_values(found: ManifestSet) -> Iterator[Unread]:
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """What is under ``root``, before it is read. ``charts`` are without those that others of them depend on."""
+    """What is under ``root``, before it is read. ``charts`` are without those that others of them depend on.
+
+    ``is_deployed``: the user has said that all of it is applied.
+    """
 
     root: Path
     builds: Mapping[Path, BuildInputs] = field(default_factory=dict)
@@ -95,6 +106,7 @@ class Found:
     files: Sequence[Path] = ()
     notes: Sequence[str] = ()
     used: Sequence[Path] = ()
+    is_deployed: bool = False
 
 
 def find_sources(root: Path, options: ChartOptions, skip: Callable[[Path], bool] = lambda _: False) -> Found:
@@ -126,6 +138,17 @@ def template_files(found: Found, skip: Callable[[Path], bool]) -> list[Path]:
     return [file for file in own if not _is_in_chart(file) and may_be_manifest(text_of(file))]
 
 
+def unread_templates(templates: Sequence[Path]) -> Iterator[Unread]:
+    """Reports those that have a workload, and no rendered file beside them. Others are mostly samples of Secrets."""
+    for file in templates:
+        is_rendered = any(file.with_name(file.stem + suffix).is_file() for suffix in ("", ".yaml", ".yml"))
+        text = text_of(file)
+        if _WORKLOAD_KIND.search(text) and not is_rendered:
+            message = f"{file.name} is a template of a workload, and was not read"
+            next_step = "name that file too, or pipe the rendered manifests into sim"
+            yield Unread(Cause.UNAVAILABLE, Location(file), message, next_step, names=frozenset(_WORD.findall(text)))
+
+
 def _is_in_chart(file: Path) -> bool:
     return any((folder / CHART_FILE).is_file() for folder in file.parents)
 
@@ -133,38 +156,69 @@ def _is_in_chart(file: Path) -> bool:
 def read_found(found: Found, options: ChartOptions, namespace: str, prepare: Prepare = str) -> list[ManifestSet]:
     """A set for each build, chart and file, and a last one with the notes."""
     parts = [*read_builds(found.builds, prepare), *(read_chart(chart, options, namespace) for chart in found.charts)]
-    others: list[str] = []
-    encrypted: list[str] = []
-    for file in found.files:
-        read = read_file(file, prepare, named=found.root)
-        if read.notes:
-            (encrypted if _ENCRYPTED in read.notes else others).append(ManifestErrors(found.root).shown(file))
+    files = [read_file(file, prepare, named=found.root) for file in found.files]
+    skipped: dict[str, list[str]] = defaultdict(list)
+    for read in _without_patches(found, files, parts):
+        file = read.paths[0]
+        if found.is_deployed and _ENCRYPTED in read.notes:
+            parts.append(_encrypted(file))
+            continue
+        for why in read.notes:
+            skipped[why].append(ManifestErrors(found.root).shown(file))
         parts.append(replace(read, notes=()))
-    notes = list(found.notes)
-    if others:
-        notes.append(f"skipped, because they are not Kubernetes objects: documents of {some(others, _LISTED_FILES)}")
-    if encrypted:
-        notes.append(f"skipped, because they are encrypted: {some(encrypted, _LISTED_FILES)}")
+    notes = [*found.notes, *(f"skipped, because {why} {some(names, _LISTED_FILES)}" for why, names in skipped.items())]
     parts.append(ManifestSet([found.root], (), notes=notes, used=frozenset(found.used)))
     return [in_namespace(part, namespace) for part in parts]
+
+
+def _without_patches(
+    found: Found, files: Sequence[ManifestSet], others: Sequence[ManifestSet]
+) -> Iterator[ManifestSet]:
+    """Empties the files that look whole, but are named like patches and have only objects that others have too.
+
+    In a search, their name is enough unless they have a workload: what they patch may be installed from elsewhere.
+    """
+    suspects = {read.paths[0] for read in files if read.paths[0] != found.root and is_named_like_a_patch(read.paths[0])}
+    rest = (read for read in (*files, *others) if suspects and read.paths[0] not in suspects)
+    patchable = {(manifest.id.kind, manifest.id.name) for read in rest for manifest in read.read}
+    for read in files:
+        if read.paths[0] in suspects and read.read:
+            own = {(manifest.id.kind, manifest.id.name) for manifest in read.read}
+            is_meant_whole = found.is_deployed or any(
+                kind in {*WORKLOADS, "Service"} or "patch" in name for kind, name in own
+            )
+            if own <= patchable or not is_meant_whole:
+                yield ManifestSet(read.paths, (), notes=[_PATCHES])
+                continue
+        yield read
+
+
+def _encrypted(file: Path) -> ManifestSet:
+    """Such a file has Secrets, as a rule, and so excuses no missing pod or Service."""
+    message = f"{file.name} is encrypted, and was not read"
+    unread = Unread(Cause.UNAVAILABLE, Location(file), message, "decrypt it first", names=frozenset())
+    return ManifestSet([file], (), [unread], entries=frozenset({file}))
 
 
 def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) -> ManifestSet:
     """Reads one file's objects.
 
     It has a note if it has documents that are no objects. Unless it was ``named``, it may be any other file.
+    Without that argument a GitOps object applies it, so that it is no patch.
     """
     errors = ManifestErrors(file)
     entries = frozenset({file})
     text = read_text(file, errors)
     if text is None and file != named and (what := _why_no_manifest(file, named)):
-        return ManifestSet([file], (), notes=[what])
+        return _encrypted(file) if what == _ENCRYPTED and named is None else ManifestSet([file], (), notes=[what])
     if text is None:
         failures = [Unread(Cause.INVALID, Location(file, at.line), why) for _, at, why in errors.found]
         return ManifestSet([file], (), failures, entries=entries)
-    if file != named and (not may_be_manifest(text) or is_patch(file, text)):
+    if file != named and not may_be_manifest(text):
         return ManifestSet([file], (), notes=[_OTHER_DOCUMENTS] if _CONTENT.search(text) else [])
     parsed = parse_objects(text, prepare).within_limit(file)
+    if named not in {None, file} and is_patch(file, text, parsed):
+        return ManifestSet([file], (), notes=[_PATCHES])
     manifests = [
         Manifest(
             id=document.id,

@@ -24,7 +24,6 @@ _USUAL_KIND = re.compile(
     "Pod|Deployment|StatefulSet|DaemonSet|ReplicaSet|Job|CronJob|Service|Ingress|NetworkPolicy|ConfigMap|Secret|Namespace"
 )
 _HAS_USUAL_KIND = re.compile(rf"""(?:^|[{{,] *)["']?kind["']?\s*:\s*["']?(?:{_USUAL_KIND.pattern})\b""", re.MULTILINE)
-_PATCH = re.compile(r"(?:^|[-_.])patch(?:es)?(?:$|[-_.])")
 _NEVER_DEPLOYED = frozenset(
     {"tests", "__tests__", "testdata", "test-data", "fixtures", "fixture", "e2e", "vendor", "third_party", "ci"}
     | {"golden", "__snapshots__", "site-packages", "patches", "unittests", "unit-tests", "unit_tests", "cue.mod"}
@@ -70,11 +69,6 @@ def may_be_manifest(text: str) -> bool:
     """Whether the text looks like a manifest, for a file that was found by searching, whether it parses or not."""
     kind, version, metadata = (bool(sign.search(text)) for sign in _SIGNS)
     return kind + version + metadata > 1 or bool(_HAS_USUAL_KIND.search(text)) or ((kind or version) and "spec" in text)
-
-
-def is_patch(file: Path, text: str) -> bool:
-    """Outside of any kustomization, as for ``kubectl patch``."""
-    return "$patch:" in text or bool(_PATCH.search(file.stem) and "selector" not in text and "kind: Job" not in text)
 
 
 def is_never_deployed(folder: Path) -> bool:

@@ -41,6 +41,11 @@ def read_pipe(argument: str) -> tuple[str, str]:
         raise BadInput(f"{name}:{error.line}: {error.message}.", next_step="pipe YAML or JSON into sim") from error
 
 
+def _is_only_a_test(document: Parsed) -> bool:
+    hooks = str(at(document.data, "metadata", "annotations", "helm.sh/hook")).split(",")
+    return all(hook.strip().startswith("test") for hook in hooks)
+
+
 def read_stream(name: str, text: str, repository: Repository, base: Path, prepare: Prepare) -> ManifestSet:
     """Reads its objects, without the tests that ``helm template`` prints and ``helm install`` does not create.
 
@@ -75,6 +80,6 @@ def read_stream(name: str, text: str, repository: Repository, base: Path, prepar
             piped_source=source,
         )
         for document, source in zip(parsed.objects, sources_in(name, parsed.objects), strict=True)
-        if not str(at(document.data, "metadata", "annotations", "helm.sh/hook")).startswith("test")
+        if not _is_only_a_test(document)
     ]
     return ManifestSet([stream], manifests, [failure_of(stream, error, is_named=True) for error in parsed.errors])

@@ -17,11 +17,21 @@ from sim.manifests.read.manifest_set import Cause, FieldPath, Manifest, Manifest
 from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.placeholders import substituted
 from sim.manifests.read.repository import Repository
-from sim.manifests.units.target import Deployer, Scope, Target, as_one_setting, elsewhere, folder_of, read_recipe
+from sim.manifests.units.target import (
+    Deployer,
+    Scope,
+    Target,
+    as_one_setting,
+    beyond_the_limit,
+    components_of,
+    elsewhere,
+    folder_of,
+    read_recipe,
+)
 from sim.nesting import require_shallow_settings
 from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at, entries, mapping, texts
-from sim.topology.policy.files import found_files
+from sim.topology.policy.files import SUFFIXES, found_files
 from sim.topology.policy.kustomizations import kustomization_in
 from sim.topology.policy.kustomize import Recipe
 
@@ -29,6 +39,7 @@ Source = Mapping[str, Plain]
 _AS_IN_KUSTOMIZE = ("namePrefix", "nameSuffix", "namespace", "commonLabels", "commonAnnotations", "patches", "replicas")
 _IMAGE = re.compile(r"(?:([^=]+)=)?([^@=]+?)(?::([\w.-]+))?(?:@(.+))?")
 _OWN_NAME = re.compile(r"\$ARGOCD_APP_(NAMESPACE|NAME)|\$\{ARGOCD_APP_(NAMESPACE|NAME)\}")
+_PROGRAMS = (".jsonnet", "helmfile.yaml", "helmfile.yaml.gotmpl")
 _THIS_CLUSTER = frozenset({"https://kubernetes.default.svc", "in-cluster"})
 
 
@@ -44,31 +55,50 @@ def _namespace(application: Manifest) -> str:
 
 def _targets(application: Manifest, scope: Scope) -> list[Target | Unread]:
     sources = ((path, source) for path, source in _sources(application) if "path" in source or not source.get("ref"))
-    return [_target(application, scope, path, source) for path, source in sources]
+    return [target for path, source in sources for target in _targets_of(application, scope, path, source)]
 
 
-def _target(application: Manifest, scope: Scope, path: FieldPath, source: Source) -> Target | Unread:
+def _targets_of(application: Manifest, scope: Scope, path: FieldPath, source: Source) -> list[Target | Unread]:
     url = str(source.get("repoURL"))
     repository = scope.repository
     if unread := _not_here(application, scope, path, source):
-        return unread
+        return [unread]
     is_certain = bool(repository.is_named_by(url)) and repository.is_checked_out(
         str(source.get("targetRevision") or "")
     )
     folder = folder_of(application, scope, str(source.get("path") or "."), *path, "path", is_certain=is_certain)
     if isinstance(folder, Unread):
-        return folder
+        return [folder]
     source = _with_overrides(source, folder, application.id.name)
     if (folder / CHART_FILE).is_file() and not (kustomization_in(folder) and "helm" not in source):
-        return _chart(application, scope, folder, path, mapping(source.get("helm")))
+        helm = mapping(source.get("helm"))
+        from_files = elsewhere(application, "has fileParameters, which are not read", *path, "helm")
+        return [_chart(application, scope, folder, path, helm), *([from_files] if helm.get("fileParameters") else [])]
     if kustomization_in(folder):
-        recipe = _kustomization(scope, folder, mapping(source.get("kustomize")))
-    elif any(folder.glob("*.jsonnet")):
-        return elsewhere(application, "is written in Jsonnet, which is not run", *path, "path")
+        settings = mapping(source.get("kustomize"))
+        components, lacking = components_of(application, scope, folder, settings.get("components"), *path, "kustomize")
+        recipe = _kustomization(folder, settings, components)
     else:
-        recipe = Recipe(folder, tuple(_files(folder, mapping(source.get("directory")))))
+        recipe, lacking = _directory(application, folder, path, mapping(source.get("directory")))
     prepare = partial(substituted, scope.variables)
-    return Target(folder, lambda: in_namespace(read_recipe(recipe, prepare), _namespace(application)))
+    target = Target(folder, lambda: in_namespace(read_recipe(recipe, prepare), _namespace(application)))
+    return [target, *lacking] if recipe.resources or not lacking else [*lacking]
+
+
+def _directory(application: Manifest, folder: Path, path: FieldPath, settings: Source) -> tuple[Recipe, list[Unread]]:
+    """Its plain files, and a report of those that a program renders."""
+    files = found_files(
+        folder, bounded=False, skip=lambda _: not settings.get("recurse"), suffixes=(*SUFFIXES, *_PROGRAMS)
+    )
+    unread = beyond_the_limit(application, files)
+    plain = []
+    for file in _selected(files, folder, settings):
+        if file.name.endswith(_PROGRAMS):
+            tool = "Jsonnet" if file.suffix == ".jsonnet" else "Helmfile"
+            unread.append(elsewhere(application, f"is written in {tool}, which is not run", *path, "path"))
+        else:
+            plain.append(file)
+    return Recipe(folder, tuple(plain)), unread
 
 
 def _with_overrides(source: Source, folder: Path, name: str) -> Source:
@@ -145,20 +175,19 @@ def _matching_files(repository: Repository, base: Path, pattern: str) -> list[Pa
     return [file for file in inside if file and file.is_file()]
 
 
-def _kustomization(scope: Scope, folder: Path, settings: Source) -> Recipe:
+def _kustomization(folder: Path, settings: Source, components: tuple[Path, ...]) -> Recipe:
     fields: dict[str, object] = {key: settings[key] for key in _AS_IN_KUSTOMIZE if settings.get(key)}
     if images := [found.groups() for image in texts(settings.get("images")) if (found := _IMAGE.fullmatch(image))]:
         named = (
             {"name": old or new, "newName": new, "newTag": tag, "digest": digest} for old, new, tag, digest in images
         )
         fields["images"] = list(map(_without_empty, named))
-    components = (scope.repository.inside(folder, component) for component in texts(settings.get("components")))
-    return Recipe(folder, (folder,), tuple(filter(None, components)), fields)
+    return Recipe(folder, (folder,), components, fields)
 
 
-def _files(folder: Path, settings: Source) -> Iterator[Path]:
+def _selected(files: Sequence[Path], folder: Path, settings: Source) -> Iterator[Path]:
     include, exclude = (_patterns(str(settings.get(key) or "")) for key in ("include", "exclude"))
-    for file in found_files(folder, bounded=False, skip=lambda _: not settings.get("recurse")):
+    for file in files:
         name = str(file.relative_to(folder))
         is_included = not settings.get("include") or any(fnmatchcase(name, pattern) for pattern in include)
         if is_included and not any(fnmatchcase(name, pattern) for pattern in exclude):

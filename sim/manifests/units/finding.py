@@ -24,6 +24,7 @@ from sim.manifests.read.paths import (
     find_sources,
     read_file,
     template_files,
+    unread_templates,
 )
 from sim.manifests.read.placeholders import with_made_up_values
 from sim.manifests.read.recognising import (
@@ -178,7 +179,7 @@ def has_manifests(folder: Path) -> bool:
         )
     except BadInput:
         return False
-    return bool(found.builds or found.charts) or any(read_file(file).read for file in found.files)
+    return bool(found.builds or found.charts) or any(read_file(file, named=folder).read for file in found.files)
 
 
 def has_units_named(names: Sequence[str], units: Sequence[Unit]) -> bool:
@@ -266,6 +267,10 @@ def _with_templates(
         parts, notes = read_parts(replace(found, files=[*found.files, *readable]), scope, namespace)
     if left_out := [_shown(file, found.root) for file in templates if file not in readable]:
         notes = replace(notes, notes=[*notes.notes, f"skipped as templates, unless you name them: {some(left_out, 4)}"])
+    # Deeper in a repository, a search cannot know whether anybody deploys one.
+    in_named_folder = [file for file in templates if file not in readable and file.parent == found.root]
+    if parts:
+        notes = replace(notes, failures=list(unread_templates(in_named_folder)))
     return parts, notes
 
 

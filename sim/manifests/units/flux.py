@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -15,7 +16,17 @@ from sim.manifests.read.manifest_set import Cause, Manifest, ManifestSet, Unread
 from sim.manifests.read.objects import generated_keys
 from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.placeholders import substituted, undefined_for_flux
-from sim.manifests.units.target import Deployer, Scope, Target, as_one_setting, elsewhere, folder_of, read_recipe
+from sim.manifests.units.target import (
+    Deployer,
+    Scope,
+    Target,
+    as_one_setting,
+    beyond_the_limit,
+    components_of,
+    elsewhere,
+    folder_of,
+    read_recipe,
+)
 from sim.manifests.units.version_ranges import is_in_range, numbers_of
 from sim.nesting import require_shallow_settings
 from sim.support.wording import listed
@@ -32,6 +43,8 @@ _AS_IN_KUSTOMIZE = {"targetNamespace": "namespace"} | {
 _CHART = ("spec", "chart", "spec")
 _WITH_PATHS = ("GitRepository", "Bucket")
 _NAMESPACED = frozenset({*WORKLOADS, "Service", "ConfigMap", "Secret", "PersistentVolumeClaim", "Ingress"})
+_DEFINITION = re.compile(r"^kind: CustomResourceDefinition\s*$", re.MULTILINE)
+"""Its descriptions quote variables, and lose nothing without them."""
 _OWN_OBJECTS = "gotk-components.yaml"
 
 
@@ -67,8 +80,9 @@ def _kustomization(by: Manifest, scope: Scope) -> list[Target | Unread]:
     if isinstance(folder, Unread):
         return [folder]
     fields = {name: spec[key] for key, name in _AS_IN_KUSTOMIZE.items() if spec.get(key)}
-    components = (scope.repository.inside(folder, component) for component in texts(spec.get("components")))
-    recipe = Recipe(folder, tuple(_resources(folder)), tuple(filter(None, components)), fields, unrestricted=True)
+    components, unread = components_of(by, scope, folder, spec.get("components"), "spec", "components")
+    files = [] if kustomization_in(folder) else found_files(folder, bounded=False)
+    recipe = Recipe(folder, tuple(_resources(folder, files)), components, fields, unrestricted=True)
     variables: dict[str, str] = {}
     for source in entries(at(spec, "postBuild", "substituteFrom")):
         variables |= _content(by, scope, source)
@@ -80,13 +94,19 @@ def _kustomization(by: Manifest, scope: Scope) -> list[Target | Unread]:
         undefined: set[str] = set()
 
         def prepare(text: str) -> str:
-            undefined.update(undefined_for_flux(variables, text) if knows_all else ())
+            if knows_all and not _DEFINITION.search(text):
+                undefined.update(undefined_for_flux(variables, text))
             return substituted(variables, text, as_flux=bool(spec.get("postBuild")))
 
         found = without_flux_itself(read_recipe(recipe, prepare))
         return replace(found, ignored=[*found.ignored, _undefined_variables(by, undefined)]) if undefined else found
 
-    return [Target(folder, read)]
+    return [Target(folder, read), *unread, *beyond_the_limit(by, files)]
+
+
+def _deploys_itself(by: Manifest, scope: Scope) -> bool:
+    folder = scope.repository.inside(scope.repository.root, str(at(by.data, "spec", "path") or "."))
+    return bool(folder and by.file and by.file.is_relative_to(folder))
 
 
 def _is_readable(by: Manifest, scope: Scope, reference: Plain) -> bool:
@@ -117,7 +137,7 @@ def _before_artifact(scope: Scope, source: Mapping[str, Plain], path: str) -> st
     return path
 
 
-def _resources(folder: Path) -> Iterator[Path]:
+def _resources(folder: Path, files: Sequence[Path]) -> Iterator[Path]:
     """Yields what Flux applies from that folder.
 
     Without a kustomization, Flux makes one of the files and kustomizations below.
@@ -125,7 +145,6 @@ def _resources(folder: Path) -> Iterator[Path]:
     if kustomization_in(folder):
         yield folder
         return
-    files = found_files(folder, bounded=False)
     built = {file.parent for file in files if file.name in NAMES}
     yield from sorted(folder for folder in built if built.isdisjoint(folder.parents))
     yield from (file for file in files if built.isdisjoint(file.parents) and file.suffix != ".json")
@@ -244,6 +263,7 @@ KUSTOMIZATION = Deployer(
     kind="Kustomization",
     targets=_kustomization,
     contradictions=_without_namespace,
+    deploys_itself=_deploys_itself,
     needs=lambda by: _kinds_and_names(
         at(by.data, "spec", "sourceRef"), *entries(at(by.data, "spec", "postBuild", "substituteFrom"))
     ),

@@ -12,12 +12,13 @@ from sim.manifests.read.builds import AT_ONCE
 from sim.manifests.read.manifest_set import Beyond, Cause, Manifest, ManifestSet, Unread, in_cluster, join_sets
 from sim.manifests.units import argo_cd, flux
 from sim.manifests.units.application_sets import APPLICATION_SET
-from sim.manifests.units.target import Deployer, Scope, Target
+from sim.manifests.units.other_deployers import OTHER_DEPLOYERS
+from sim.manifests.units.target import Deployer, Scope, Target, elsewhere
 from sim.topology.object_id import ObjectId
 
 DEPLOYERS = {
     (deployer.group, deployer.kind): deployer
-    for deployer in (argo_cd.APPLICATION, APPLICATION_SET, flux.KUSTOMIZATION, flux.HELM_RELEASE)
+    for deployer in (argo_cd.APPLICATION, APPLICATION_SET, flux.KUSTOMIZATION, flux.HELM_RELEASE, *OTHER_DEPLOYERS)
 }
 _MOST_FOLLOWED = 5_000
 """A chart can render an Application for itself under ever new names."""
@@ -100,6 +101,7 @@ class _Following:
                 now = [
                     pending for pending in self._waiting if names.issuperset(pending.deployer.needs(pending.by))
                 ] or self._waiting
+                now = [pending for pending in now if pending.deployer.deploys_itself(pending.by, self._scope)] or now
                 chosen = set(map(id, now))
                 self._waiting = [pending for pending in self._waiting if id(pending) not in chosen]
                 for pending, read in zip(now, list(pool.map(self._read, now)), strict=True):
@@ -127,6 +129,9 @@ class _Following:
                 branch.sets.append(ManifestSet((), (), notes=[f"a cycle of {by.id.kind}s, followed once: {circle}"]))
             elif len(self._seen) < _MOST_FOLLOWED:
                 self._queue(_Pending(by, branch, above))
+            else:
+                why = f"is not followed, because {_MOST_FOLLOWED} GitOps objects have been"
+                branch.sets.append(ManifestSet((), (), [elsewhere(by, why)]))
 
     def _queue(self, pending: _Pending) -> None:
         by = pending.by
@@ -138,8 +143,16 @@ class _Following:
         if known is None:
             known = self._seen[top, by.id] = by
             self._waiting.append(pending)
+        elif pending.above and not of_argo and known.file == by.file and known.data != by.data:
+            self._supersede(known, pending)
         if of_argo and of_argo[-1] is not known:
             self._parents.setdefault(known, of_argo[-1])
+
+    def _supersede(self, written: Manifest, patched: _Pending) -> None:
+        """Follows a given object as a Kustomization applies it, with its patches and variables."""
+        for index, pending in enumerate(self._waiting):
+            if pending.by is written and not pending.above:
+                self._waiting[index] = patched
 
     def _read(self, pending: _Pending) -> tuple[list[Path], ManifestSet]:
         found = pending.deployer.targets(pending.by, self._scope)

@@ -11,19 +11,20 @@ from pathlib import Path
 
 from sim.manifests.read.builds import AT_ONCE
 from sim.manifests.read.charts import CHART_FILE, read_chart
-from sim.manifests.read.manifest_set import ManifestSet, join_sets
-from sim.manifests.read.paths import find_sources, in_namespace, read_found
+from sim.manifests.read.manifest_set import Cause, Location, ManifestSet, Unread, join_sets
+from sim.manifests.read.paths import Found, find_sources, in_namespace, read_found, template_files, unread_templates
 from sim.manifests.read.placeholders import substituted
+from sim.manifests.read.recognising import is_never_deployed
 from sim.manifests.read.streams import read_stream
 from sim.manifests.units.chart_parts import chart_as_given
 from sim.manifests.units.flux import without_flux_itself
 from sim.manifests.units.following import follow
-from sim.manifests.units.grouping import group_of, is_workload
+from sim.manifests.units.grouping import is_workload
 from sim.manifests.units.part import Part
 from sim.manifests.units.release_names import sharing_names, sharing_pods
+from sim.manifests.units.repeats import each_source_once
 from sim.manifests.units.target import Scope
 from sim.support.settings.deployments import HelmRelease
-from sim.support.wording import some
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,30 +43,52 @@ def read_named(roots: Sequence[Path], named: Named, scope: Scope, namespace: str
     prepare = partial(substituted, scope.variables)
     sets: list[ManifestSet] = []
     folders: list[Path] = []
+    empty: list[Path] = []
     for root in roots:
-        found = find_sources(root, scope.charts)
-        sets += map(without_flux_itself, read_found(replace(found, charts=()), scope.charts, namespace, prepare))
+        found = replace(find_sources(root, scope.charts), is_deployed=True)
+        own = read_found(replace(found, charts=()), scope.charts, namespace, prepare)
+        own.append(ManifestSet([root], (), list(unread_templates(_templates_not_named(found, roots)))))
+        if not found.charts and not found.builds and not any(read.read or read.failures for read in own):
+            empty.append(root)
+        sets += map(without_flux_itself, own)
         folders += found.charts
-    for name, text in named.streams.items():
-        sets.append(in_namespace(read_stream(name, text, scope.repository, base, prepare), namespace))
+    explicit = [
+        in_namespace(read_stream(name, text, scope.repository, base, prepare), namespace)
+        for name, text in named.streams.items()
+    ]
     with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="helm") as pool:
-        sets += pool.map(lambda release: _read_release(release, scope, namespace), named.releases)
+        explicit += pool.map(lambda release: _read_release(release, scope, namespace), named.releases)
     charts = _read_charts(folders, roots, scope, namespace)
     paths = [*roots, *(release.chart for release in named.releases), *map(Path, named.streams)]
-    given = join_sets(paths, [*sets, *(chart.manifests for chart in charts)])
-    own, *applications = follow(given, scope)
-    guesses = tuple(guess for chart in charts for guess in chart.guesses)
-    first = Part(paths[0], given if len(own.sets) == 1 else replace(own.manifests(()), paths=paths), guesses=guesses)
+    given = [*sets, *explicit, *(chart.manifests for chart in charts)]
+    if any(read.read for read in given):  # else there is nothing to verify, which is an error of its own
+        given += map(_without_objects, empty)
+    top, *applications = follow(join_sets(paths, given), scope)
     deployed = [
         Part(branch.folder, replace(branch, by=None).manifests(()), application=by.id.name, cluster=branch.cluster)
         for branch in applications
         if (by := branch.by)
     ]
-    kept = _without_repeats(first, deployed, given, drops_alternatives=named == Named())
-    if left_out := [part.application for part in deployed if part not in kept]:
-        note = f"not followed, because these paths contain what they deploy, or an alternative to it: {some(left_out)}"
-        first = replace(first, manifests=replace(first.manifests, notes=[*first.manifests.notes, note]))
-    return [first, *kept]
+    given, kept = each_source_once(paths[0], given, deployed, explicit, drops_alternatives=named == Named())
+    whole = join_sets(paths, given)
+    if len(top.sets) > 1:
+        whole = replace(replace(top, sets=[whole, *top.sets[1:]]).manifests(()), paths=paths)
+    guesses = [
+        guess for chart in charts if not chart.manifests.entries.isdisjoint(whole.entries) for guess in chart.guesses
+    ]
+    return [Part(paths[0], whole, guesses=tuple(guesses)), *kept]
+
+
+def _templates_not_named(found: Found, roots: Sequence[Path]) -> list[Path]:
+    return [file for file in template_files(found, is_never_deployed) if file not in roots]
+
+
+def _without_objects(root: Path) -> ManifestSet:
+    message = f"{root.name} has no Kubernetes objects that sim can read"
+    next_step = "pipe its rendered manifests into sim, or do not name it"
+    return ManifestSet(
+        [root], (), [Unread(Cause.UNAVAILABLE, Location(root, 0), message, next_step, names=frozenset())]
+    )
 
 
 def _read_release(release: HelmRelease, scope: Scope, namespace: str) -> ManifestSet:
@@ -74,7 +97,9 @@ def _read_release(release: HelmRelease, scope: Scope, namespace: str) -> Manifes
         ("--set" if isinstance(value, int) else "--set-json", f"{name}={json.dumps(value, default=str)}")
         for name, value in release.settings.items()
     ]
-    options = replace(scope.charts, values=[*release.values, *scope.charts.values], release=release.name, inline=inline)
+    options = replace(
+        scope.charts, values=[*release.values, *scope.charts.values], release=release.name, inline=inline, is_named=True
+    )
     namespace = release.namespace or namespace
     return in_namespace(read_chart(release.chart.resolve(), options, namespace), namespace)
 
@@ -89,22 +114,6 @@ def _read_charts(folders: Sequence[Path], roots: Sequence[Path], scope: Scope, n
     charts = read(scope)
     colliding = sharing_names(charts) | sharing_pods(charts)
     return read(replace(scope, named_apart=colliding)) if colliding else charts
-
-
-def _without_repeats(
-    first: Part, deployed: Sequence[Part], given: ManifestSet, *, drops_alternatives: bool
-) -> list[Part]:
-    """Returns those that the given paths do not contain. Several paths are one unit, which has no alternatives."""
-    kept = []
-    groups = [group_of(first, first.path)] if drops_alternatives else []
-    for part in (part for part in deployed if part.manifests.entries.isdisjoint(given.entries)):
-        if drops_alternatives:
-            group = group_of(replace(part, cluster=""), first.path)
-            if any(map(group.excludes, groups)):
-                continue
-            groups.append(group)
-        kept.append(part)
-    return kept
 
 
 def by_cluster(parts: Sequence[Part]) -> Mapping[str, list[Part]]:

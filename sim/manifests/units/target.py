@@ -12,6 +12,9 @@ from sim.manifests.read.documents import Prepare
 from sim.manifests.read.manifest_set import Cause, Manifest, ManifestSet, Unread, join_sets
 from sim.manifests.read.paths import read_file
 from sim.manifests.read.repository import Repository
+from sim.topology.marked_yaml import Plain
+from sim.topology.plain import texts
+from sim.topology.policy.files import MAX_FILES
 from sim.topology.policy.kustomizations import inputs_of
 from sim.topology.policy.kustomize import Recipe
 
@@ -53,6 +56,7 @@ class Deployer:
 
     ``needs``: the objects, by kind and name, without which its targets cannot be read as they are deployed.
     ``last_target_wins``: an object that several of its targets have is overridden on purpose.
+    One that ``deploys_itself`` may patch the objects beside it, so it is followed before those.
     """
 
     group: str
@@ -61,6 +65,7 @@ class Deployer:
     needs: Callable[[Manifest], Sequence[tuple[str, str]]] = lambda _: ()
     is_apart: bool = False
     last_target_wins: bool = False
+    deploys_itself: Callable[[Manifest, Scope], bool] = lambda _by, _scope: False
     cluster: Callable[[Manifest], str] = lambda _: ""
     contradictions: Callable[[Manifest, ManifestSet], Sequence[Unread]] = lambda _by, _deployed: ()
 
@@ -85,6 +90,26 @@ def folder_of(by: Manifest, scope: Scope, written: str, *path: str | int, is_cer
     return Unread(Cause.NOT_BUILT, by.locate(*path), message, "correct the path", names=frozenset())
 
 
+def components_of(
+    by: Manifest, scope: Scope, folder: Path, written: Plain, *path: str | int
+) -> tuple[tuple[Path, ...], list[Unread]]:
+    """The Kustomize components that it adds to a folder, and a report of each that is not in this repository."""
+    components, unread = [], []
+    for name in texts(written):
+        component = None if "://" in name else scope.repository.inside(folder, name)
+        if component:
+            components.append(component)
+        else:
+            unread.append(replace(elsewhere(by, f"has a component outside this repository: {name}", *path), names=None))
+    return tuple(components), unread
+
+
+def beyond_the_limit(by: Manifest, files: Sequence[Path]) -> list[Unread]:
+    """Reports a folder whose listing has stopped at the limit."""
+    unread = replace(elsewhere(by, f"deploys more than {MAX_FILES} files, and not all were read"), names=None)
+    return [unread] if len(files) > MAX_FILES else []
+
+
 def read_recipe(recipe: Recipe, prepare: Prepare) -> ManifestSet:
     """Plain files that nothing changes are read without kustomize, which has no lines in its messages."""
     files = [resource for resource in recipe.resources if resource.is_file()]
@@ -95,8 +120,12 @@ def read_recipe(recipe: Recipe, prepare: Prepare) -> ManifestSet:
         own = [Recipe(folder, (folder,), unrestricted=recipe.unrestricted) for folder in folders]
         built = [read_build(kustomization, inputs_of([kustomization.folder]), prepare) for kustomization in own]
         return join_sets([recipe.folder], [*built, *plain])
-    if any(manifests.failures for manifests in plain) or not (folders or plain):
-        return join_sets([recipe.folder], [replace(manifests, read=()) for manifests in plain])
+    failures = [failure for manifests in plain for failure in manifests.failures if not failure.doubtful]
+    if failures or not (folders or plain):
+        # Nothing of the folder is built, so the findings of other objects must reckon with any of it.
+        return ManifestSet(
+            [recipe.folder], (), [replace(failure, names=None) for failure in failures], entries=frozenset(files)
+        )
     files = [manifests.paths[0] for manifests in plain]
     inputs = inputs_of([*folders, *recipe.components], files)
     whole = replace(recipe, resources=(*folders, *files), unrestricted=recipe.unrestricted or bool(files))
