@@ -11,6 +11,7 @@ from sim.facts import Facts
 from sim.manifests.audit.isolation import Isolation
 from sim.manifests.audit.remark import Remark
 from sim.manifests.audit.syntax import Syntax, check_syntax
+from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import discover
 from sim.manifests.discover.model import Service, Workload
@@ -75,6 +76,21 @@ class Audited:
                 blocked, message=f"{blocked.message}, unless a generated policy allows it", doubtful=True, fix=fix
             )
         return blocked
+
+    def unless_operated(self, absent: Remark, namespace: str, *names: str) -> Remark:
+        """The remark on something absent, as a note if an unknown operator may create something of these names."""
+        if resource := self.pods.resource_resembling(namespace, *names):
+            message = f"{absent.message}, unless the operator of {resource.kind} {resource.name} adds that"
+            return replace(absent, message=message, doubtful=True, expected=True, breaks=False)
+        return absent
+
+    def may_be_of_a_dependency(self, referring: ObjectId, service: str) -> bool:
+        """Whether a chart names a Service that is no typo, and lacks a dependency, which may call its own anything."""
+        manifest = self.found.manifests.get(referring)
+        if manifest is None or manifest.release is None or not self.found.beyond.charts:
+            return False
+        lacks_one = any(failure.location.file.parent == manifest.part for failure in self.found.failures)
+        return lacks_one and not misspelling_of(service, (name for _, name in self.services))
 
     def may_be_for_another(self, known: ObjectId, name: str) -> bool:
         """Whether an object that refers to an absent workload may be an add-on to something that is installed apart."""

@@ -37,12 +37,14 @@ class Sources:
     def __init__(self, objects: Objects) -> None:
         self._contents: dict[tuple[str, str, str], dict[str, Value]] = {}
         self._sizes: dict[tuple[str, str], int | None] = {}
+        self._with_more_keys: set[tuple[str, str, str]] = set()
         for known, data in objects.items():
             if known.kind in {"Secret", "ConfigMap"}:
                 written = content_of(known.kind, data)
                 unknown = generated_keys(data)
                 content = {key: Value(None if key in unknown else text, known, key) for key, text in written.items()}
                 self._contents[known.created_in, known.kind, known.name] = content
+                self._with_more_keys.discard((known.created_in, known.kind, known.name))
             elif known.kind == "PersistentVolumeClaim":
                 self._sizes[known.created_in, known.name] = requested_bytes(data)
             elif known.kind == "ExternalSecret":
@@ -50,7 +52,13 @@ class Sources:
                 keys = [str(at(entry, "secretKey")) for entry in entries(at(data, "spec", "data"))]
                 keys += mapping(at(data, "spec", "target", "template", "data"))
                 promised = {key: Value(None, made, key) for key in keys}
-                self._contents.setdefault((known.created_in, "Secret", made.name), promised)
+                place = known.created_in, "Secret", made.name
+                if self._contents.setdefault(place, promised) is promised and at(data, "spec", "dataFrom"):
+                    self._with_more_keys.add(place)
+
+    def knows_all_keys(self, namespace: str, kind: str, name: Plain) -> bool:
+        place = namespace, kind, str(name)
+        return place in self._contents and place not in self._with_more_keys
 
     def content(self, namespace: str, kind: str, name: Plain) -> Mapping[str, Value]:
         return self._contents.get((namespace, kind, str(name)), {})
@@ -119,7 +127,17 @@ def read_containers(
                 spec=spec,
                 path=(*pod_path, key, index),
                 init=key == "initContainers" and spec.get("restartPolicy") != "Always",
+                has_unread_variables=_has_unread_variables(namespace, spec, sources),
             )
+
+
+def _has_unread_variables(namespace: str, spec: Mapping[str, Plain], sources: Sources) -> bool:
+    for entry in entries(spec.get("envFrom")):
+        for field, kind in (("configMapRef", "ConfigMap"), ("secretRef", "Secret")):
+            name = at(entry, field, "name")
+            if name and not sources.knows_all_keys(namespace, kind, name):
+                return True
+    return False
 
 
 def _variables(namespace: str, spec: Mapping[str, Plain], sources: Sources) -> dict[str, Value]:

@@ -107,6 +107,8 @@ class Service:
     headless: bool = False
     selects_one_pod: bool = False
     outside_names: tuple[str, ...] = field(default=(), repr=False)
+    governs: tuple[str, ...] = field(default=(), repr=False)
+    """The names of the selected StatefulSets that have it as their ``serviceName``."""
 
     @property
     def host(self) -> str:

@@ -42,12 +42,33 @@ _ONLY_NAMES = re.compile(
 _WORD_START = re.compile(r"(?<=[a-z])(?=[A-Z])")
 _SETTING = re.compile(r"[A-Za-z_ ,-]*")
 _OBJECT_OR_KEY = re.compile(r"[a-z0-9./_-]+|[A-Z_]+|[A-Za-z]+")
+_NAMES_A_CHOICE = re.compile(r"^(?:USE|ENABLE|DISABLE|REQUIRE|SKIP|MAX|MIN|NUM|HAS|IS)_|_(?:OF|PER|MAX|MIN|USE)_")
+_ENDS_LIKE_A_PASSWORD = re.compile(r"(?:PASSWORD|PASSWD|PASS|PWD)(?:[_.-](?:\d+|PROD\w*|STAG\w*|DEV|TEST))?$")
+_OTHER_SECRETS = re.compile(r"SECRET$|ERLANG[_.-]COOKIE$")
+_QUANTITY = re.compile(
+    r"-?\d{1,9}(?:\.\d+)?|(?:\d+(?:\.\d+)? ?(?:ms|[smhdwy]|(?:sec|min|hour|day|week)\w*))+|PT?\d\w{1,8}"
+)
+_SWITCH = re.compile(r"[tfyn01]|on|off|enabled|disabled|auto|always|never|optional|required", re.IGNORECASE)
+_PLAIN_WORDS = re.compile(r"[_.]*(?:(?:[A-Z]?[a-z]{1,14}|[A-Z]{1,14})\d{0,3}(?:[ _.,:/-]+|$))+")
 _CACHED_NAMES = 8192
 
 
 def names_a_secret(name: str) -> bool:
     """Whether a variable or a key of this name surely holds a password or its like. A finding may rest on that."""
     return bool(_SECRET_NAME.search(name.upper())) and not _ABOUT_A_SECRET.search(name.upper())
+
+
+def is_a_setting(name: str, value: str) -> bool:
+    """Whether a variable whose name mentions a secret only says something about one, such as its lifetime or format.
+
+    The last word of a name says what it holds. A weak password is a plain word too, so both must agree.
+    """
+    words = _words(name)
+    if _SWITCH.fullmatch(value):
+        return True
+    is_plain = bool(_QUANTITY.fullmatch(value) or _PLAIN_WORDS.fullmatch(value)) and not looks_random(value)
+    forms = (_ENDS_LIKE_A_PASSWORD, _ENDS_LIKE_A_SECRET, _OTHER_SECRETS)
+    return is_plain and bool(_NAMES_A_CHOICE.search(words) or not any(form.search(words) for form in forms))
 
 
 def may_be_secret(name: str, value: str) -> bool:

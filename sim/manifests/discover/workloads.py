@@ -82,6 +82,9 @@ def read_services(objects: Objects, workloads: Sequence[Workload]) -> Iterator[S
             headless=spec.get("clusterIP") == "None",
             selects_one_pod=bool(of_pod) and any(workload.replicas > 1 for workload in selected),
             outside_names=tuple(re.findall("[^,]+", str(at(data, "metadata", "annotations", OUTSIDE_NAMES) or ""))),
+            governs=tuple(
+                each.name for each in selected if at(objects.get(each.id), "spec", "serviceName") == known.name
+            ),
         )
 
 

@@ -24,6 +24,7 @@ Helm = Callable[[], str | Path]
 _LISTS = (CHART_FILE, "requirements.yaml")
 _PULL_S = 60
 _DEEPEST = 8
+_NAME_OVERRIDES = ("fullnameOverride", "nameOverride")
 
 
 @dataclass(slots=True)
@@ -117,7 +118,7 @@ class _Copy:
             if why and (depth or self._is_enabled(dependency)):
                 next_step = "" if self.helm else f"--pull, or helm dependency build {source.name}"
                 message = f"the dependency {name} {why}"
-                names = frozenset({name, alias})
+                names = frozenset({name, alias, *self._overridden_names(alias)})
                 self.chart.absent.append(
                     Unread(Cause.UNAVAILABLE, Location(file, line), message, next_step, names=names)
                 )
@@ -127,6 +128,11 @@ class _Copy:
                 dependency for dependency in entries(data["dependencies"]) if str(at(dependency, "name")) not in gone
             ]
             (target / file.name).write_text(json.dumps(data), encoding="utf-8")
+
+    def _overridden_names(self, alias: str) -> Iterator[str]:
+        """Yields what the values call a dependency's objects, in place of its name."""
+        for values in self.values:
+            yield from (str(name) for key in _NAME_OVERRIDES if (name := at(values, alias, key)))
 
     def _not_copied(self, folder: str, names: list[str]) -> list[str]:
         """Nothing from outside the repository, and no link to a folder above, which would be copied without end."""

@@ -9,9 +9,12 @@ _CLUSTER_WIDE = frozenset(
         "APIService",
         "CSIDriver",
         "CustomResourceDefinition",
+        "DeviceClass",
         "FlowSchema",
         "GatewayClass",
         "IngressClass",
+        "MutatingAdmissionPolicy",
+        "MutatingAdmissionPolicyBinding",
         "MutatingWebhookConfiguration",
         "Namespace",
         "Node",
@@ -23,7 +26,10 @@ _CLUSTER_WIDE = frozenset(
         "ValidatingAdmissionPolicy",
         "ValidatingAdmissionPolicyBinding",
         "ValidatingWebhookConfiguration",
+        "VolumeAttachment",
+        "VolumeAttributesClass",
         "VolumeSnapshotClass",
+        "VolumeSnapshotContent",
     }
 )
 _NAMESPACED = frozenset({"Cluster"})  # of CloudNativePG and Cluster API

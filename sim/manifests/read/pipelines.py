@@ -21,6 +21,13 @@ _READ_VALUE = re.compile(r"\.Values\.([\w.]+\w)")
 _ASSIGNED = re.compile(r"(?<![\w.])([\w.]+)=")
 _OF_AN_IMAGE = frozenset({"image.repository", "image.name", "image.tag"})
 _SETS_IMAGE = re.compile(r"\bset\s+image\b(?:.*\\\n)*.*")
+_IMAGE_FOR_A_NAME = re.compile(r"(?<![\w-])(\w[\w-]*)=[\w.${}-]+/[^\s,]+[:@]")
+_ACCOUNTS_IN_TERRAFORM = re.compile(
+    r"""resource\s+"(?:kubernetes_service_account\w*|aws_eks_pod_identity_association)"|modules/workload-identity"""
+)
+_CREATED_ACCOUNT = re.compile(
+    r"""\bcreate\s+(?:sa|serviceaccount|iamserviceaccount\b(?:.|\\\n)*?--name)[\s=]+["']?([\w.-]+)"""
+)
 _BUILT_IMAGE = re.compile(r"""(?:\bimage:|_build\w*\()\s*["']?([\w./:-]+)""")
 
 
@@ -95,8 +102,32 @@ class ImageTagging:
             text = "" if script.suffix == ".md" else text_of(script)
             if script.name == "Tiltfile" or "apiVersion: skaffold/" in text:
                 built.update(parse_image(image).repository for image in _BUILT_IMAGE.findall(text))
+            if "--images" in text:  # of Cloud Deploy and Skaffold
+                built.update(_IMAGE_FOR_A_NAME.findall(text))
             commands += _SETS_IMAGE.findall(text)
         return built, commands
+
+
+@dataclass(frozen=True)
+class AccountCreation:
+    """The ServiceAccounts that the repository at ``root`` creates outside of its manifests."""
+
+    root: Path
+
+    def creates(self, name: str) -> bool:
+        """Terraform computes most names, so any of its ServiceAccounts may be that one."""
+        has_terraform, names = self._terraform_and_names
+        return has_terraform or name in names
+
+    @cached_property
+    def _terraform_and_names(self) -> tuple[bool, set[str]]:
+        names = set[str]()
+        for script in Repository(self.root).scripts:
+            text = text_of(script)
+            if script.suffix == ".tf" and _ACCOUNTS_IN_TERRAFORM.search(text):
+                return True, names
+            names.update(_CREATED_ACCOUNT.findall(text))
+        return False, names
 
 
 def _named_in_scripts(root: Path, names: set[str]) -> set[str]:

@@ -8,10 +8,11 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 
+from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.read.chart_values import text_of
 from sim.manifests.read.manifest_set import Manifest
 from sim.manifests.read.ownership import is_published, is_sample_application, why_copied
-from sim.manifests.read.pipelines import ImageTagging
+from sim.manifests.read.pipelines import AccountCreation, ImageTagging
 from sim.manifests.read.preconditions import is_api_asked_for
 from sim.manifests.read.recognising import environment_named
 from sim.manifests.read.repository import CHART_FILE, Repository
@@ -28,7 +29,7 @@ _ABOUT_VALUES = _ABOUT_ACCOUNTS | {"placeholder-value", "image-not-pinned"}
 """The rules about what the installer of a chart replaces."""
 _ABOUT_DESIGN = frozenset(
     {"role-too-wide", "binding-without-pods", "container-privileged", "port-undeclared", "selects-job", "shared-pods"}
-    | {"server-warning"}
+    | {"server-warning", "affinity-without-pods"}
 )
 """The rules about what only the authors of an add-on can decide."""
 _OF_ADD_ONS = frozenset({"CustomResourceDefinition", "IngressClass", "APIService", "CSIDriver"})
@@ -91,6 +92,8 @@ class _Surroundings:
             yield f"expected: {why}"
         if rule == "image-not-pinned" and self._tagging.sets_tag(warning.facts.values[0], manifest.id.name):
             yield "expected: a script of the repository sets its tag"
+        if rule == "reference-missing" and self._is_account_of_a_script(warning):
+            yield "expected: Terraform or a script of the repository creates ServiceAccounts"
         if rule == "namespace-missing" and self._is_created_elsewhere(manifest.id.namespace):
             yield "expected: an add-on or a GitOps object creates that namespace"
 
@@ -129,6 +132,18 @@ class _Surroundings:
             return any(other.is_production for other in others) and not unit.environment
         is_bare = not unit.values and not unit.is_deployed and all((path / CHART_FILE).is_file() for path in unit.paths)
         return is_bare and any(other.is_production and other.paths == unit.paths for other in others)
+
+    @cached_property
+    def _accounts(self) -> AccountCreation:
+        return AccountCreation(self._root)
+
+    def _is_account_of_a_script(self, warning: Result) -> bool:
+        """Not if the manifests have one that is probably meant."""
+        kind, _, name = warning.facts.referenced.partition(" ")
+        if kind != "ServiceAccount" or warning.facts.values:
+            return False
+        written = (manifest.id.name for manifest in self._manifests.values() if manifest.id.kind == kind)
+        return not misspelling_of(name, written) and self._accounts.creates(name)
 
     def _is_created_elsewhere(self, namespace: str) -> bool:
         return namespace.endswith("-system") or namespace in map(_namespace_created_by, self._all_manifests())

@@ -94,6 +94,8 @@ class Container:
     spec: Mapping[str, Plain] = field(default_factory=dict, repr=False)
     path: FieldPath = ()
     init: bool = False
+    has_unread_variables: bool = False
+    """It takes all keys of a Secret or ConfigMap that only a cluster knows."""
 
     @property
     def command_line(self) -> str:
@@ -136,14 +138,16 @@ class Container:
         return bool(plain.at(plain.entries(self.spec.get("volumeMounts"))[self.mounts.index(mount)], "readOnly"))
 
     def variable(self, *names: str, default: str | None = None) -> Value | None:
-        """The first that is set, itself or as ``NAME_FILE``."""
+        """The first that is set, itself or as ``NAME_FILE``. An unread variable may override the default."""
         for name in names:
             if name in self.variables and self.variables[name].text != "":
                 return self.variables[name]
             if (path := self.variables.get(f"{name}_FILE")) is not None:
                 file = self.files.get(path.text or "", Value(None))
                 return replace(file, text=file.text and file.text.rstrip("\n"))
-        return None if default is None else Value(default)
+        if default is None:
+            return None
+        return Value(None if self.has_unread_variables else default)
 
     def option(self, name: str) -> Value | None:
         """The value of the last ``--name value`` or ``--name=value``, also inside a shell's command line."""

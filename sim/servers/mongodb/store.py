@@ -60,7 +60,7 @@ def _credentials(container: Container) -> Credentials:
         return Credentials(container.variable("MONGODB_USERNAME"), password, container.variable("MONGODB_DATABASE"))
     may_ask = has_flag(container, "(?:auth|keyFile)") or container.files or container.has_unread_settings
     is_open = container.variable("ALLOW_EMPTY_PASSWORD") if container.is_bitnami else not may_ask
-    return Credentials(user=Value(None), asks_no_password=bool(is_open))
+    return Credentials(user=Value(None), asks_no_password=bool(is_open) and not container.has_unread_variables)
 
 
 def _login_database(url: str) -> str:

@@ -49,7 +49,8 @@ def _listener(container: Container) -> Listener | None:
 def _credentials(container: Container) -> Credentials:
     def given(official: str, bitnami: str, default: str | None) -> Value:
         variable = container.variable(f"RABBITMQ_DEFAULT_{official.upper()}", f"RABBITMQ_{bitnami}")
-        return variable or container.setting(f"default_{official}") or Value(default)
+        usual = Value(None if container.has_unread_variables else default)
+        return variable or container.setting(f"default_{official}") or usual
 
     user, password = ("user", None) if container.is_bitnami else ("guest", "guest")
     return _defined_administrator(container.files) or Credentials(

@@ -80,7 +80,8 @@ def _credentials(container: Container) -> Credentials:
         or (container.variable("REDISCLI_AUTH", "VALKEYCLI_AUTH") if container.has_unread_settings else None)
         or next((file for file in container.files.values() if file.text is None and file.from_secret), None)
     )
-    hidden = container.has_unread_settings or _MAY_SET_A_PASSWORD.search(_settings(container))
+    is_unread = container.has_unread_settings or (container.has_unread_variables and not ignored)
+    hidden = is_unread or _MAY_SET_A_PASSWORD.search(_settings(container))
     return Credentials(password=password, asks_no_password=password is None and not hidden)
 
 

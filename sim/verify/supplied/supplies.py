@@ -98,8 +98,10 @@ def _absent_by_design(unit: Unit, given: Given) -> Iterator[Absent]:
     audited = Audited(unit.manifests)
     running = {workload.id for workload in unit.inventory.workloads}
     for absent in absent_objects(audited):
-        where = absent.id.namespace, absent.id.name
-        is_made_here = audited.pods.named_after_custom_resource(*where) or audited.pods.made_by_job(*where)
+        namespace, kind, name = absent.id.namespace, absent.id.kind, absent.id.name
+        is_made_here = audited.pods.made_by_operator(namespace, kind, name) or audited.pods.made_by_job(
+            namespace, kind, name
+        )
         is_wanted = given.table_of(absent.id) is not None or not (absent.meant or is_made_here)
         if is_wanted and any(workload.id in running for workload, _ in absent.uses):
             yield absent

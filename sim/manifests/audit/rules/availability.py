@@ -13,6 +13,7 @@ from sim.manifests.audit.scaling_advice import PATCH_STRATEGY, RECREATE, rolling
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import node_bound_volume
+from sim.manifests.pods import label_values
 from sim.manifests.read.budgets import fewest_replicas
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import mapping, selector, texts
@@ -89,10 +90,11 @@ def _autoscalers(audited: Audited, *kinds: str) -> Iterator[tuple[ObjectId, Data
 
 def _scale_target(audited: Audited) -> Iterator[Remark]:
     for known, _, (namespace, kind, name) in _autoscalers(audited):
-        if namespace not in audited.named(kind, name) and not audited.pods.named_by_operator(namespace, name):
+        if namespace not in audited.named(kind, name) and not audited.pods.named_by_operator(namespace, name, kind):
             doubtful = audited.may_be_for_another(known, name)
             facts = audited.absence_facts(kind, name)
-            yield Remark(known, audited.absence(kind, name), (*_TARGET, "name"), doubtful=doubtful, facts=facts)
+            remark = Remark(known, audited.absence(kind, name), (*_TARGET, "name"), doubtful=doubtful, facts=facts)
+            yield audited.unless_operated(remark, namespace, name)
 
 
 def _scaled_twice(audited: Audited) -> Iterator[Remark]:
@@ -186,9 +188,10 @@ def _affinity(audited: Audited) -> Iterator[Remark]:
                     f"{what}: no pod here has {wanted}, so {'its pods stay Pending' if blocks else 'it has no effect'}"
                 )
                 facts = Facts.about(what, wanted, _REQUIRED if blocks else None)
-                yield Remark(
+                remark = Remark(
                     workload.id, message, (*path, "labelSelector"), doubtful=not blocks or bool(namespaces), facts=facts
                 )
+                yield audited.unless_operated(remark, (*namespaces, workload.namespace)[0], *label_values(wanted))
 
 
 def _misses_its_own_pods(workload: Workload) -> bool:

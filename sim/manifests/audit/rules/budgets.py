@@ -9,7 +9,7 @@ from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.scaling_advice import ALLOW_ONE_EVICTION
 from sim.manifests.discover.model import Workload
-from sim.manifests.pods import names_single_pods
+from sim.manifests.pods import label_values, names_single_pods
 from sim.manifests.read.budgets import forbids_eviction
 from sim.manifests.read.values import mapping, selector
 from sim.topology.object_id import ObjectId
@@ -85,8 +85,10 @@ def _allow_eviction(selected: Sequence[Workload]) -> str:
 
 def _idle(audited: Audited) -> Iterator[Remark]:
     for known, spec, selected in audited.pods.under_budgets():
-        if not selected and not audited.pods.made_elsewhere(known.created_in, selector(spec.get("selector"))):
-            yield Remark(known, "selects no pod of these manifests", _SELECTOR)
+        wanted = selector(spec.get("selector"))
+        if not selected and not audited.pods.made_elsewhere(known.created_in, wanted):
+            remark = Remark(known, "selects no pod of these manifests", _SELECTOR)
+            yield audited.unless_operated(remark, known.created_in, *label_values(wanted))
 
 
 DRAIN_BLOCKED = Rule(

@@ -15,7 +15,7 @@ from sim.manifests.discover.containers import content_of
 from sim.manifests.discover.embedded import passwords_in, secrets_inside
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import is_declared_cache
-from sim.manifests.discover.secret_names import names_a_secret
+from sim.manifests.discover.secret_names import is_a_setting, names_a_secret
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import generated_keys
 from sim.manifests.read.placeholders import is_made_up
@@ -23,6 +23,7 @@ from sim.manifests.read.values import mapping
 from sim.servers.discovered.container import Mount
 from sim.servers.discovered.store import RefusedMount
 from sim.servers.kinds import STORES
+from sim.support.secret_syntax import is_distinctive
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
 
@@ -37,6 +38,10 @@ _NAMES_NO_SECRET = re.compile(
     re.IGNORECASE,
 )
 """What goes with a secret, and is none."""
+_CONFIGURATION_FILE = re.compile(r"\.(?:ya?ml|json|toml|ini|conf)$")
+_MAY_HOLD_A_SECRET = re.compile(r"pass|secret|token|key|credential|hook|https://\S+/\S{16}", re.IGNORECASE)
+_TRUST_STORE = re.compile(r"trust_?store_?pass\w*=changeit\b", re.IGNORECASE)
+"""Java's trust store has that password, and only public certificates."""
 _PLACEHOLDER = re.compile(
     r"change[-_ ]?(?:me|this|it\b)|replace[-_ ]?(?:me|this)|(?<![a-z])your[-_]?(?:company|domain|org)|(?:^|:)your[-_]"
     r"|^<[\w -]+>$|^(?:todo|fixme|x{3,})$",
@@ -174,15 +179,23 @@ def _plain_secret(audited: Audited) -> Iterator[Remark]:
         given = manifest.release.given if manifest.release else ""
         keys = [key for key, text in content.items() if key not in generated and _is_secret(key, text)]
         drawn = {path[-1] for path in manifest.random_fields()} if keys else set()
-        if written := [key for key in keys if key not in drawn and content[key] not in given]:
+        if written := [key for key in keys if key not in drawn and not _is_given(content[key], given)]:
             field = "stringData" if written[0] in mapping(data.get("stringData")) else "data"
             message = "anyone who can read this manifest can read the secret's values"
             is_harmless = all(_is_harmless(key, content[key]) for key in written)
             yield Remark(secret, message, (field,), expected=is_harmless or manifest.is_piped)
 
 
+def _is_given(text: str, given: str) -> bool:
+    """Whether the installation gives that value, or each secret in that configuration file."""
+    inside = secrets_inside(text, is_secret=True) if given and "\n" in text.strip() else ()
+    return text in given or (bool(inside) and all(secret in given for secret in inside))
+
+
 def _is_harmless(key: str, text: str) -> bool:
-    """Whether it is a user name, a host or the like."""
+    """Whether it is a user name, a host or the like, or a configuration file without a secret."""
+    if _CONFIGURATION_FILE.search(key) and "\n" in text.strip():
+        return not secrets_inside(text, is_secret=True) and not _MAY_HOLD_A_SECRET.search(text)
     return bool(_NAMES_NO_SECRET.search(key)) and not secrets_inside(text, is_secret=False)
 
 
@@ -216,9 +229,11 @@ def _commands(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, str]]:
 def _literal_password(audited: Audited) -> Iterator[Remark]:
     for known, path, name, text in _settings(audited, "ConfigMap"):
         a_value = text and "\n" not in text and not _NO_SECRET.fullmatch(text) and not audited.named("Secret", text)
+        if text.startswith(("[{", '{"')):  # JSON, whose own keys say more than the variable's name
+            a_value = any(map(is_distinctive, secrets_inside(text, is_secret=True))) or "PASS" in name.upper()
         is_for_routing = bool(_ROUTING_KEY.search(name) and _WORDS.fullmatch(text))
         is_secret = names_a_secret(name) and not is_for_routing and not _NAMES_NO_SECRET.search(name)
-        if (a_value and is_secret) or passwords_in(text):
+        if (a_value and is_secret and not is_a_setting(name, text)) or passwords_in(text):
             yield Remark(known, f"{name} holds a password or key in plain text", path, facts=Facts(variable=name))
     for known, path, text in _commands(audited):
         if passwords_in(text):
@@ -227,7 +242,7 @@ def _literal_password(audited: Audited) -> Iterator[Remark]:
 
 def _placeholder(audited: Audited) -> Iterator[Remark]:
     for known, path, name, text in _settings(audited, "ConfigMap", "Secret"):
-        if "\n" not in text.strip() and _PLACEHOLDER.search(text):
+        if "\n" not in text.strip() and _PLACEHOLDER.search(text) and not _TRUST_STORE.search(f"{name}={text}"):
             facts = Facts(variable=name)
             message = f"{name} looks like a placeholder that was never replaced"
             yield Remark(known, message, path, facts=facts, expected=text.startswith("<") and text.endswith(">"))
@@ -316,7 +331,7 @@ RULES = (
         Severity.WARNING,
         "A password is written outside a Secret",
         finds="A password or key is written in plain text in an environment variable, a command or a ConfigMap. sim "
-        "never prints it.",
+        "never prints it. A number, a duration or a word in a setting such as `TOKEN_LIFESPAN` is none.",
         reason="Anyone who can read the repository, the workload or the ConfigMap has the password. RBAC rules for "
         "Secrets do not protect it.",
         mend="Read it from a Secret with valueFrom.secretKeyRef, and rotate it.",
@@ -328,7 +343,8 @@ RULES = (
         "A Secret's values are in the manifests",
         finds="A Secret has unencrypted values in `data` or `stringData`. Those that a chart draws at random or is "
         "given at its installation do not count, nor does a script without a password. One with only user names, "
-        "hosts and the like is a note. So is one in a pipe, whose values may be in no file.",
+        "hosts, or configuration files without a secret is a note. So is one in a pipe, whose values may be in no "
+        "file.",
         reason="Base64 is not encryption. Anyone who can read the repository has the values, and the Git history "
         "keeps them.",
         mend="Replace it with an ExternalSecret, a SealedSecret or a SOPS file, and rotate the values.",

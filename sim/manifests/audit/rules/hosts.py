@@ -27,6 +27,7 @@ _QUALIFIED = re.compile(
 )
 _API_SERVER = re.compile(r"kubernetes(?:\.default(?:\.svc(?:\.cluster\.local)?)?)?")
 _DNS_PORT = 53
+_SEVERAL_HOSTS = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,6 +143,7 @@ def _in_commands(audited: Audited) -> Iterator[_Use]:
 
 
 def _without_service(audited: Audited) -> Iterator[Remark]:
+    strangers = _names_of_other_teams(audited)
     populated = {workload.namespace for workload in audited.pods.workloads} | {
         service.id.created_in for service in audited.inventory.services
     }
@@ -158,7 +160,7 @@ def _without_service(audited: Audited) -> Iterator[Remark]:
         if audited.pods.named_by_operator(namespace, name) or (namespace not in populated and not alike):
             continue
         if namespace in alike:
-            why = f"Service {name} is not headless, or leads to a Service that does not exist"
+            why = f"Service {name} is not headless and governs no such pod, or leads to a Service that does not exist"
             facts = use.facts
         else:
             why = f"namespace {namespace} has no Service {name}" + (f", but {min(alike)} has" if alike else "")
@@ -167,25 +169,42 @@ def _without_service(audited: Audited) -> Iterator[Remark]:
         renamed = next((service for service in services if _was_renamed(service, name, audited)), None)
         if renamed:
             why += f": Kustomize has renamed it to {renamed.name}"
-        yield Remark(
+        remark = Remark(
             use.subject,
             f"{use.what} names {use.host}: {why}",
             use.path,
             facts=facts,
             breaks=renamed is not None and use.own,
-            expected=not alike and _may_be_of_another_release(use, name, namespace, audited),
+            expected=not alike and (use.host in strangers or _may_be_of_another_release(use, name, namespace, audited)),
         )
+        yield remark if renamed else audited.unless_operated(remark, namespace, name)
+
+
+def _names_of_other_teams(audited: Audited) -> set[str]:
+    """The absent hosts that resemble nothing here, if there are several: then the namespace is shared, as a rule."""
+    absent = {use.host for use in _uses(audited) if use.service is None and use.in_cluster}
+    if len(absent) < _SEVERAL_HOSTS:
+        return set()
+    own = {*(name for _, name in audited.services), *(workload.name for workload in audited.pods.workloads)}
+    strangers = set()
+    for host in absent:
+        name = host.partition(".")[0]
+        if not any(name in other or other in name for other in own) and not misspelling_of(name, own):
+            strangers.add(host)
+    return strangers if len(strangers) >= _SEVERAL_HOSTS else set()
 
 
 def _was_renamed(service: ObjectId, name: str, audited: Audited) -> bool:
     manifest = audited.found.manifests.get(service)
-    if manifest is None or manifest.file is None or name not in service.name:
+    if manifest is None or manifest.file is None or name == service.name or name not in service.name:
         return False
     return line_at(manifest.locate("metadata", "name")).split() == ["name:", name]
 
 
 def _may_be_of_another_release(use: _Use, name: str, namespace: str, audited: Audited) -> bool:
     """Whether a chart names it, and nothing here can be meant: no similar name, and no server without a client."""
+    if audited.may_be_of_a_dependency(use.subject, name):
+        return True
     manifest, inventory = audited.found.manifests.get(use.subject), audited.inventory
     if manifest is None or not (manifest.release or manifest.is_piped):
         return False
@@ -318,10 +337,11 @@ RULES = (
         "host-without-service",
         Severity.WARNING,
         "A host name matches no Service",
-        finds="A cluster-internal host name matches no Service in the manifests. Names are read from variables, "
-        "from URLs and database clients in commands, and, if they contain `.svc`, from every ConfigMap and Secret. It "
-        "is an error if Kustomize has renamed the Service that a container's own variable names. It is a note if a "
-        "chart or a pipe has the name, and nothing in the manifests can be meant: another release may have it.",
+        finds="A cluster-internal host name matches no Service in the manifests. Names are read from variables, from "
+        "URLs and database clients in commands, and, if they contain `.svc`, from every ConfigMap and Secret. It is "
+        "an error if Kustomize has renamed the Service that a container's own variable names. It is a note if a chart "
+        "or a pipe has the name, and nothing in the manifests can be meant: another release may have it. So it is for "
+        "three or more names that resemble nothing in the manifests.",
         reason="Unless the cluster already has that Service, the name does not resolve. A short name resolves only "
         "in the pod's own namespace, and Kustomize does not rename hosts inside values.",
         mend="Use the Service's name after any namePrefix, as NAME.NAMESPACE if it is in another namespace.",

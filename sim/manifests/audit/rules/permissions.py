@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import FieldPath
@@ -17,6 +19,11 @@ from sim.topology.plain import walk
 _BINDINGS = ("RoleBinding", "ClusterRoleBinding")
 _BUILT_IN_ROLES = frozenset({"cluster-admin", "admin", "edit", "view", "extension-apiserver-authentication-reader"})
 _ROLE_NAME = ("roleRef", "name")
+_WATCHES_SECRETS = re.compile(
+    r"operator|controller|kube-state-metrics|prometheus|event-exporter|ingress|traefik|cert-manager|external-secrets"
+    r"|reloader|reflector|argocd|velero|datadog"
+)
+"""In the names of add-ons whose own manifests ask for that."""
 # Resource, verbs, and what any of them allows without resourceNames.
 _WIDE = (
     ("*", {"*"}, "do everything"),
@@ -40,7 +47,17 @@ def _role(audited: Audited) -> Iterator[Remark]:
             name in _BUILT_IN_ROLES and (kind != "Role" or known.namespace == "kube-system")
         )
         if not built_in and _role_of(audited, known, data) is None:
-            yield Remark(known, audited.absence(kind, name), _ROLE_NAME, facts=audited.absence_facts(kind, name))
+            is_expected = kind == "ClusterRole" and _may_come_with_the_cluster(name, audited)
+            facts = audited.absence_facts(kind, name)
+            yield Remark(known, audited.absence(kind, name), _ROLE_NAME, facts=facts, expected=is_expected)
+
+
+def _may_come_with_the_cluster(cluster_role: str, audited: Audited) -> bool:
+    """Whether no role here can be meant: none has nearly that name, and each is bound already."""
+    roles = {role.name for role, _ in audited.of("Role", "ClusterRole")}
+    bound = {str(at(binding, *_ROLE_NAME)) for _, binding in audited.of(*_BINDINGS)}
+    is_meant = cluster_role in roles or misspelling_of(cluster_role, (*roles, *_BUILT_IN_ROLES))
+    return not is_meant and roles <= bound
 
 
 def _accounts(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, str, str]]:
@@ -73,13 +90,14 @@ def _account(audited: Audited) -> Iterator[Remark]:
             if namespace in populated and (namespace, name) not in used and name not in mentioned:
                 yield Remark(known, f"no pod runs as ServiceAccount {name}", path, facts=Facts.about(name))
         elif not all(account.namespace for account in found.values()) or audited.pods.named_by_operator(
-            namespace, name
+            namespace, name, "ServiceAccount"
         ):
             continue  # one without a namespace goes where it is applied
         elif found or namespace in populated:
             where = f", but {min(found)} has" if found else ""
             facts = Facts.about(namespace, name, min(found, default=None))
-            yield Remark(known, f"namespace {namespace} has no ServiceAccount {name}{where}", path, facts=facts)
+            remark = Remark(known, f"namespace {namespace} has no ServiceAccount {name}{where}", path, facts=facts)
+            yield audited.unless_operated(remark, namespace, name)
 
 
 def _wide(audited: Audited) -> Iterator[Remark]:
@@ -104,7 +122,9 @@ def _wide(audited: Audited) -> Iterator[Remark]:
                 if allowed:
                     resource, what = allowed[0]
                     facts = Facts.about(subjects, resource, scope)
-                    yield Remark(role, f"{subjects} may {what} in {where}", (*path, "resources"), facts=facts)
+                    message = f"{subjects} may {what} in {where}"
+                    is_expected = resource == "secrets" and bool(_WATCHES_SECRETS.search(subjects))
+                    yield Remark(role, message, (*path, "resources"), facts=facts, expected=is_expected)
 
 
 RULES = (
@@ -112,7 +132,8 @@ RULES = (
         "role-missing",
         Severity.WARNING,
         "A binding refers to a role that does not exist",
-        finds="The `roleRef` of a RoleBinding or ClusterRoleBinding refers to a role that is not in the manifests.",
+        finds="The `roleRef` of a RoleBinding or ClusterRoleBinding refers to a role that is not in the manifests. "
+        "For a ClusterRole it is a note, unless a role here has nearly that name or no binding.",
         reason="The API server accepts the binding, but it grants no permissions: the application gets 403 Forbidden.",
         mend="Correct roleRef; a Role must be in the binding's namespace.",
         check=_role,
@@ -132,7 +153,8 @@ RULES = (
         Severity.WARNING,
         "A ServiceAccount has overly broad permissions",
         finds="A ServiceAccount may do everything, read every Secret, impersonate every ServiceAccount or exec into "
-        "every pod, in a namespace or the cluster.",
+        "every pod, in a namespace or the cluster. It is a note if an operator, a controller or a well-known add-on "
+        "may read Secrets.",
         reason="An attacker who takes over one such pod gets the credentials of all others. Operators and ingress "
         "controllers may need that; applications do not, because the kubelet mounts their Secrets.",
         mend="Remove the rule from the role, or limit it with resourceNames.",

@@ -12,6 +12,7 @@ from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.isolation import by_name_only
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.model import Workload
+from sim.manifests.pods import label_values
 from sim.manifests.read.manifest_set import FieldPath
 from sim.topology.object_id import ObjectId
 from sim.topology.policy import objects as network
@@ -36,12 +37,9 @@ def _idle(audited: Audited) -> Iterator[Remark]:
         wanted = known.created_in, policy.pod_selector
         if not audited.pods.select(*wanted) and not audited.pods.made_elsewhere(*wanted):
             facts = Facts.about(policy.pod_selector)
-            yield Remark(
-                known,
-                f"no pod in {known.created_in} matches {policy.pod_selector}",
-                ("spec", "podSelector"),
-                facts=facts,
-            )
+            message = f"no pod in {known.created_in} matches {policy.pod_selector}"
+            remark = Remark(known, message, ("spec", "podSelector"), facts=facts)
+            yield audited.unless_operated(remark, known.created_in, *label_values(policy.pod_selector))
 
 
 def _ignored_rules(audited: Audited) -> Iterator[Remark]:
@@ -133,7 +131,8 @@ def _peer_idle(audited: Audited) -> Iterator[Remark]:
             elif peers.lacks_pods(known.created_in, peer):
                 message = f"no pod in {', '.join(selected[:3])} matches the peer {peer.pod_selector}"
                 facts = Facts.about(*selected[:3], peer.pod_selector)
-                yield Remark(known, message, (*where, "podSelector"), facts=facts)
+                remark = Remark(known, message, (*where, "podSelector"), facts=facts)
+                yield audited.unless_operated(remark, selected[0], *label_values(peer.pod_selector or EVERYTHING))
 
 
 def _is_for_an_add_on(audited: Audited, namespaces: LabelSelector) -> bool:

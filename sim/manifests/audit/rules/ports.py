@@ -20,6 +20,8 @@ from sim.topology.object_id import ObjectId
 _LISTENS = re.compile(r"^PORT$|(?:HTTP|SERVER|APP|METRICS|HEALTH)\w*_PORT$|LISTEN|BIND|_URLS$", re.IGNORECASE)
 _OF_INJECTED_SIDECARS = frozenset({"http-envoy-prom", "linkerd-admin", "dapr-metrics"})
 _MIN_PORTS_OF_A_RANGE = 10
+_USUAL_OF_A_SERVICE = frozenset({80, 443})
+"""These reach the pod only because ``targetPort`` was forgotten."""
 
 
 def _declared_ports(workload: Workload) -> dict[int, str]:
@@ -102,7 +104,8 @@ def _undeclared_ports(audited: Audited) -> Iterator[Remark]:
                 declared = _describe_ports(sorted(_declared_ports(workload)))
                 facts = Facts.about(workload.id, target, *sorted(_declared_ports(workload)))
                 message = f"no container of {workload.id} declares port {target}, only {declared}"
-                yield Remark(known, message, path, facts=facts, expected=_has_port_range(audited, known))
+                is_mistake = _is_likely_wrong(target, workload, known, audited) and not _has_port_range(audited, known)
+                yield Remark(known, message, path, facts=facts, expected=not is_mistake)
                 break
     for workload in audited.templates:
         numbers = sorted(_declared_ports(workload))
@@ -111,6 +114,27 @@ def _undeclared_ports(audited: Audited) -> Iterator[Remark]:
                 message = f"{probe}: no container declares port {port}, only {_describe_ports(numbers)}"
                 facts = Facts(probe=probe, ports=(port,), values=tuple(map(str, numbers)))
                 yield Remark(workload.id, message, path, facts=facts)
+
+
+def _is_likely_wrong(target: int, workload: Workload, service: ObjectId, audited: Audited) -> bool:
+    """Declaring ports is optional, and the declared one is as often the wrong one. So it takes a second sign."""
+    if audited.services[service.created_in, service.name].headless:
+        return False  # its clients choose the port
+    servers = [server for server in audited.inventory.servers if server.workload.id == workload.id]
+    if servers and not any(server.port_is_guess for server in servers):
+        return all(server.port != target for server in servers)
+    probed = {port for _, _, port, _ in _probe_ports(workload) if isinstance(port, int | str)}
+    if probed:
+        return target not in probed
+    return target in _USUAL_OF_A_SERVICE or any(_is_one_digit_off(target, port) for port in _declared_ports(workload))
+
+
+def _is_one_digit_off(first: int, second: int) -> bool:
+    """Also if the same digits are in another order."""
+    one, other = str(first), str(second)
+    if len(one) != len(other):
+        return abs(len(one) - len(other)) == 1 and (one in other or other in one)
+    return sorted(one) == sorted(other) or sum(a != b for a, b in zip(one, other, strict=True)) == 1
 
 
 def _has_port_range(audited: Audited, service: ObjectId) -> bool:
@@ -224,7 +248,8 @@ RULES = (
         finds="A `targetPort` or a probe has a port number that the containers do not declare, although they "
         "declare others, and no command, variable or mounted file mentions it. A port that is declared for another "
         "protocol counts too. A Service without `targetPort` uses "
-        "its own `port`.",
+        "its own `port`. For a Service it is a note, unless a probe or a known server uses another port, or the number "
+        "is 80, 443 or one digit from a declared one.",
         reason="If nothing listens on that port, connections through the Service are refused, or the probe fails.",
         mend="If the application listens there, declare it as a containerPort with that protocol: an undeclared port "
         "works too. Only if it does not, correct the number or the protocol.",

@@ -29,7 +29,8 @@ def _absent_from_pods(audited: Audited) -> Iterator[Remark]:
     """One remark for each workload and object."""
     for absent in absent_objects(audited):
         namespace, kind, name, meant = absent.id.namespace, absent.id.kind, absent.id.name, absent.meant
-        if kind != "PriorityClass" and namespace != "kube-system" and audited.pods.named_by_operator(namespace, name):
+        is_made_elsewhere = namespace != "kube-system" and audited.pods.named_by_operator(namespace, name, kind)
+        if kind != "PriorityClass" and is_made_elsewhere:
             continue
         if _is_applied_apart(absent, audited):
             continue
@@ -57,7 +58,11 @@ def _may_be_forgotten(absent: ObjectId, audited: Audited) -> bool:
         return absent.kind == "PersistentVolumeClaim"
     bindings = (binding for _, binding in audited.of("RoleBinding", "ClusterRoleBinding"))
     bound = (subject.get("name") for binding in bindings for _, subject in members(binding, (), "subjects"))
-    return absent.name in (*bound, *(workload.name for workload in audited.templates))
+    if absent.name in bound:
+        return True
+    # Most teams make the one that has a cloud role together with that role, and name it after the workload.
+    keeps_others = any(account.created_in == absent.namespace for account, _ in audited.of("ServiceAccount"))
+    return keeps_others and any(workload.name == absent.name for workload in audited.templates)
 
 
 def _pod_references(audited: Audited) -> Iterator[Remark]:
@@ -106,11 +111,14 @@ def _sub_paths(workload: Workload, known: Contents) -> Iterator[Remark]:
 
 def _namespace_missing(audited: Audited) -> Iterator[Remark]:
     told = {*_BUILT_IN_NAMESPACES, *audited.namespaces}
+    is_any_empty = not {known.namespace for known in audited.objects}.issuperset(audited.namespaces)
     for known in audited.objects if audited.namespaces else ():
         if known.namespace not in told and not is_cluster_wide(known.kind):
             told.add(known.namespace)
             message = f"namespace {known.namespace} is not among those that these manifests create"
-            yield Remark(known, message, ("metadata", "namespace"), facts=Facts.about(known.namespace))
+            is_mistake = is_any_empty or bool(misspelling_of(known.namespace, audited.namespaces))
+            facts = Facts.about(known.namespace)
+            yield Remark(known, message, ("metadata", "namespace"), facts=facts, expected=not is_mistake)
 
 
 def _namespace_omitted(audited: Audited) -> Iterator[Remark]:
@@ -142,10 +150,11 @@ RULES = (
         "reference-missing",
         Severity.WARNING,
         "Pods refer to an object that does not exist",
-        finds="A pod uses a ConfigMap, Secret, PVC, ServiceAccount or PriorityClass that is not in the manifests, "
-        "or an Ingress uses such a TLS Secret. It is a note, unless the manifests have an object that is probably "
-        "meant: of nearly that name, in another namespace, or unused and with those keys. A PVC is a warning too, "
-        "and so is a ServiceAccount that is bound to a role or named like a workload.",
+        finds="A pod uses a ConfigMap, Secret, PVC, ServiceAccount or PriorityClass that is not in the manifests, or "
+        "an Ingress uses such a TLS Secret. It is a note, unless the manifests have an object that is probably meant: "
+        "of nearly that name, in another namespace, or unused and with those keys. A PVC is a warning too, and so is "
+        "a ServiceAccount that is bound to a role, or named like a workload beside other ServiceAccounts, unless "
+        "Terraform, eksctl or a script of the repository creates it.",
         reason="Unless the cluster already has the object, the pods are not created or never start. An Ingress "
         "serves the controller's default certificate.",
         mend="Add the object to the same namespace, or give sim the path that has it as well.",
@@ -156,7 +165,7 @@ RULES = (
         Severity.WARNING,
         "Objects are in a namespace that is not created",
         finds="The manifests create some Namespaces, but not the one that these objects are in. Only the first such "
-        "object is reported.",
+        "object is reported. It is a note, unless one that they create has nearly that name or stays empty.",
         reason="On a new cluster the API server rejects every object in that namespace. Often the name is misspelt.",
         mend="Correct metadata.namespace, or add a Namespace object of that name.",
         check=_namespace_missing,

@@ -12,6 +12,7 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.permissions import may_create_pods
+from sim.manifests.pods import label_values
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import labels, mapping, selector, texts
 from sim.topology.marked_yaml import Plain
@@ -21,6 +22,8 @@ from sim.topology.policy.objects import LabelSelector
 
 _SELECTOR = ("spec", "selector")
 _ANYWHERE = "*"
+_OF_THE_API_SERVER = {"component": "apiserver", "provider": "kubernetes"}
+"""The labels of the Service ``kubernetes``, which every cluster has."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,6 +93,7 @@ def monitor_targets(audited: Audited) -> Iterator[tuple[ObjectId, Data, Sequence
             elsewhere = any(
                 namespace not in present or audited.pods.made_elsewhere(namespace, wanted) for namespace in namespaces
             )
+            elsewhere |= wanted.matches(_OF_THE_API_SERVER)
             yield known, data, None if elsewhere and not selected else selected
 
 
@@ -114,17 +118,27 @@ def _without_pods(audited: Audited) -> Iterator[Remark]:
     for known, (wanted, selected) in (entry for entry in audited.selecting.items() if entry[0].name not in routed):
         # Whatever else is deployed, it was written for the workload of its name.
         named = (audited.workloads.get((known.created_in, kind, known.name)) for kind in ("Deployment", "StatefulSet"))
-        is_plain = any(named) and not audited.pods.is_operated(known.created_in, known.name)
+        is_plain = any(named) and not audited.pods.made_by_operator(known.created_in, "Service", known.name)
         if not selected and (is_plain or not audited.pods.made_elsewhere(known.created_in, wanted)):
             is_typo = is_plain or _is_meant_for_a_workload(known, wanted, audited)
             creator = "" if is_typo else _creator_of_pods(known, audited)
-            doubtful = bool(creator) or (not is_typo and _stands_alone(known, audited))
-            doubtful |= audited.may_be_for_another(known, known.name)
+            is_expected = bool(creator) or (not is_typo and _stands_alone(known, audited))
+            doubtful = is_expected or audited.may_be_for_another(known, known.name)
             facts = Facts.about(wanted)
             message = f"no workload here has the labels {wanted}" + (
                 f", but {creator} may create pods" if creator else ""
             )
-            yield Remark(known, message, _SELECTOR, doubtful=doubtful, expected=bool(creator), facts=facts)
+            remark = Remark(known, message, _SELECTOR, doubtful=doubtful, expected=is_expected, facts=facts)
+            if is_plain or _misspells_a_workload(known, wanted, audited):
+                yield remark
+            else:
+                remark = audited.unless_operated(remark, known.created_in, *label_values(wanted))
+                yield replace(remark, expected=remark.expected and not is_typo)
+
+
+def _misspells_a_workload(service: ObjectId, wanted: LabelSelector, audited: Audited) -> bool:
+    beside = [workload.name for workload in audited.without_service if workload.namespace == service.created_in]
+    return any(misspelling_of(value, beside) for value in label_values(wanted))
 
 
 def _is_meant_for_a_workload(service: ObjectId, wanted: LabelSelector, audited: Audited) -> bool:
@@ -179,9 +193,9 @@ def _backend_missing(audited: Audited) -> Iterator[Remark]:
             backend.namespace, backend.name
         ):
             facts = audited.absence_facts("Service", backend.name)
-            remark = Remark(
-                backend.route, audited.absence("Service", backend.name), (*backend.path, "name"), facts=facts
-            )
+            message = audited.absence("Service", backend.name)
+            is_expected = not facts.values and _may_be_installed_apart(backend, audited)
+            remark = Remark(backend.route, message, (*backend.path, "name"), facts=facts, expected=is_expected)
             names = backend.name, re.sub("-(?:service|svc)$", "", backend.name)
             for workload in audited.without_service:
                 # One that was exported from a cluster has left its Service there.
@@ -194,17 +208,24 @@ def _backend_missing(audited: Audited) -> Iterator[Remark]:
                     message = f"{remark.message}, and none selects {workload.id.kind} {workload.name}"
                     fix = f"Add a Service named {backend.name} that selects its pods."
                     remark = replace(remark, message=message, breaks=True, fix=fix)
-            yield remark
+            yield remark if remark.breaks else audited.unless_operated(remark, backend.namespace, backend.name)
+
+
+def _may_be_installed_apart(backend: Backend, audited: Audited) -> bool:
+    """Whether it may be a chart's dependency, or the route leads into another namespace, of which nothing runs here."""
+    if audited.may_be_of_a_dependency(backend.route, backend.name):
+        return True
+    is_elsewhere = backend.namespace != backend.route.created_in
+    return is_elsewhere and all(workload.namespace != backend.namespace for workload in audited.pods.workloads)
 
 
 def _monitor_idle(audited: Audited) -> Iterator[Remark]:
     for known, data, selected in monitor_targets(audited):
         if selected is not None and not selected:
             what = "pod" if known.kind == "PodMonitor" else "Service"
-            facts = Facts.about(selector(at(data, *_SELECTOR)))
-            yield Remark(
-                known, f"no {what} here has the labels {selector(at(data, *_SELECTOR))}", _SELECTOR, facts=facts
-            )
+            wanted = selector(at(data, *_SELECTOR))
+            remark = Remark(known, f"no {what} here has the labels {wanted}", _SELECTOR, facts=Facts.about(wanted))
+            yield audited.unless_operated(remark, known.created_in, *label_values(wanted))
 
 
 def _taken(audited: Audited) -> Iterator[Remark]:
@@ -243,9 +264,11 @@ RULES = (
         "service-without-pods",
         Severity.ERROR,
         "A Service selects no pods",
-        finds="A Service's selector matches no pod template in its namespace. Pods that an operator creates for a "
-        "custom resource count, and so do those that an Application or a HelmRelease may install there. "
-        "If a workload beside it has the permission to create pods there, it is a note.",
+        finds="A Service's selector matches no pod template in its namespace. Pods that an operator is known to "
+        "create count, as by a label in its API group's domain, and so do those that an Application or a HelmRelease "
+        "may install there. It is a note if a workload beside it has the permission to create pods there, if the "
+        "Service has a folder of its own without a workload, or if the labels resemble the name of an unknown "
+        "operator's resource.",
         reason="The Service has no endpoints, so every connection to it is refused.",
         mend="Set spec.selector to the labels in the workload's spec.template.metadata, and keep both in one "
         "namespace.",
@@ -277,7 +300,8 @@ RULES = (
         Severity.WARNING,
         "An Ingress routes to a Service that does not exist",
         finds="The backend of an Ingress, a Traefik IngressRoute or a Gateway API route is a Service that is not in "
-        "the manifests. It is an error if the workload of that name is there, and no Service selects it.",
+        "the manifests. It is an error if the workload of that name is there, and no Service selects it. It is "
+        "a note if it is in another namespace without workloads here, or if its chart lacks a dependency.",
         reason="Unless the cluster already has that Service, the ingress controller answers the route's requests "
         "with 503 or 404.",
         mend="Set the backend's name to a Service in the route's own namespace.",

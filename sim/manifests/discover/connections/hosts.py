@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 
 from sim.manifests.discover.connections.addresses import Address, addresses_in, plain_addresses
 from sim.manifests.discover.connections.spelling import misspelling_of
@@ -126,10 +127,21 @@ def _service_named(host: str, namespace: str, services: Services) -> Service | N
             return services.get((namespace, name))
         case [name, space] if (space, name) in services:
             return services[space, name]
-        case [_pod, name] | [_pod, name, _]:
+        case [pod, name] | [pod, name, _]:
             service = services.get(([*parts, namespace][2], name))
-            return service if service and service.headless else None
+            return _as_seen_through(pod, service) if service else None
     return None
+
+
+def _as_seen_through(pod: str, service: Service) -> Service | None:
+    """The Service of ``POD.SERVICE``, as a headless one: that name leads to the pod's own address and ports.
+
+    Kubernetes promises it only below a headless Service, but CoreDNS answers for any that governs a StatefulSet.
+    """
+    if service.headless:
+        return service
+    name, _, ordinal = pod.rpartition("-")
+    return replace(service, headless=True) if ordinal.isdecimal() and name in service.governs else None
 
 
 def is_in_cluster(host: str, services: Services, namespaces: frozenset[str]) -> bool:

@@ -17,8 +17,7 @@ from sim.servers.discovered.container import Container, Value, text_of
 from sim.servers.discovered.login import Credentials
 from sim.servers.kinds import STORES
 from sim.topology.object_id import ObjectId
-
-_VARIABLE_IN_SCRIPT = re.compile(r"\$\{?(\w+)")
+from sim.verify.checks.accepted.account_scripts import CREATES_ACCOUNTS, AccountScript, account_scripts
 
 WRONG_PASSWORD = Rule(
     "client-password-differs",
@@ -48,7 +47,7 @@ UNKNOWN_ACCOUNT = Rule(
     Severity.WARNING,
     "A client uses a user or a database that nothing creates",
     finds="A client is configured with a database user or schema that neither the server's variables nor a script "
-    "in the manifests creates.",
+    "in the manifests creates. A script on that server whose names sim cannot work out may create any.",
     reason='On a new volume the login fails with "Access denied" or "Unknown database". It works only where '
     "somebody has created them by hand.",
     mend="Use the user and database that the server is started with, or create them in an init script or a Job.",
@@ -81,10 +80,6 @@ _FIRST_GUESSES = frozenset(
     | {store.images[0] for store in STORES.values()}
 )
 _ADDRESS_SUFFIX = re.compile(r"_?(?:HOSTS?|HOSTNAME|ADDRS?|ADDRESS(?:ES)?|ENDPOINT|SERVERS?|URL|URI)$", re.IGNORECASE)
-_CREATES_ACCOUNTS = re.compile(
-    r"CREATE\s+(?:USER|ROLE|DATABASE|SCHEMA)|ALTER\s+(?:USER|ROLE)|createdb|createuser|add_user|change_password",
-    re.IGNORECASE,
-)
 
 
 class _Setting(NamedTuple):
@@ -150,12 +145,13 @@ def account_results(inventory: Inventory) -> Iterator[Result]:
     """Checks each server's password, and each client's login against its server."""
     for server in inventory.servers:
         yield from _weak_password(server, inventory)
-    scripts = "\n".join(filter(_CREATES_ACCOUNTS.search, commands_and_files(inventory)))
+    scripts = "\n".join(filter(CREATES_ACCOUNTS.search, commands_and_files(inventory)))
+    creating = list(account_scripts(inventory))
     for client in _clients(inventory):
         yield from _wrong_password(client, scripts)
         yield from _missing_password(client)
         yield from _administrator(client)
-        yield from _unknown_account(client, scripts)
+        yield from _unknown_account(client, creating)
 
 
 def _clients(inventory: Inventory) -> Iterator[_Client]:
@@ -199,7 +195,7 @@ def changes_accounts(server: Server, inventory: Inventory) -> bool:
     containers = [container for workload in neighbours for container in workload.containers]
     files = (file for container in containers for path, file in container.files.items() if "initdb" not in path)
     words = (word for container in containers for word in container.words)
-    return any(_CREATES_ACCOUNTS.search(text_of(value)) for value in (*files, *words))
+    return any(CREATES_ACCOUNTS.search(text_of(value)) for value in (*files, *words))
 
 
 def commands_and_files(inventory: Inventory) -> set[str]:
@@ -319,19 +315,19 @@ def _is_client_of(host: HostReference, server: Workload) -> bool:
     return host.workload.id != server.id and any(target.id == server.id for target in host.targets)
 
 
-def _unknown_account(client: _Client, scripts: str) -> Iterator[Result]:
+def _unknown_account(client: _Client, scripts: Sequence[AccountScript]) -> Iterator[Result]:
     server, credentials = client.server, client.server.credentials
-    if not (credentials.root_user and server.known_image):
+    if not (credentials.root_user and server.known_image) or server.container.has_unread_variables:
         return
-    variables = server.container.variables
-    read_by_scripts = (text_of(variables[name]) for name in _VARIABLE_IN_SCRIPT.findall(scripts) if name in variables)
-    created_otherwise = " ".join((scripts, *read_by_scripts, *server.store.built_in_databases))
     user = None if client.is_root else client.login.user
-    for setting, created in ((user, credentials.user), (client.login.database, credentials.database)):
+    accounts = (("user", user, credentials.user), ("database", client.login.database, credentials.database))
+    for what, setting, created in accounts:
         if setting is None or created is None or created.text is None:
             continue
         name = setting.value.text
-        if name and name != created.text and name not in created_otherwise:
+        if not name or name in (created.text, *server.store.built_in_databases):
+            continue
+        if not any(script.may_create(what, name, server) for script in scripts):
             message = f"{setting.variable} is {name}, but {server.workload.name} creates {created.text}"
             yield client.failed(UNKNOWN_ACCOUNT, setting.variable, message, values=(name, created.text))
 

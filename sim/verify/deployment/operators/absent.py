@@ -11,9 +11,8 @@ from sim.manifests.pods import Pods
 from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.read.placeholders import MADE_UP
 
-_NOT_FOUND = re.compile(
-    r'(?:secret|configmap|persistentvolumeclaim|serviceaccount)s? "([^"]+)" not found', re.IGNORECASE
-)
+_KINDS = {kind.lower(): kind for kind in ("Secret", "ConfigMap", "PersistentVolumeClaim", "ServiceAccount")}
+_NOT_FOUND = re.compile(rf'({"|".join(_KINDS)})s? "([^"]+)" not found', re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +27,8 @@ class MadeByOperators:
 def made_by_operators(inventory: Inventory, workload: Workload, message: str) -> MadeByOperators:
     """For a workload that did not start: the missing object that Kubernetes' ``message`` names, and its variables."""
     pods = Pods(inventory.objects, inventory.workloads, inventory.beyond)
-    missing = (name for name in _NOT_FOUND.findall(message) if pods.named_by_operator(workload.namespace, name))
+    not_found = ((_KINDS[kind.lower()], name) for kind, name in _NOT_FOUND.findall(message))
+    missing = (name for kind, name in not_found if pods.named_by_operator(workload.namespace, name, kind))
     hosts = (host for host in inventory.hosts if host.workload.id == workload.id and is_operators_host(pods, host))
     return MadeByOperators(
         operators_object=next(missing, ""),
@@ -54,7 +54,12 @@ def has_made_up_values(inventory: Inventory, workload: Workload) -> bool:
 def is_operators_host(pods: Pods, host: HostReference) -> bool:
     """Whether an operator would create the host, or the pods that its Service in the manifests selects."""
     if host.service is not None:
-        return not host.targets and pods.named_by_operator(host.service.id.created_in, host.service.id.name)
+        return not host.targets and _may_be_operated(pods, host.service.id.created_in, host.service.id.name)
     labels = host.host.removesuffix(".cluster.local").removesuffix(".svc").split(".")
     name, namespace = labels[-2:] if len(labels) > 1 else (labels[0], host.workload.namespace)
-    return host.in_cluster and pods.named_by_operator(namespace, name)
+    return host.in_cluster and _may_be_operated(pods, namespace, name)
+
+
+def _may_be_operated(pods: Pods, namespace: str, name: str) -> bool:
+    """A resemblance is enough here: it makes a failure UNKNOWN, and never a pass."""
+    return pods.named_by_operator(namespace, name) or pods.resource_resembling(namespace, name) is not None

@@ -202,9 +202,10 @@ def test_its_pods_are_a_server_that_is_written_through_its_service_for_writes():
     assert reduced(inventory, Places()).servers[0].fails_over_by_operator
 
 
-def test_a_name_that_the_running_operator_has_not_created_is_no_longer_excused():
-    for inventory, is_excused in ((inventory_of(cluster()), True), (running(), False)):
-        assert Pods(inventory.objects, inventory.workloads).named_by_operator("shop", "pg-wr") is is_excused
+def test_only_a_name_that_an_absent_operator_is_known_to_create_is_excused():
+    absent = inventory_of(cluster())
+    for inventory, name, is_excused in ((absent, "pg-ro", True), (absent, "pg-wr", False), (running(), "pg-ro", False)):
+        assert Pods(inventory.objects, inventory.workloads).named_by_operator("shop", name) is is_excused
 
 
 @pytest.mark.parametrize(

@@ -39,7 +39,7 @@ def _fix_for(report, rule):
 @pytest.mark.parametrize("only", ["1", "1,5"])
 @pytest.mark.parametrize(
     "manifests",
-    [_ONLY_METRICS + service("web", target=3000), deployment("web") + service("web", target=3000), _MANAGEMENT_PROBE],
+    [_ONLY_METRICS + service("web", target=9000), deployment("web") + service("web", target=81), _MANAGEMENT_PROBE],
 )
 def test_a_port_number_that_may_work_is_never_changed(monkeypatch, manifests, only):
     drill_with(monkeypatch)
