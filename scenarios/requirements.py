@@ -10,6 +10,7 @@ import fnmatch
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
+from sim.not_checked import NotChecked
 from sim.scenario import Scenario
 from sim.services.alert_sink.memory import USED
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
@@ -130,7 +131,8 @@ _WITH_EVERY_SERVICE = (
     "platform/gateway-errors",
     "platform/service-trouble",
 )
-
+_OF_THE_STAND_INS = ("contract/*", "platform/*", "limits/services", "throughput/capacity-model")
+"""These test the stand-ins' own code or costs. Any other that calls them tests a promise of the platform."""
 
 _OF_THE_WHOLE_STACK = ("conformance/prometheus-scrape-settings", "isolation/tokens-roles", "isolation/mutations")
 """These scenarios cannot tell a server that was never started from one that is wrong."""
@@ -166,8 +168,14 @@ def _needing_the_contract(scenario: Scenario, topology: Topology) -> Scenario:
         required = {one.what for one in scenario.requires}
         named = _matches(scenario.name, _WITH_NAMED_SERVICES) and not _matches(scenario.name, _WITH_EVERY_SERVICE)
         called |= {key for key in topology.services if not named or services(key)[0].what in required}
+    not_checked = NotChecked.STAND_IN_REPLACED if _matches(scenario.name, _OF_THE_STAND_INS) else None
     lacking = [
-        Requirement(f"the services' contract at {program.name} (transport: {program.reached_by})", lambda _: False)
+        Requirement(
+            f"the services' contract at {program.name} (transport: {program.reached_by})",
+            lambda _: False,
+            not_checked=not_checked,
+            remedy="implement the contract there (sim docs contract)",
+        )
         for key, program in own.items()
         if key in called
     ]

@@ -22,6 +22,7 @@ from .kubernetes import table as kubernetes
 from .limits import table as limits
 from .observability import table as observability
 from .platform import table as platform
+from .promises import with_promises
 from .recovery import table as recovery
 from .requirements import fitted, with_requirements
 from .secrets import table as secrets
@@ -30,7 +31,7 @@ from .throughput import table as throughput
 
 # Scenarios that only observe come first, then those that inject faults, and load tests last.
 SCENARIOS: Mapping[str, Scenario] = {
-    scenario.name: with_duration(with_effect(with_corrections(with_subject(scenario))))
+    scenario.name: with_duration(with_effect(with_promises(with_corrections(with_subject(scenario)))))
     for scenario in with_requirements(
         (
             *conformance.SCENARIOS,

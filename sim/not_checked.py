@@ -19,6 +19,12 @@ class NotChecked(StrEnum):
 
     # Scenarios of sim run.
     SIMS_STAND_IN = "sims-stand-in"
+    NOT_IN_TOPOLOGY = "not-in-topology"
+    NO_CONTRADICTION = "no-contradiction"
+    STAND_IN_REPLACED = "stand-in-replaced"
+    NOT_ON_BACKEND = "not-on-backend"
+    SERVICES_ON_CLUSTER = "services-on-cluster"
+    NO_TRIGGER = "no-trigger"
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,4 +40,14 @@ REASONS = {
     NotChecked.SIMS_STAND_IN: Reason(
         Ground.LIMIT, "The claim is about a product of the documented platform, for which sim ran other software."
     ),
+    NotChecked.NOT_IN_TOPOLOGY: Reason(Ground.DOES_NOT_APPLY, "The topology neither has nor promises what it tests."),
+    NotChecked.NO_CONTRADICTION: Reason(Ground.DOES_NOT_APPLY, "The topology is free of the contradiction it shows."),
+    NotChecked.STAND_IN_REPLACED: Reason(
+        Ground.DOES_NOT_APPLY, "It tests only sim's stand-in for a service that your own program replaces."
+    ),
+    NotChecked.NOT_ON_BACKEND: Reason(Ground.LIMIT, "sim cannot run it on this backend."),
+    NotChecked.SERVICES_ON_CLUSTER: Reason(
+        Ground.LIMIT, "It needs the services on a single server, and the environment runs them on a clustered one."
+    ),
+    NotChecked.NO_TRIGGER: Reason(Ground.LIMIT, "sim has no scenario that triggers this alert."),
 }

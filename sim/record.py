@@ -18,10 +18,11 @@ from pydantic import TypeAdapter, ValidationError
 
 from sim.errors import BadInput
 from sim.nesting import parse_stored_json
+from sim.not_checked import NotChecked
 from sim.topology.model import Contradiction, Damage
 from sim.topology.plan.model import Departure
 from sim.topology.resolved_image import ResolvedImage
-from sim.verdict import Fidelity, Status, Subject
+from sim.verdict import Entry, Fidelity, Status, Subject
 
 SCHEMA = 1
 RECORD_FILE = "record.json"
@@ -192,6 +193,8 @@ class ScenarioResult:
     """The contradictions on whose correction the result depends."""
     probe_delay_s: float = 0.0
     """The initial delay of the documented readiness probe of a server that it restarted. ``rto_ms`` is without it."""
+    accepted: str = ""
+    """Of an UNKNOWN: the reason for which ``sim-accepted.yaml`` accepts it."""
 
     @property
     def group(self) -> str:
@@ -205,12 +208,33 @@ class ScenarioResult:
 
 @dataclass(frozen=True, slots=True)
 class LeftOut:
-    """A requested scenario that did not run, because the topology lacks what it tests."""
+    """A requested scenario that did not run. Without ``not_checked``, or if it was ``named``, no run passes with it.
+
+    ``remedy``: what would let it run. ``is_promised``: it lacks a part of the document that the topology has given up.
+    """
 
     name: str
     claim: str
     section: str
     reason: str
+    not_checked: NotChecked | None = None
+    remedy: str = ""
+    named: bool = False
+    is_promised: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class BrokenPromise:
+    """A promise of the document that the topology gives up at ``key``: a FAIL, unless it is ``accepted`` for a reason.
+
+    ``scenarios`` are the selected ones that test it.
+    """
+
+    key: str
+    message: str
+    section: str
+    scenarios: tuple[str, ...] = ()
+    accepted: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -244,6 +268,8 @@ class Record:
 
     ``shards`` is the whole split of ``--shard``, and ``shard`` the number of the one that ran; 0 in a merged report,
     whose ``durations`` are the sums of all shards.
+
+    ``entries``: every scenario that the run was asked about, whether it ran or not. Earlier releases have none.
     """
 
     run_id: str
@@ -273,6 +299,8 @@ class Record:
     server_versions: str = ""
     shard: int = 0
     shards: tuple[Shard, ...] = ()
+    entries: tuple[Entry, ...] = ()
+    broken_promises: tuple[BrokenPromise, ...] = ()
 
     @property
     def missing_shards(self) -> tuple[Shard, ...]:

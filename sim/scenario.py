@@ -188,6 +188,7 @@ class Scenario:
     documented servers that it would look at, and that are not there.
 
     ``corrections``: the contradictions of the document, such as ``C3``, without whose correction it would not pass.
+    ``promises``: patterns of the topology's keys, such as ``broker.*``, whose documented values it tests.
     """
 
     name: str
@@ -236,6 +237,7 @@ class Scenario:
     keeps_to_one_service: bool = False
     corrections: tuple[str, ...] = ()
     load_test: bool = False
+    promises: tuple[str, ...] = ()
 
     @property
     def all_capabilities(self) -> tuple[Capability, ...]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
+from sim.not_checked import NotChecked
 from sim.record import LeftOut
 from sim.scenario import Scenario
 from sim.topology.model import AlertRule, Topology
@@ -37,7 +38,9 @@ class Coverage:
 
     def left_out(self) -> tuple[LeftOut, ...]:
         """The untested alerts for the run's record, the report page and junit.xml."""
-        return tuple(LeftOut(rule.name, rule.summary, rule.section, _REASON) for rule in self.nowhere)
+        return tuple(
+            LeftOut(rule.name, rule.summary, rule.section, _REASON, NotChecked.NO_TRIGGER) for rule in self.nowhere
+        )
 
     def __str__(self) -> str:
         parts = (

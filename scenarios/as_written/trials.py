@@ -9,6 +9,7 @@ from typing import Any
 from sim.checks import operations as ops
 from sim.checks.corrections import must_change
 from sim.history import Outcome
+from sim.not_checked import NotChecked
 from sim.record import AS_WRITTEN
 from sim.scenario import Scenario, ScenarioContext
 from sim.topology.requirements import Requirement
@@ -20,7 +21,9 @@ def demonstration(
     name: str, contradiction: str, *symptoms: Symptom, requires: tuple[Requirement, ...] = (), **fields: Any
 ) -> Scenario:
     """Declares a scenario that runs where the topology has this contradiction. ``fields`` are those of Scenario."""
-    has_it = Requirement(f"the damage of {contradiction}", partial(must_change, contradiction))
+    has_it = Requirement(
+        f"the damage of {contradiction}", partial(must_change, contradiction), not_checked=NotChecked.NO_CONTRADICTION
+    )
     return Scenario(
         name=f"{AS_WRITTEN}/{name}",
         judge=Demonstration(contradiction, symptoms),

@@ -151,7 +151,12 @@ def _scenario(key: str, service: Service) -> Scenario:
         needs.append("mysql")
     if service.queues:
         needs.append("rabbitmq")
-    described = Requirement(f"services.{key}.drill (sim docs own-services)", lambda _: service.drill is not None)
+    described = Requirement(
+        f"services.{key}.drill (sim docs own-services)",
+        lambda _: service.drill is not None,
+        not_checked=None,
+        remedy="describe a write and a read there",
+    )
     return with_restore(
         Scenario(
             name=f"{PREFIX}{key}",
@@ -167,6 +172,7 @@ def _scenario(key: str, service: Service) -> Scenario:
             source="Jepsen on acknowledged writes and indeterminate outcomes",
             parameters={"rate_per_s": _RATE_PER_S, "outage_s": OUTAGE_S, "recovery_deadline_s": RECOVERY_DEADLINE_S},
             expected_duration_s=_EXPECTED_S,
+            promises=("broker.replicas",) if service.named_queues else (),
             requires=(described, *([broker_nodes(3)] if service.named_queues else [])),
         )
     )

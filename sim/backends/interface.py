@@ -59,11 +59,12 @@ class NewStack:
 
 @dataclass(frozen=True, slots=True)
 class FoundStack:
-    """A stack that is up."""
+    """A stack that is up. ``missing``: the kinds of servers that it should have, and that no option has left out."""
 
     name: str
     file: TopologyFile
     plan: Plan
+    missing: frozenset[ServerKind] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

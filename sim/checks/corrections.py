@@ -12,6 +12,7 @@ from sim.servers.redis.differences import adds_append_only_file
 from sim.topology.budgets import blocking_budgets
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import base_namespace
+from sim.topology.promises import weaker_than_documented
 
 _ADDED_RULES = ("C4", "C12", "C13", "C28")
 _OF_POLICIES = frozenset({*_ADDED_RULES, "C21"})
@@ -52,12 +53,15 @@ def tests_own_policies(evidence: Evidence) -> bool:
 
 
 def corrections_of(scenario: Scenario, evidence: Evidence) -> tuple[str, ...]:
-    """Lists the corrections on which the scenario's result depends in this run."""
+    """Lists the corrections on which the scenario's result depends, and that are in force in this run."""
     topology = evidence.topology
     if scenario.cluster == "bare" or evidence.environment not in topology.environments:  # it tries every overlay
         made = [name for name in scenario.corrections if affected_environments(name, topology)]
     else:
         made = [name for name in scenario.corrections if is_corrected(name, topology, evidence.environment)]
+    if made:
+        undone = {weaker.correction for weaker in weaker_than_documented(topology)}
+        made = [name for name in made if name not in undone]
     if made and tests_own_policies(evidence):
         return tuple(name for name in made if name not in _OF_POLICIES)
     return tuple(made)

@@ -17,6 +17,7 @@ from typing import SupportsFloat
 
 from sim.checks import causes
 from sim.checks.attempts import attempts_of, over_attempts, with_shortage
+from sim.checks.closing import closed
 from sim.checks.corrections import corrections_of
 from sim.checks.operations import ABSENT, RIG_FAULT, SERVER_DOWN
 from sim.checks.probe_delay import probe_delay_s
@@ -39,7 +40,7 @@ from sim.servers.kinds import KINDS
 from sim.topology.load import parse_topology
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
-from sim.verdict import Fidelity, Status, Verdict, failed, furthest, unknown, worst
+from sim.verdict import Fidelity, Status, Verdict, failed, furthest, unknown
 
 INSTRUMENTS = frozenset({"alert-sink", "certificate-monitor"})
 """Server kinds that only sim uses, to measure. The documentation names none of them, so they have no fidelity."""
@@ -115,35 +116,6 @@ def _ran(kind: str, images: Mapping[str, ResolvedImage]) -> tuple[ResolvedImage,
     return (images[component],) if component in images else ()
 
 
-def overall(results: Iterable[ScenarioResult], *, strict: bool) -> Status:
-    """The worst verdict among the results that count (see :func:`counts`); UNKNOWN when none counts.
-
-    A scenario that shows the damage of a contradiction has also seen its correction work, which counts as a pass.
-    """
-    verdicts = []
-    for result in results:
-        if counts(result, strict=strict):
-            verdicts.append(result.verdict)
-        elif result.shows_corrected_damage:
-            verdicts.append(Status.PASS)
-    return worst(verdicts)
-
-
-def run_verdict(record: Record) -> Status:
-    """:func:`overall`, but never PASS while a shard is missing."""
-    verdict = overall(record.scenarios, strict=record.strict)
-    return worst((verdict, Status.UNKNOWN)) if record.missing_shards else verdict
-
-
-def counts(result: ScenarioResult, *, strict: bool) -> bool:
-    """Whether the result affects the run's verdict; with ``strict`` every result does.
-
-    Otherwise two kinds do not: claims that the images here cannot prove, and failures caused by a known contradiction
-    in the documentation, which no platform built to it could avoid.
-    """
-    return strict or not (result.beyond_fidelity or result.contradiction)
-
-
 def exit_code(status: Status) -> int:
     return _EXIT_CODES[status]
 
@@ -211,7 +183,12 @@ def judge_run(
             judged[one.name] = replace(one, stack=known[one.name].stack, runtime=runtime, environment=environment)
     results = tuple(judged.get(r.name) or _unjudgeable(r) for r in record.scenarios)
     again = replace(record, scenarios=results, strict=record.strict if strict is None else strict)
-    return replace(again, verdict=run_verdict(again))
+    if record.entries:
+        return closed(again)
+    # An earlier release listed nothing, so only the history can tell of a scenario whose result is gone.
+    return closed(
+        again, (seen.scenario for seen in read_history(directory / HISTORY_FILE) if seen.scenario in scenarios)
+    )
 
 
 def same_result(recorded: ScenarioResult, again: ScenarioResult) -> bool:

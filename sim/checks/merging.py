@@ -7,13 +7,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from sim.checks.judging import run_verdict
+from sim.checks.closing import closed
 from sim.errors import BadInput
 from sim.record import Record, ScenarioResult, Shard, ShardRun
 from sim.scenario import Scenario
 from sim.verdict import Fidelity, Status
 
-_LOCAL_OPTIONS = frozenset({"--topology", "--scenarios", "--stack", "--compose", "--context"})
+_LOCAL_OPTIONS = frozenset({"--topology", "--scenarios", "--stack", "--compose", "--context", "--accepted"})
 """Their values are paths and names on one machine."""
 _RUN_ALIKE = "run every shard with the same sim and the same command, but for I in --shard I/N"
 _NAMED = 3
@@ -91,12 +91,14 @@ def merge(folders: Sequence[ShardFolder], known: Mapping[str, Scenario]) -> Reco
         failed_logs=(),
         durations={phase: round(float(spent_s), 3) for phase, spent_s in durations.items()},
         left_out=tuple(dict.fromkeys(one for record in records for one in record.left_out)),
+        entries=tuple(entry for record in records for entry in record.entries),
+        broken_promises=tuple(dict.fromkeys(one for record in records for one in record.broken_promises)),
         interrupted=any(record.interrupted for record in records),
         minutes={name: minutes for record in records for name, minutes in record.minutes.items()},
         shard=0,
         shards=shards,
     )
-    return replace(merged, verdict=run_verdict(merged))
+    return closed(merged)
 
 
 def _difference(one: ShardFolder, other: ShardFolder) -> str:

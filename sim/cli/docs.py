@@ -54,15 +54,18 @@ def docs(*, page: str | None) -> None:
 
 def _explain_rule(name: str, page_names: list[str]) -> str:
     """Returns a rule's explanation. ``name`` may also be the key of a cause, as reports print it."""
-    from sim.report.explanation import explanation_text  # noqa: PLC0415
+    from sim.checks.run_rules import RUN_RULES  # noqa: PLC0415
+    from sim.report.explanation import explanation_text, run_rule_text  # noqa: PLC0415
     from sim.verify.causes.edits import EXPLAINED_BY  # noqa: PLC0415 - a page needs none of the checks
     from sim.verify.checks.rules import rules_by_name  # noqa: PLC0415
 
+    if name in RUN_RULES:
+        return run_rule_text(RUN_RULES[name])
     rules = rules_by_name()
     kind = name.partition("/")[0]
     if rule := rules.get(EXPLAINED_BY.get(kind, kind)):
         return explanation_text(rule)
-    names = [*rules, *page_names]
+    names = [*rules, *RUN_RULES, *page_names]
     wanted = name[:100].lower().replace("_", "-")
     similar = [*difflib.get_close_matches(wanted, names, cutoff=0.7), *(name for name in names if wanted in name)]
     guesses = ""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Mapping, Sequence
 
+from sim.checks.run_rules import RunRule
 from sim.manifests.audit.model import Rule as AuditRule
 from sim.result import Rule
 
@@ -57,6 +58,14 @@ def explanation_text(rule: Rule) -> str:
     entry = textwrap.indent(accepting_entry(rule.name), "  ")
     blocks.append("To accept it\n" + (f"{_wrapped(_ACCEPT)}\n\n{entry}" if rule.can_fail else _wrapped(_NEVER_FAILS)))
     return "\n\n".join(blocks)
+
+
+def run_rule_text(rule: RunRule) -> str:
+    parts = ("What it finds", rule.finds), ("Why it matters", rule.reason), ("Fix", rule.fix)
+    entry = f"  - rule: {rule.name}\n    subject: {rule.subject}\n    reason: why this is acceptable"
+    blocks = [f"{rule.name} ({rule.verdict}; sim run, sim drill)\n{rule.title}"]
+    blocks += (f"{label}\n{_wrapped(text)}" for label, text in parts)
+    return "\n\n".join((*blocks, f"To accept it\n  Add this to sim-accepted.yaml:\n\n{entry}"))
 
 
 def explanation_markdown(rule: Rule) -> str:

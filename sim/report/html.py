@@ -24,7 +24,7 @@ from sim.report.charts.chart import Chart
 from sim.report.charts.scenario_charts import charts, with_expected_errors
 from sim.report.page import TEMPLATES, anchor, write_page
 from sim.report.printable import tail
-from sim.report.run import run_details
+from sim.report.run import run_details, unsettled
 from sim.report.run.answers import answers, changes, rendered_changes
 from sim.report.run.failed_requests import failure_views
 from sim.report.run.overview import tiles
@@ -91,8 +91,9 @@ def render_html(
     by_damage = changes(record)
     seen = _by_scenario(record, observations)
     between, failures = resets(seen.pop(ops.RESET)), failure_views(seen.pop(ops.FAILED_REQUESTS))
-    bad_title = "What failed" if record.verdict is Status.FAIL else "What is UNKNOWN"
+    bad_title = "What failed" if count(record).failed else "What is UNKNOWN"
     sections = [
+        ("unsettled", "What is not settled", bool(unsettled.accepting_lines(record))),
         ("unshown", bad_title, bool(bad)),
         ("changes", "What must change", bool(by_damage)),
         ("logs", "Logs", bool(logs)),
@@ -100,6 +101,7 @@ def render_html(
         ("known", "Known contradictions", bool(known)),
         ("apart", "Not provable here", bool(apart)),
         ("left-out", "Skipped", bool(record.left_out)),
+        ("accepted", "Accepted", bool(unsettled.acceptances(record))),
         ("run", "How it was run", True),
         ("topology", "Topology", topology is not None),
         ("servers", "Servers", bool(record.servers)),
@@ -134,6 +136,10 @@ def render_html(
         groups=groups,
         apart=apart,
         left_out=left_out(record),
+        failed_promises=unsettled.failed_promises(record),
+        open_skips=unsettled.not_run(record),
+        accepting_lines=unsettled.accepting_lines(record),
+        acceptances=unsettled.acceptances(record),
         known=known,
         failures=failures,
         charts=_charts(record, seen, _promise(topology)),

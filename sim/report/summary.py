@@ -6,8 +6,11 @@ import shlex
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from sim.checks.judging import counts
+from sim.checks.closing import counts
+from sim.not_checked import REASONS
 from sim.record import AS_WRITTEN, Record, ScenarioResult
+from sim.report.run.unsettled import failed_promises, open_skips
+from sim.support.wording import counted
 from sim.verdict import Fidelity, Status, Subject
 
 GROUPS = ("conformance", "isolation", "failover", "limits", "throughput")
@@ -53,7 +56,8 @@ _BEYOND, _KNOWN = "beyond", "known"
 class Counts:
     """``beyond`` are UNKNOWN only because of the images that ran; ``known`` are known contradictions of the document.
 
-    Neither counts towards the run's verdict. ``untried`` were requested, but the topology lacks what they test.
+    Neither counts towards the run's verdict. ``untried`` were requested and skipped. ``accepted`` are UNKNOWN, and
+    accepted as such. ``given_up`` counts promises, not scenarios.
     """
 
     passed: int
@@ -62,6 +66,8 @@ class Counts:
     beyond: int
     known: int = 0
     untried: int = 0
+    accepted: int = 0
+    given_up: int = 0
 
     @property
     def judged(self) -> int:
@@ -74,15 +80,21 @@ class Counts:
             words += f", {self.known} known contradiction{'' if self.known == 1 else 's'}"
         if self.beyond:
             words += f", {self.beyond} not provable on these images"
-        return f"{words}, {self.untried} skipped" if self.untried else words
+        if self.accepted:
+            words += f", {self.accepted} accepted as unknown"
+        if self.untried:
+            words += f", {self.untried} skipped"
+        return f"{words}; {counted(self.given_up, 'promise')} given up" if self.given_up else words
 
 
 def count(record: Record) -> Counts:
-    counted = [r for r in record.scenarios if counts(r, strict=record.strict)]
+    judged = [r for r in record.scenarios if counts(r, strict=record.strict)]
     return Counts(
-        passed=sum(r.verdict is Status.PASS for r in counted),
-        failed=sum(r.verdict is Status.FAIL for r in counted),
-        unknown=sum(r.verdict is Status.UNKNOWN for r in counted),
+        passed=sum(r.verdict is Status.PASS for r in judged),
+        failed=sum(r.verdict is Status.FAIL for r in judged),
+        unknown=sum(r.verdict is Status.UNKNOWN for r in judged),
+        accepted=sum(bool(r.accepted) and not r.beyond_fidelity for r in record.scenarios),
+        given_up=len(failed_promises(record)),
         beyond=len(not_provable(record)),
         known=len(known_contradictions(record)),
         untried=len(record.left_out),
@@ -122,11 +134,13 @@ def has_fidelity(result: ScenarioResult) -> bool:
 
 def sentence(record: Record) -> str:
     """Why the run has its verdict."""
-    if record.shard and not record.scenarios:
+    if record.shard and not record.scenarios and not _is_unsettled(record):
         return (
             f"Shard {shard_name(record, record.shard)} has no scenario to run, so it says nothing about the platform."
         )
-    said = f"Interrupted: {_sentence(record)}" if record.interrupted else _sentence(record)
+    said = " ".join(filter(None, (_promises_sentence(record), _sentence(record), _skipped_sentence(record))))
+    if record.interrupted:
+        said = f"Interrupted: {said}"
     if record.shard:
         return f"Shard {shard_name(record, record.shard)}: {said}"
     if missing := [shard_name(record, shard.number) for shard in record.missing_shards]:
@@ -137,7 +151,11 @@ def sentence(record: Record) -> str:
 
 def leaves_verdict_to_others(record: Record) -> bool:
     """A shard without a result that counts. Its CI job must not fail for how the scenarios happened to be split."""
-    return bool(record.shard) and len(record.shards) > 1 and not count(record).judged
+    return bool(record.shard) and len(record.shards) > 1 and not (count(record).judged or _is_unsettled(record))
+
+
+def _is_unsettled(record: Record) -> bool:
+    return bool(failed_promises(record) or open_skips(record))
 
 
 def shard_name(record: Record, number: int) -> str:
@@ -145,27 +163,54 @@ def shard_name(record: Record, number: int) -> str:
     return f"{number}/{len(record.shards)}"
 
 
+def _promises_sentence(record: Record) -> str:
+    keys = [promise.key for promise in failed_promises(record)]
+    return f"The topology gives up {counted(len(keys), 'promise')} of the document: {_names(keys)}." if keys else ""
+
+
+def _skipped_sentence(record: Record) -> str:
+    unsettled = [one.name for one in open_skips(record)]
+    total = len({*unsettled, *(one.name for one in record.left_out)})
+    if not total:
+        return ""
+    said = f"{total} {'was' if total == 1 else 'were'} skipped"
+    if not unsettled or record.verdict is Status.FAIL:
+        return f"{said}."
+    if len(unsettled) == total:
+        return f"{said} and must run: {_names(unsettled)}."
+    return f"{said}, of which {len(unsettled)} must run: {_names(unsettled)}."
+
+
 def _sentence(record: Record) -> str:
     tally = count(record)
-    if not record.scenarios:
-        return "No scenario ran, so there is no verdict on the platform."
     if not tally.judged:
-        only_known = _ONLY_CORRECTED if record.verdict is Status.PASS else _ONLY_KNOWN
-        return only_known if tally.known else "These images cannot prove any of the scenarios."
+        return _nothing_judged(record, tally)
     scenarios = "scenario" if tally.judged == 1 else "scenarios"
-    if record.verdict is Status.FAIL:
-        names = _names(r for r in not_passed(record) if r.verdict is Status.FAIL)
+    if tally.failed:
+        names = _names(r.name for r in not_passed(record) if r.verdict is Status.FAIL)
         return f"{tally.failed} of {tally.judged} {scenarios} failed: {names}."
     if tally.unknown:
-        names = _names(r for r in not_passed(record) if r.verdict is Status.UNKNOWN)
+        names = _names(r.name for r in not_passed(record) if r.verdict is Status.UNKNOWN)
         verb = "is" if tally.unknown == 1 else "are"
         return f"{tally.unknown} of {tally.judged} {scenarios} {verb} UNKNOWN: {names}."
+    if _is_unsettled(record):
+        return f"{counted(tally.judged, 'scenario')} passed."
     where = "with sim's corrections" if is_corrected(record) else _ON_SERVERS
     if in_memory(record):
         where = "in memory, without servers, which proves nothing about the platform"
     if tally.judged == 1:
         return f"The scenario passed {where}."
     return f"All {tally.judged} evaluated scenarios passed {where}."
+
+
+def _nothing_judged(record: Record, tally: Counts) -> str:
+    if not record.scenarios:
+        return "No scenario ran." if tally.given_up else "No scenario ran, so there is no verdict on the platform."
+    if tally.known:
+        return _ONLY_CORRECTED if record.verdict is Status.PASS else _ONLY_KNOWN
+    if tally.accepted:
+        return "No scenario has evidence, so there is no verdict on the platform."
+    return "These images cannot prove any of the scenarios."
 
 
 def is_corrected(record: Record) -> bool:
@@ -235,9 +280,15 @@ def known_contradictions(record: Record) -> tuple[ScenarioResult, ...]:
 
 
 def left_out(record: Record) -> dict[str, tuple[str, ...]]:
-    """Reason → the scenarios that were not tried because of it."""
-    reasons = dict.fromkeys(one.reason for one in record.left_out)
-    return {reason: tuple(one.name for one in record.left_out if one.reason == reason) for reason in reasons}
+    """Reason → the scenarios that were not tried because of it. The reason says why a run may pass without them."""
+    unsettled = {one.name for one in open_skips(record)}
+    found: dict[str, tuple[str, ...]] = {}
+    for one in record.left_out:
+        reason = one.reason
+        if one.not_checked and one.name not in unsettled:
+            reason = f"{reason} ({REASONS[one.not_checked].ground})"
+        found[reason] = (*found.get(reason, ()), one.name)
+    return found
 
 
 def by_group(results: Iterable[ScenarioResult]) -> dict[str, tuple[ScenarioResult, ...]]:
@@ -269,7 +320,7 @@ def duration_text(seconds: float) -> str:
     return f"{seconds * 1000:.0f} ms" if seconds >= 0.01 else f"{seconds * 1000:.2f} ms"
 
 
-def _names(results: Iterable[ScenarioResult]) -> str:
-    names: Sequence[str] = [r.name for r in results]
+def _names(listed: Iterable[str]) -> str:
+    names = list(listed)
     more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
     return ", ".join(names[:_NAMED]) + more

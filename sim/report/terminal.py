@@ -15,11 +15,13 @@ from pathlib import Path
 from rich.console import Console
 from rich.text import Text
 
+from sim import acceptance
 from sim.record import Record, ScenarioResult
 from sim.report.printable import one_line, shortened
 from sim.report.run.answers import answers, answers_everything, changes
 from sim.report.run.key_number import key_number
 from sim.report.run.last_screen import STATUS_STYLES, answer_lines, change_lines, packed
+from sim.report.run.unsettled import acceptances, accepting_lines, failed_promises, not_run
 from sim.report.summary import (
     FIDELITY_MARKS,
     KNOWN,
@@ -93,18 +95,28 @@ def print_record(
                 _heading(console, record, result)
             else:
                 _detail(console, record, result, ())
-    if record.left_out:
-        _line(console, Text())
-        _line(console, Text("Skipped", style="bold"))
-    for reason, names_left in left_out(record).items():
-        _wrapped(console, Text(f"- {_fit(console, one_line(reason))}: {', '.join(names_left)}"), indent=2)
+    _print_skipped_and_accepted(console, record)
     causes = by_cause(record)
     for result in reversed(not_passed(record)):
         if not result.cause or result is causes[result.cause][0]:  # the others would say the same
             _line(console, Text())
             _detail(console, record, result, result.evidence)
     _print_summary(console, record)
+    _print_unsettled(console, record)
     _verdict(console, record, report)
+
+
+def _print_skipped_and_accepted(console: Console, record: Record) -> None:
+    if record.left_out:
+        _line(console, Text())
+        _line(console, Text("Skipped", style="bold"))
+    for reason, names_left in left_out(record).items():
+        _wrapped(console, Text(f"- {_fit(console, one_line(reason))}: {', '.join(names_left)}"), indent=2)
+    if accepted := acceptances(record):
+        _line(console, Text())
+        _line(console, Text("Accepted", style="bold"))
+    for reason, subjects in accepted.items():
+        _wrapped(console, Text(_fit(console, one_line(f"- {reason.rstrip('.')}: {', '.join(subjects)}"))), indent=2)
 
 
 def _print_rows(console: Console, record: Record) -> None:
@@ -157,6 +169,27 @@ def _print_summary(console: Console, record: Record) -> None:
     for line in lines:
         line.plain = _fit(console, line.plain)
         _wrapped(console, line, indent=0)
+
+
+def _print_unsettled(console: Console, record: Record) -> None:
+    """Prints the promises that are given up and the scenarios that must still run, with what settles each."""
+    if not (lines := accepting_lines(record)):
+        return
+    _line(console, Text())
+    for promise in failed_promises(record):
+        head = Text(f"{Status.FAIL} ", style=_STYLES["fail"])
+        head.append(_fit(console, one_line(f"{promise.key} [section {promise.section}]")), style="bold")
+        _wrapped(console, head, indent=0)
+        _wrapped(console, Text(_fit(console, one_line(f"A promise is given up: {promise.message}."))), indent=2)
+    for group in not_run(record):
+        head = Text(f"{Status.UNKNOWN} ", style=_STYLES["unknown"])
+        _wrapped(console, head.append(_fit(console, one_line(", ".join(group.names))), style="bold"), indent=0)
+        _wrapped(console, Text(_fit(console, one_line(f"Not run: {group.reason.rstrip('.')}."))), indent=2)
+        if group.remedy:
+            _wrapped(console, Text(_fit(console, one_line(f"Try: {group.remedy}"))), indent=2)
+    _line(console, Text(f"To accept that, add to {acceptance.FILE}:"))
+    for line in lines:
+        console.print(Text(_fit(console, line)), soft_wrap=True, highlight=False)  # people copy them
 
 
 def _verdict(console: Console, record: Record, report: Path | None) -> None:

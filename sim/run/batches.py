@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.backends.preparing import StackOptions, complete_plan
 from sim.errors import BadInput, RigError
+from sim.not_checked import NotChecked
 from sim.record import LeftOut
 from sim.run.durations import START_S, cost_s, expected_s
 from sim.run.execution import Keep
@@ -15,11 +16,13 @@ from sim.run.placement import Assigned, Place
 from sim.run.policy_options import check_policies
 from sim.run.selection import needed_kinds
 from sim.run.sizing import side_groups
+from sim.run.skipping import skipped
 from sim.scenario import Scenario
 from sim.topology.plan.model import Plan, ServerKind
 
 Say = Callable[[str], None]
 
+_ANOTHER_STACK = "it needs another stack than the one that --keep or --only describes"
 _LONG_RUN_S = 10 * START_S[""]
 """From here on, the start of one more stack adds at most a tenth."""
 
@@ -74,6 +77,8 @@ def divide(assigned: Assigned, division: Division, say: Say) -> tuple[tuple[Batc
     A shard's stacks have the servers of the whole selection, so that a scenario sees as much as without shards.
     Raises BadInput for names and options that cannot work, RigError when no image is to be had for any scenario.
     """
+    if not assigned:
+        return (), ()
     (place, scenarios), *further = assigned
     if place.running is not None:
         stack = PlannedStack(place.options, place.running.plan)
@@ -99,13 +104,14 @@ def divide(assigned: Assigned, division: Division, say: Say) -> tuple[tuple[Batc
             continue
         # --keep and --only describe one stack. On Kubernetes, that is the cluster with the platform.
         if single and not place.backend.one_at_a_time:
-            left_out += _left_out(some, "it needs another stack than the one that --keep or --only describes")
+            left_out += (skipped(one, _ANOTHER_STACK, NotChecked.LEFT_OUT, "omit that option") for one in some)
             continue
         try:
             there = _without_policies(other) if other.backend is place.backend else other
             stack = _stack_for(there, selected, other.kinds)
         except BadInput as error:
-            left_out += _left_out(some, error.what)
+            not_checked = NotChecked.LEFT_OUT if _has_plain_stack(other, selected) else None
+            left_out += (skipped(one, error.what, not_checked, error.next_step) for one in some)
         else:
             batches.append(Batch(other, _steps(other, some, division), (stack,)))
     # A stack that is kept would take CPU time from the batches after it.
@@ -157,6 +163,16 @@ def _stack_for(place: Place, scenarios: Sequence[Scenario], kinds: set[ServerKin
         options = replace(options, images=images)
         plan = place.backend.plan(place.file, options)
     return PlannedStack(options, plan)
+
+
+def _has_plain_stack(place: Place, scenarios: Sequence[Scenario]) -> bool:
+    """Whether these scenarios would have a stack without the user's options."""
+    plain = StackOptions(place.options.topology_path, place.options.environment)
+    try:
+        _stack_for(replace(place, options=plain), scenarios, place.kinds)
+    except BadInput:
+        return False
+    return True
 
 
 def _main_batch(
@@ -226,8 +242,5 @@ def _without_kinds(
         raise next(iter(missing.values()))
     for kind, error in missing.items():
         say(f"The scenarios that need {kind} are skipped, or run without it. To get it: {error.next_step}")
-    return kept, [LeftOut(s.name, s.claim, s.section, lacking[s.name].what) for s in scenarios if s.name in lacking]
-
-
-def _left_out(scenarios: Sequence[Scenario], reason: str) -> Iterator[LeftOut]:
-    return (LeftOut(scenario.name, scenario.claim, scenario.section, reason) for scenario in scenarios)
+    without = [(scenario, lacking[scenario.name]) for scenario in scenarios if scenario.name in lacking]
+    return kept, [skipped(scenario, error.what, None, error.next_step) for scenario, error in without]

@@ -18,14 +18,16 @@ from sim.backends.images.server_versions import chosen_versions
 from sim.backends.kubernetes.protocol import OPERATOR_PARTS
 from sim.backends.preparing import TopologyFile
 from sim.backends.stack_under_test import StackUnderTest
+from sim.checks.closing import closed
 from sim.checks.corrections import must_change
-from sim.checks.judging import judge_history, overall
+from sim.checks.judging import judge_history
 from sim.checks.operations import RESET, RIG_FAULT
 from sim.clock import Clock
 from sim.history import History, Observation, Outcome, read_history
 from sim.record import (
     HISTORY_FILE,
     TOPOLOGY_FILE,
+    BrokenPromise,
     ContradictionRow,
     Host,
     ImageRow,
@@ -45,7 +47,7 @@ from sim.run.session import Session
 from sim.scenario import Scenario
 from sim.topology.plan.model import Plan
 from sim.topology.resolved_image import ResolvedImage
-from sim.verdict import Status
+from sim.verdict import Entry, Status
 
 
 class StartupDisplay(Progress, Protocol):
@@ -136,10 +138,10 @@ def result_of(stack: StackUnderTest, runtime: str, results: tuple[ScenarioResult
 class Run:
     """The settings of one run.
 
-    ``directory`` is the run's own folder; ``clock`` is the platform's. ``left_out``: requested scenarios that do not
-    apply to the topology. ``listen`` is called with each observation as it is made. ``resets``: the platform belongs to
-    this run, and is reset after scenarios that change it. ``options``, ``shard`` and ``shards`` are those of the
-    record. ``conclude`` is called with each verdict as it is reached.
+    ``directory`` is the run's own folder; ``clock`` is the platform's. ``listen`` is called with each observation as it
+    is made. ``resets``: the platform belongs to this run, and is reset after scenarios that change it. ``conclude`` is
+    called with each verdict as it is reached. ``left_out``, ``options``, ``shard``, ``shards``, ``entries`` and
+    ``broken_promises`` are those of the record.
     """
 
     document: TopologyFile
@@ -158,6 +160,8 @@ class Run:
     shard: int = 0
     shards: tuple[Shard, ...] = ()
     conclude: Callable[[LiveVerdict], None] | None = None
+    entries: tuple[Entry, ...] = ()
+    broken_promises: tuple[BrokenPromise, ...] = ()
 
     @property
     def history(self) -> Path:
@@ -260,7 +264,7 @@ class Run:
             host=largest.host if largest else replace(describe_without_engine(), engine=""),
             images=tuple(ImageRow.of(image) for _, image in sorted(images.items())),
             scenarios=results,
-            verdict=overall(results, strict=self.strict),
+            verdict=Status.UNKNOWN,
             strict=self.strict,
             stack=largest.stack if largest else "",
             stacks=tuple(account.stack for account in told) if len(told) > 1 else (),
@@ -281,10 +285,12 @@ class Run:
             server_versions=chosen_versions(),
             shard=self.shard,
             shards=self.shards,
+            entries=self.entries,
+            broken_promises=self.broken_promises,
         )
         written = write_run(
             self.directory,
-            record,
+            closed(record),
             read_history(self.history),
             {name: text for account in told for name, text in account.logs.items()},
             [secret for account in told for secret in account.secrets.values()],

@@ -13,18 +13,23 @@ from pathlib import Path
 from sim.backends.interface import Backend
 from sim.backends.preparing import Say, StackOptions, TopologyFile, read_topology_file
 from sim.backends.table import BACKENDS
-from sim.record import LeftOut, Record, Shard
+from sim.errors import BadInput
+from sim.not_checked import NotChecked
+from sim.record import BrokenPromise, LeftOut, Record, Shard
 from sim.report.write import PAGE_FILE, new_run_directory
 from sim.run.batches import Batch, Division, divide
 from sim.run.execution import Keep, Output, Run
+from sim.run.expectation import Accepted, broken_promises, entries_of
 from sim.run.placement import Place, assign, places_for
 from sim.run.remaining_time import RemainingTime
 from sim.run.scheduler import Scheduler
 from sim.run.sharding import split
+from sim.run.skipping import skipped
 from sim.run.verdict_feed import VerdictFeed
 from sim.scenario import Scenario
 from sim.support.shard_choice import ShardChoice
 from sim.topology.model import Topology
+from sim.topology.promises import given_up
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +41,9 @@ class RunRequest:
     the module ``worker``; or with ``reuse`` on its ``stack`` that is up. ``serial``: one scenario at a time on each
     stack. ``watched``: somebody follows the run. ``to_repeat``: the options that a repetition needs. ``shard``: only
     that part of the scenarios runs.
+
+    ``named``: the scenarios that were asked for by their exact name. ``essential``: only the essential ones of those
+    chosen run. ``whole``: no pattern narrows the run, so it answers for every promise of the document.
     """
 
     choose: Callable[[Topology], Sequence[Scenario]]
@@ -54,6 +62,10 @@ class RunRequest:
     untested: Callable[[Topology, Sequence[Scenario]], tuple[LeftOut, ...]] = lambda *_: ()
     to_repeat: tuple[str, ...] = ()
     shard: ShardChoice | None = None
+    named: frozenset[str] = frozenset()
+    essential: bool = False
+    whole: bool = False
+    accepted: Accepted = field(default_factory=Accepted)
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +82,7 @@ class Selection:
     main: Place
     everywhere: tuple[Scenario, ...]
     shards: tuple[Shard, ...]
+    broken_promises: tuple[BrokenPromise, ...]
 
 
 def selection_for(request: RunRequest, say: Say) -> Selection:
@@ -79,9 +92,16 @@ def selection_for(request: RunRequest, say: Say) -> Selection:
     running = backend.find(request.stack, topology_path, say) if request.reuse else None
     file = running.file if running else read_topology_file(topology_path, say)
 
-    chosen = request.choose(file.topology)
+    chosen, not_essential = _chosen(request, file.topology)
     places = places_for(backend, file, request.options, running)
     assigned, left_out = assign(chosen, places)
+    broken = broken_promises(file.topology, chosen, left_out, request.accepted, whole=request.whole)
+    if not (assigned or broken or any(one.name in request.named or not one.not_checked for one in left_out)):
+        raise BadInput(
+            f"None of the matching scenarios can run on this {places[0].noun}.",
+            evidence="; ".join(dict.fromkeys(one.reason for one in left_out)),
+            next_step=f"other scenarios (sim list), or a {places[0].noun} that has what they need",
+        )
 
     division, shards = Division(request.jobs, request.keep, request.serial, request.watched), tuple[Shard, ...]()
     if request.shard:
@@ -92,8 +112,20 @@ def selection_for(request: RunRequest, say: Say) -> Selection:
     batches, without_stack = divide(assigned, division, say)
     scenarios = _in_order(chosen, batches)
     everywhere = tuple(scenario for _, some in assigned for scenario in some) if shards else scenarios
-    left_out = tuple(one for one in (*left_out, *without_stack) if division.runs(one.name))
-    return Selection(file, scenarios, batches, left_out, assigned[0][0], everywhere, shards)
+    skips = [one for one in (*left_out, *without_stack) if division.runs(one.name)]
+    left_out = tuple(replace(one, named=one.name in request.named) for one in (*skips, *not_essential))
+    main = assigned[0][0] if assigned else places[0]
+    return Selection(file, scenarios, batches, left_out, main, everywhere, shards, broken)
+
+
+def _chosen(request: RunRequest, topology: Topology) -> tuple[Sequence[Scenario], list[LeftOut]]:
+    """The scenarios to place, and those that ``--essential`` leaves out although they were named."""
+    matching = request.choose(topology)
+    if not request.essential:
+        return matching, []
+    chosen = [scenario for scenario in matching if scenario.essential]
+    dropped = [scenario for scenario in matching if not scenario.essential]
+    return chosen, [skipped(one, "it is not essential", NotChecked.LEFT_OUT, "omit --essential") for one in dropped]
 
 
 def run_scenarios(request: RunRequest, output: Output) -> Record:
@@ -108,7 +140,15 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
         verdicts = VerdictFeed(len(chosen.scenarios), RemainingTime(chosen.batches), time.monotonic, output.verdict)
         scheduler = Scheduler(run, output, verdicts, request.worker)
         scheduler.execute(chosen.batches)
-        return scheduler.report()
+        record = scheduler.report()
+    for note in request.accepted.notes(record, _promise_keys(chosen)):
+        output.say(note)
+    return record
+
+
+def _promise_keys(chosen: Selection) -> list[str]:
+    """All that the topology gives up, also where no selected scenario tests it."""
+    return [promise.key for promise in (*given_up(chosen.file.topology), *chosen.broken_promises)]
 
 
 def _in_order(chosen: Sequence[Scenario], batches: Sequence[Batch]) -> tuple[Scenario, ...]:
@@ -121,7 +161,7 @@ def _in_order(chosen: Sequence[Scenario], batches: Sequence[Batch]) -> tuple[Sce
 def _new_run(request: RunRequest, chosen: Selection, output: Output) -> Iterator[Run]:
     """The run with its seed, clock and folder. The folder is removed if nothing was written there."""
     file, scenarios, batches, main = chosen.file, chosen.scenarios, chosen.batches, chosen.main
-    untested = request.untested(file.topology, chosen.everywhere)
+    left_out = (*chosen.left_out, *request.untested(file.topology, chosen.everywhere))
     seed = secrets.randbelow(2**32) if request.seed is None else request.seed
     output.say(f"seed {seed}")
     run = Run(
@@ -135,7 +175,9 @@ def _new_run(request: RunRequest, chosen: Selection, output: Output) -> Iterator
         clock=main.backend.clock(free_running=request.watched or any(len(batch.stacks) > 1 for batch in batches)),
         announce=output.announce,
         listen=output.listen,
-        left_out=(*chosen.left_out, *untested),
+        left_out=left_out,
+        entries=entries_of(scenarios, left_out, chosen.broken_promises, request.accepted),
+        broken_promises=chosen.broken_promises,
         options=request.to_repeat,
         shard=request.shard.number if request.shard else 0,
         shards=chosen.shards,

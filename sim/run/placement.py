@@ -8,10 +8,11 @@ from functools import cached_property
 
 from sim.backends.interface import Backend, FoundStack
 from sim.backends.preparing import StackOptions, TopologyFile
-from sim.errors import BadInput
+from sim.not_checked import NotChecked
 from sim.record import KUBERNETES, LeftOut
 from sim.run.partial_stack import fitted_to, lacking_for_all, part_of
 from sim.run.selection import lacking
+from sim.run.skipping import TopologyGaps, skipped
 from sim.scenario import Capability, Scenario
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
@@ -31,6 +32,10 @@ class Place:
     def kinds(self) -> set[ServerKind]:
         if self.running is not None:
             return {server.kind for server in self.running.plan.servers}
+        return self.possible_kinds
+
+    @cached_property
+    def possible_kinds(self) -> set[ServerKind]:
         return self.backend.kinds(self.file.topology, self.options.environment)
 
     @cached_property
@@ -63,11 +68,28 @@ class Place:
         there = part_of(topology, plan) if plan else topology
         absent = ", ".join(
             (
-                *lacking(self.fitted(scenario), there, self.options.environment, self.kinds),
+                *(gap.what for gap in lacking(self.fitted(scenario), there, self.options.environment, self.kinds)),
                 *(lacking_for_all(scenario, topology, plan) if plan else ()),
             )
         )
         return f"the {self.noun} lacks {absent}" if absent else self._forbidden(self.fitted(scenario))
+
+    def skip(self, scenario: Scenario, gaps: TopologyGaps) -> LeftOut:
+        """For a scenario that cannot be tried here."""
+        reason, needs = self.reason_against(scenario), set(self.fitted(scenario).needs)
+        in_topology = gaps.skip(scenario)
+        if in_topology and in_topology.is_promised:
+            return in_topology
+        if self.incapable_of(scenario):
+            return skipped(scenario, reason, NotChecked.NOT_ON_BACKEND)
+        if in_topology:
+            return in_topology
+        if self.running and needs & self.running.missing:
+            return skipped(scenario, reason, None, f"deploy {', '.join(sorted(needs & self.running.missing))}")
+        if needs - self.possible_kinds:
+            return skipped(scenario, reason, NotChecked.NOT_ON_BACKEND)
+        # The topology has what it needs. The user chose an environment, a part of the stack, or no consent.
+        return skipped(scenario, reason, NotChecked.LEFT_OUT)
 
     def _forbidden(self, scenario: Scenario) -> str:
         if self.running is None:
@@ -99,8 +121,8 @@ def places_for(
 
 
 def assign(scenarios: Sequence[Scenario], places: Sequence[Place]) -> tuple[Assigned, tuple[LeftOut, ...]]:
-    """The places that get scenarios, in their order, and what is left out. Raises BadInput when that is everything."""
-    asked, left_out = places[0], []
+    """The places that get scenarios, in their order, and what is left out."""
+    asked, left_out, gaps = places[0], [], TopologyGaps(places[0].file.topology)
     taken: list[list[Scenario]] = [[] for _ in places]
     for scenario in scenarios:
         reasons = {
@@ -111,13 +133,7 @@ def assign(scenarios: Sequence[Scenario], places: Sequence[Place]) -> tuple[Assi
             taken[number].append(places[number].fitted(scenario))
         else:
             capable = next((number for number in reasons if not places[number].incapable_of(scenario)), 0)
-            left_out.append(LeftOut(scenario.name, scenario.claim, scenario.section, reasons[capable]))
-    if not any(taken):
-        raise BadInput(
-            f"None of the matching scenarios can run on this {asked.noun}.",
-            evidence="; ".join(dict.fromkeys(one.reason for one in left_out)),
-            next_step=f"other scenarios (sim list), or a {asked.noun} that has what they need",
-        )
+            left_out.append(places[capable].skip(scenario, gaps))
     return [(place, tuple(some)) for place, some in zip(places, taken, strict=True) if some], tuple(left_out)
 
 

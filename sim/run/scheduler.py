@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 
 from sim.backends.containers.startup import Progress
 from sim.backends.interface import NewStack, StackRequest
-from sim.checks.judging import overall
+from sim.checks.closing import verdict_of
 from sim.errors import SimError
 from sim.record import Record
 from sim.report.write import PAGE_FILE
@@ -128,7 +128,7 @@ class Scheduler:
         self._add(spent)
         if interrupt is not None:
             raise interrupt
-        new.keep = batch.keep.after(overall(result.results, strict=run.strict))
+        new.keep = batch.keep.after(verdict_of(result.results, strict=run.strict))
         if new.keep:
             self.output.say(f"kept: {batch.place.backend.noun} {result.stack} (sim down --stack {result.stack})")
 

@@ -9,12 +9,14 @@ from dataclasses import replace
 
 from sim.errors import BadInput
 from sim.manifests.read.values import amount
+from sim.not_checked import NotChecked
 from sim.record import LeftOut
 from sim.scenario import Scenario
 from sim.servers.kinds import TRACE_STORES
 from sim.support.settings.project import find_project
 from sim.topology.model import REPLACED_KINDS, EnvironmentName, Topology
 from sim.topology.plan.model import ServerKind
+from sim.topology.requirements import Requirement
 
 _MONITORING: frozenset[ServerKind] = frozenset({"prometheus", "mysql-exporter"})
 _MINUTES = "minutes"
@@ -101,7 +103,12 @@ def applicable(
     absent = {scenario.name: tuple(lacking(scenario, topology, environment, kinds)) for scenario in scenarios}
     kept = tuple(scenario for scenario in scenarios if not absent[scenario.name])
     left_out = tuple(
-        LeftOut(scenario.name, scenario.claim, scenario.section, f"the {platform} lacks {', '.join(what)}")
+        LeftOut(
+            scenario.name,
+            scenario.claim,
+            scenario.section,
+            f"the {platform} lacks {', '.join(gap.what for gap in what)}",
+        )
         for scenario in scenarios
         if (what := absent[scenario.name])
     )
@@ -117,16 +124,15 @@ def applicable(
 
 def lacking(
     scenario: Scenario, topology: Topology, environment: EnvironmentName, kinds: Container[ServerKind]
-) -> Iterator[str]:
+) -> Iterator[Requirement]:
     """What the scenario needs, and the topology does not have in this environment with servers of these kinds."""
-    yield from (kind for kind in scenario.needs if kind not in kinds)
+    yield from (Requirement(kind) for kind in scenario.needs if kind not in kinds)
     if {"gateway", "service"} & set(scenario.needs):
         # It would disturb or inspect a server that no service uses, and could pass for that reason.
         for cluster in topology.environments[environment].clusters:
             if REPLACED_KINDS[cluster] in scenario.needs:
-                yield f"services on the single {REPLACED_KINDS[cluster]} ({environment} runs them on {cluster})"
-    yield from dict.fromkeys(
-        required.what
-        for required in scenario.requires
-        if not (required.is_met(topology) and required.is_met_in(topology, environment))
-    )
+                what = f"services on the single {REPLACED_KINDS[cluster]} ({environment} runs them on {cluster})"
+                yield Requirement(what, not_checked=NotChecked.SERVICES_ON_CLUSTER)
+    for required in {required.what: required for required in scenario.requires}.values():
+        if not (required.is_met(topology) and required.is_met_in(topology, environment)):
+            yield required

@@ -8,6 +8,7 @@ from sim.topology.marked_yaml import Plain
 from sim.topology.plain import at, entries
 
 EXTENDS = "extends"
+PROMISES = "promises"
 
 BASES: Mapping[str, dict[str, Plain]] = {
     "ecommerce": {},
@@ -46,4 +47,6 @@ def extended(packaged: Plain, base: str, own: dict[str, Plain]) -> Plain:
     if BASES[base]:  # it is for another platform, whose owner has no such document to change
         unranked = [merged(entry, {"damage": None}) for entry in entries(at(whole, "contradictions"))]
         whole = merged(whole, {"contradictions": unranked})
-    return merged(whole, {**own, EXTENDS: None})
+        return merged(whole, {**own, EXTENDS: None})
+    # Stacks and runs store the merged data, which must still say whose promises it has to keep.
+    return merged(whole, {**own, EXTENDS: None, PROMISES: base})

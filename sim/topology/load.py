@@ -9,7 +9,7 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
-from sim.topology.extending import BASES, EXTENDS, extended, merged
+from sim.topology.extending import BASES, EXTENDS, PROMISES, extended, merged
 from sim.topology.marked_yaml import MarkedDocument, Plain, plain_yaml, read_marked
 from sim.topology.model import Topology
 from sim.topology.plain import at, entries
@@ -62,7 +62,8 @@ def _without_prose(text: str) -> Plain:
     data = read_marked(text).data
     rules = entries(at(data, "monitoring", "prometheus", "rules"))
     bare: Plain = [merged(rule, {"summary": None, "runbook": None}) for rule in rules]
-    return merged(data, {"notSimulated": None, "contradictions": None, "monitoring": {"prometheus": {"rules": bare}}})
+    prose: Plain = {"notSimulated": None, "contradictions": None, PROMISES: None}
+    return merged(merged(data, prose), {"monitoring": {"prometheus": {"rules": bare}}})
 
 
 def topology_text(path: Path | None = None) -> str:
@@ -165,7 +166,7 @@ def describe_same_servers(text: str, other: str) -> bool:
     """Whether two topology files differ at most in comments and contradictions, which a new release may reword."""
 
     def without_prose(written: str) -> Topology:
-        return parse_topology(written, "a stack's topology").model_copy(update={"contradictions": ()})
+        return parse_topology(written, "a stack's topology").model_copy(update={"contradictions": (), PROMISES: None})
 
     try:
         return text == other or without_prose(text) == without_prose(other)

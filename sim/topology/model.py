@@ -199,6 +199,11 @@ class Topology(Frozen):
     """The top level of the file."""
 
     schema_version: Literal[1] = Field(alias="schema", description="The version of the file format.")
+    promises: Literal["ecommerce"] | None = Field(
+        default=None,
+        description="The platform whose promises this topology must keep: `sim run` fails one that it gives up."
+        " `extends: ecommerce` sets it. Without it, a topology promises only what it has.",
+    )
     name: DnsLabel = Field(
         description="The platform's name in reports, and the label `app.kubernetes.io/part-of` of the rendered objects."
     )

@@ -5,22 +5,34 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from sim.not_checked import NotChecked
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import keeps_binary_log
 
 
 @dataclass(frozen=True, slots=True)
 class Requirement:
-    """``what`` completes the sentence "the topology lacks …". ``is_met_in`` checks one of its environments."""
+    """``what`` completes the sentence "the topology lacks …". ``is_met_in`` checks one of its environments.
+
+    ``not_checked``: why a run may pass where it is not met; None if it may not, and then ``remedy`` says what to do.
+    ``key``: its place in a topology, if that is a service.
+    """
 
     what: str
     is_met: Callable[[Topology], bool] = lambda _: True
     is_met_in: Callable[[Topology, EnvironmentName], bool] = lambda *_: True
+    not_checked: NotChecked | None = NotChecked.NOT_IN_TOPOLOGY
+    remedy: str = ""
+    key: str = ""
 
 
 def services(*keys: str) -> tuple[Requirement, ...]:
     """Each of these services, by its key in the topology."""
-    return tuple(Requirement(f"service {key}", lambda topology, key=key: key in topology.services) for key in keys)  # type: ignore[misc]
+    return tuple(map(_service, keys))
+
+
+def _service(key: str) -> Requirement:
+    return Requirement(f"service {key}", lambda topology: key in topology.services, key=f"services.{key}")
 
 
 def broker_nodes(least: int) -> Requirement:
@@ -54,7 +66,7 @@ def own_bucket(service: str) -> Requirement:
     def is_met(topology: Topology) -> bool:
         return service in topology.services and topology.services[service].bucket is not None
 
-    return Requirement(f"bucket of {service}", is_met)
+    return Requirement(f"bucket of {service}", is_met, key=f"services.{service}")
 
 
 def uses_cache(service: str) -> Requirement:
@@ -63,7 +75,7 @@ def uses_cache(service: str) -> Requirement:
     def is_met(topology: Topology) -> bool:
         return service in topology.services and bool(topology.services[service].cache_use)
 
-    return Requirement(f"cache of {service}", is_met)
+    return Requirement(f"cache of {service}", is_met, key=f"services.{service}")
 
 
 def replicated_shards(least: int) -> Requirement:

@@ -13,8 +13,9 @@ from scenarios.as_written.checks.damage import Demonstration, Form
 from scenarios.corrections import DEPENDENTS
 from sim.backends.memory.images import fake_images
 from sim.checks import operations as ops
+from sim.checks.closing import verdict_of
 from sim.checks.corrections import must_change
-from sim.checks.judging import judge, overall
+from sim.checks.judging import judge
 from sim.history import Observation, Outcome
 from sim.scenario import Capability, Evidence
 from sim.topology.load import parse_topology
@@ -48,7 +49,7 @@ def test_the_damage_is_a_known_contradiction_that_fails_only_a_strict_run(name: 
     result = run.execute()
     assert (result.verdict, result.contradiction) == (Status.FAIL, _CHECKS[name].contradiction), result.evidence
     assert (result.about, result.corrections) == (Subject.DOCUMENT, ())
-    assert (overall([result], strict=False), overall([result], strict=True)) == (Status.PASS, Status.FAIL)
+    assert (verdict_of([result], strict=False), verdict_of([result], strict=True)) == (Status.PASS, Status.FAIL)
     assert (servers.object_store().buckets(), servers.broker().depths()) == before
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from scenarios.limits.table import SCENARIOS
-from sim.checks.judging import counts
+from sim.checks.closing import counts
 from sim.checks.operations import LIMITED
 from sim.errors import RigError
 from sim.history import Observation

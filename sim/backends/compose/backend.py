@@ -31,7 +31,9 @@ class Compose(Backend):
         file = read_topology_file(topology_path, say)
         project = find_project(connect(), name or ".")
         plan = planner(file, StackOptions(environment=project.environment), project.images())(project.subnet)
-        return FoundStack(name or ".", file, project.as_it_runs(plan))
+        running = project.as_it_runs(plan)
+        rendered = frozenset(server.kind for server in plan.servers if not server.container_logs)
+        return FoundStack(name or ".", file, running, rendered - {server.kind for server in running.servers})
 
     @contextmanager
     def attach(self, found: FoundStack) -> Iterator[StackUnderTest]:

@@ -25,12 +25,14 @@ from sim.report.checklist.evidence import Evidence, State, tick
 from sim.report.checklist.text import checklist_text
 from sim.report.checklist_page import render_checklist_html
 from sim.report.printable import printable
+from sim.run.expectation import tests_promise
 from sim.run.selection import applicable, select
 from sim.scenario import Scenario
 from sim.topology.load import load_topology
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import ServerKind
+from sim.topology.promises import GivenUp, given_up
 from sim.topology.quantities import parse_duration_s
 
 _ANY_SUBNET = "10.0.0.0/24"
@@ -105,6 +107,10 @@ def checklist(
     def scenarios(patterns: Sequence[str]) -> Sequence[Scenario]:
         return tried(select(known, patterns), plan.environment, kinds)
 
+    def promises_given_up(patterns: Sequence[str]) -> Sequence[GivenUp]:
+        testing = select(known, patterns)
+        return [one for one in given_up(topology) if any(tests_promise(scenario, one.key) for scenario in testing)]
+
     usual = chosen_environment(topology, "")
     usual_kinds = available_kinds(topology, usual)
 
@@ -128,6 +134,7 @@ def checklist(
         most_age=max_age,
         run_options=run_options,
         rendered=not manifests,
+        given_up=promises_given_up,
     )
     ticked = [tick(box, evidence) for box in BOXES if phase in (None, box.phase)]
     if html is not None:
@@ -156,7 +163,9 @@ def _runs(reports: Path, topology: Topology) -> Iterator[Repeat]:
     for folder in sorted(run_folders(reports)) if reports.is_dir() else ():
         try:
             run = Repeat(folder, read_record(folder / RECORD_FILE))
-            known = load_topology(folder / TOPOLOGY_FILE) == topology and run.began.tzinfo is not None
+            # Earlier releases did not store what a topology extends.
+            stored = load_topology(folder / TOPOLOGY_FILE).model_copy(update={"promises": topology.promises})
+            known = stored == topology and run.began.tzinfo is not None
         except BadInput as error:
             say(f"skipped: {error.what}")
             continue

@@ -25,6 +25,7 @@ from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown, r
 from sim.report.summary import in_memory
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
+from sim.run.expectation import Accepted
 from sim.run.pipeline import RunRequest, run_scenarios
 from sim.run.selection import select
 from sim.scenario import Scenario
@@ -129,12 +130,15 @@ def drill(
             stack=stack,
             watched=True,
             to_repeat=_to_repeat(stack, only, topology_path),
+            named=frozenset({chosen.name}),
+            accepted=Accepted.read(),
         )
         record = run_scenarios(request, output)
     directory = reports / record.run_id
-    _write_runbook(directory, record, chosen)
     print_record(Console(), record, directory / PAGE_FILE)
-    click.echo(f"Runbook: {directory / MARKDOWN_FILE}")
+    if record.scenarios:
+        _write_runbook(directory, record, chosen)
+        click.echo(f"Runbook: {directory / MARKDOWN_FILE}")
     context.exit(exit_code(record.verdict))
 
 

@@ -30,7 +30,9 @@ _OF_A_VERIFICATION = "verify.json"
 @click.argument("directories", metavar="DIR…", nargs=-1, required=True, type=click.Path(path_type=Path))
 @scenarios_option
 @click.option(
-    "--strict", is_flag=True, help="Also count known contradictions, and results that these images cannot prove."
+    "--strict",
+    is_flag=True,
+    help="Also count skipped scenarios, known contradictions, and what these images cannot prove.",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
 @click.option("--all", "everything", is_flag=True, help="Print every finding of a verification in full.")
@@ -96,6 +98,9 @@ def judge(
             "recorded_verdict": before,
             "strict": again.strict,
             "scenarios": plain(again.scenarios),
+            "left_out": plain(again.left_out),
+            "open": [entry.name for entry in again.entries if entry.is_open],
+            "broken_promises": plain(again.broken_promises),
             "differences": changes,
             "reworded": reworded,
         }

@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 from rich.console import Console
 
+from sim import acceptance
 from sim.backends.kubernetes.shared.backend import NamedContext
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.backends.preparing import StackOptions, read_topology_file
@@ -26,6 +27,7 @@ from sim.report.summary import leaves_verdict_to_others
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
 from sim.run.execution import Keep
+from sim.run.expectation import Accepted
 from sim.run.pipeline import RunRequest, run_scenarios
 from sim.run.policy_options import given_policies
 from sim.run.selection import lasting, on_nodes_of_the_target, select
@@ -42,7 +44,17 @@ _OPTION_NAMES = {
     "no_policies": "--no-policies",
 }
 _WHICH_STACK = ("limits", "images", "policies", "no_policies", "only", "reuse", "stack", "project")
-_REPEATED = ("topology_path", *_WHICH_STACK, "context_name", "disposable", "probe_image", "probe_user", "on", "strict")
+_REPEATED = (
+    "topology_path",
+    *_WHICH_STACK,
+    "context_name",
+    "disposable",
+    "probe_image",
+    "probe_user",
+    "on",
+    "strict",
+    "accepted",
+)
 _NOT_ON_A_CONTEXT = (*_WHICH_STACK, "keep", "jobs", "runtime")
 _IN_MEMORY = {
     "keep": "a run in memory leaves nothing up",
@@ -55,7 +67,7 @@ _WORKER = "sim.cli.worker"
 @click.command(
     cls=GroupedHelp,
     groups={
-        "Scenarios": "--essential --scenarios --minutes --seed --strict",
+        "Scenarios": "--essential --scenarios --minutes --seed --strict --accepted",
         "Platform": "--topology --env --only --image --limits --policies --no-policies --server-versions",
         "Where it runs": "--on --runtime --reuse --stack --compose --keep",
         "Speed": "--jobs --shard --serial",
@@ -123,7 +135,16 @@ _WORKER = "sim.cli.worker"
     help="Real servers in containers, or models in memory, which prove nothing about servers.",
 )
 @click.option(
-    "--strict", is_flag=True, help="Also count known contradictions, and results that these images cannot prove."
+    "--strict",
+    is_flag=True,
+    help="Also count skipped scenarios, known contradictions, and what these images cannot prove.",
+)
+@click.option(
+    "--accepted",
+    type=click.Path(path_type=Path, exists=True, dir_okay=False),
+    metavar="FILE",
+    show_default=acceptance.FILE,
+    help="The file of accepted findings.",
 )
 @click.option(
     "--report",
@@ -167,6 +188,7 @@ def run(
     seed: int | None,
     runtime: str,
     strict: bool,
+    accepted: Path | None,
     reports: Path,
     verbose: bool,
 ) -> None:
@@ -181,10 +203,13 @@ def run(
     _reject_unused_options(context, reuse=reuse, fake=runtime == "fake", compose=project is not None)
 
     def choose(topology: Topology) -> Sequence[Scenario]:
-        chosen = select(known_scenarios(topology), patterns, essential_only=essential)
+        known = known_scenarios(topology)
+        chosen = select(known, patterns, essential_only=essential)
         if not chosen:
             raise BadInput("None of the matching scenarios is essential.", next_step="omit --essential")
-        return tuple(map(on_nodes_of_the_target, lasting(chosen, minutes)))
+        # One that is named stays, so that the run says why it is skipped.
+        not_essential = [one for name, one in known.items() if name in patterns and one not in chosen]
+        return (*map(on_nodes_of_the_target, lasting(chosen, minutes)), *not_essential)
 
     request = RunRequest(
         choose=choose,
@@ -211,6 +236,10 @@ def run(
         untested=_untested_alerts,
         to_repeat=tuple(_options_to_repeat(context)),
         shard=None if shard is None else ShardChoice.parse(shard),
+        named=frozenset(patterns),
+        essential=essential,
+        whole=not patterns,
+        accepted=Accepted.read(accepted),
     )
     if context_name or print_role:
         backend = NamedContext(

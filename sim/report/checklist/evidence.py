@@ -16,6 +16,7 @@ from sim.record import ScenarioResult
 from sim.report.checklist.boxes import Box, ByHand, Manifests, Runs
 from sim.report.summary import SUBJECT_WORDS
 from sim.scenario import Scenario
+from sim.topology.promises import GivenUp
 from sim.verdict import Status, Subject
 
 
@@ -41,7 +42,8 @@ class Evidence:
     """``runs`` are those that count, ``scenarios`` selects the ones to try for a topology by patterns.
 
     ``run_options`` are those with which ``sim run`` tries some scenarios so that they count here. ``rendered``: the
-    ``manifests`` are sim's own rendering of the topology, which shows nothing about the user's.
+    ``manifests`` are sim's own rendering of the topology, which shows nothing about the user's. ``given_up``
+    returns the promises that the scenarios of some patterns test, and that the topology does not keep.
     """
 
     runs: Sequence[Repeat]
@@ -51,6 +53,7 @@ class Evidence:
     most_age: timedelta
     run_options: Callable[[Sequence[Scenario]], Sequence[str]] = lambda _: ()
     rendered: bool = False
+    given_up: Callable[[Sequence[str]], Sequence[GivenUp]] = lambda _: ()
 
 
 def tick(box: Box, evidence: Evidence) -> Ticked:
@@ -70,6 +73,8 @@ def tick(box: Box, evidence: Evidence) -> Ticked:
 
 def _by_runs(patterns: Sequence[str], evidence: Evidence) -> tuple[State, str]:
     """The latest result of each scenario counts; one failure fails the box."""
+    for promise in evidence.given_up(patterns):
+        return State.BROKEN, f"the topology gives up {promise.key}: {promise.message}"
     wanted = evidence.scenarios(patterns)
     if not wanted:
         return State.OPEN, "this topology has nothing to test it on"
@@ -85,7 +90,10 @@ def _by_runs(patterns: Sequence[str], evidence: Evidence) -> tuple[State, str]:
         return State.BROKEN, f"{result.name} failed on {began:%Y-%m-%d}: {result.reason}"
     if not passed or len({each[0].name for each in (*passed, *apart)}) < len(wanted):
         command = shlex.join((*patterns, *evidence.run_options(wanted)))
-        return State.OPEN, f"{len(passed)} of {len(wanted)} scenarios passed: sim run {command}"
+        not_run = sum(each is None for each in found.values())
+        others = {"unknown": len(wanted) - len(passed) - len(apart) - not_run, "listed apart": len(apart)}
+        tally = [f"{len(passed)} passed", *(f"{n} {what}" for what, n in {**others, "not run": not_run}.items() if n)]
+        return State.OPEN, f"{', '.join(tally)}: sim run {command}"
     oldest = min(began for _, began in passed)
     stated = {scenario.name: scenario.about for scenario in wanted}
     subjects = Counter(result.about or stated[result.name] for result, _ in passed)

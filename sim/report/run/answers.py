@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.checks.judging import counts, overall
+from sim.checks.closing import counts, verdict_of
 from sim.record import ContradictionRow, Record, ScenarioResult
+from sim.report.run.unsettled import open_skips
 from sim.report.summary import duration_text, in_memory, number_text, on_users_cluster
 from sim.topology.model import Damage
 from sim.verdict import Status
@@ -52,7 +53,11 @@ def answers(record: Record) -> tuple[Answer, ...]:
         passed = sum(result.verdict is Status.PASS for result in results)
         tally = f"{passed} of {len(results)}{' in memory' if in_memory(record) else ' passed'}"
         summary, figures = describe([result for result in evaluated if result.verdict is not Status.UNKNOWN])
-        verdict = overall(results, strict=record.strict)
+        asked = [entry for entry in record.entries if entry.name.startswith(f"{group}/")]
+        broken = [one for one in record.broken_promises if any(entry.name in one.scenarios for entry in asked)]
+        verdict = verdict_of(results, asked, broken, strict=record.strict)
+        if skipped := sum(one.name.startswith(f"{group}/") for one in open_skips(record)):
+            tally += f", {skipped} not run"
         found.append(Answer(group, verdict, f"{tally}. {summary}".rstrip(), tuple(figures)))
     return tuple(found)
 

@@ -1,16 +1,19 @@
 """A run for ``junit.xml``: one test suite per group, one test case per scenario.
 
 FAIL is a failure, or skipped if it is a known contradiction in the document. UNKNOWN is an error, or skipped if only
-the images that ran prevent a result.
+the images that ran prevent a result. A promise that the topology gives up is a failure, and a scenario that did not
+run and stays open an error. What is accepted is skipped.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from sim.checks.judging import counts
-from sim.record import Record, ScenarioResult
+from sim.checks.closing import counts
+from sim.checks.run_rules import GIVEN_UP
+from sim.record import BrokenPromise, LeftOut, Record, ScenarioResult
 from sim.report.junit import Case, Ending, Suite, write_junit
+from sim.report.run.unsettled import open_skips
 from sim.report.summary import by_group, shard_name
 from sim.verdict import Status
 
@@ -29,10 +32,12 @@ def render_junit(record: Record) -> str:
         Suite(group, [_case(record, each) for each in own], {"timestamp": timestamp, "time": _time(own)}, properties)
         for group, own in by_group(record.scenarios).items()
     ]
-    if left_out := [
-        Case(each.name.partition("/")[0], each.name, Ending.SKIPPED, each.reason, time=_time(()))
-        for each in record.left_out
-    ]:
+    if promises := [_promise_case(promise) for promise in record.broken_promises]:
+        suites.append(Suite("promises", promises, {"time": _time(())}))
+    unsettled = {each.name: each for each in open_skips(record)}
+    if not_run := [_skip_case(each, Ending.ERROR) for each in unsettled.values()]:
+        suites.append(Suite("not run", not_run, {"time": _time(())}))
+    if left_out := [_skip_case(each, Ending.SKIPPED) for each in record.left_out if each.name not in unsettled]:
         suites.append(Suite("left out", left_out, {"time": _time(())}, counts=False))
     if idle := [
         Case("shards", f"shard {shard_name(record, shard.number)}", Ending.ERROR, "it is missing", time=_time(()))
@@ -41,6 +46,16 @@ def render_junit(record: Record) -> str:
     ]:
         suites.append(Suite("shards", idle, {"time": _time(())}))
     return write_junit(record.platform or "sim", suites, time=_time(record.scenarios))
+
+
+def _promise_case(promise: BrokenPromise) -> Case:
+    ending = Ending.SKIPPED if promise.accepted else Ending.FAILURE
+    text = f"accepted: {promise.accepted}" if promise.accepted else GIVEN_UP.title
+    return Case(GIVEN_UP.name, promise.key, ending, promise.message, text, _time(()))
+
+
+def _skip_case(skipped: LeftOut, ending: Ending) -> Case:
+    return Case(skipped.name.partition("/")[0], skipped.name, ending, skipped.reason, time=_time(()))
 
 
 def _case(record: Record, result: ScenarioResult) -> Case:

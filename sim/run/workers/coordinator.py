@@ -17,7 +17,7 @@ from types import FrameType
 from typing import Any
 
 from sim.backends.containers.startup import Progress
-from sim.checks.judging import counts
+from sim.checks.closing import counts
 from sim.errors import SimError
 from sim.run.execution import Run, StackResult
 from sim.run.lanes import Step

@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import date
 
 from sim.acceptance import Acceptance, matches
+from sim.checks.run_rules import RUN_RULES
 from sim.result import Result
 from sim.verdict import Status
 from sim.verify.checks.symptoms.refused_clients import EXPLAINED
@@ -53,6 +54,8 @@ def notes_on(
     notes = []
     for entry in entries:
         name = entry.cause or entry.rule
+        if name in RUN_RULES:  # sim run reads the same file
+            continue
         if entry.expired(today):
             notes.append(f"{entry.where}: the acceptance of {name} ended on {entry.until}")
         elif (all_steps or entry.rule in checked) and not any(covers(entry, result, cause_of) for result in results):

@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from sim.checks.causes import INTERRUPTED
-from sim.checks.judging import exit_code, judge, overall
+from sim.checks.closing import verdict_of
+from sim.checks.judging import exit_code, judge
 from sim.checks.operations import RIG_FAULT
 from sim.history import Observation, Outcome
 from sim.record import ScenarioResult
@@ -204,18 +205,20 @@ def _result(status: Status, *, beyond: bool = False) -> ScenarioResult:
 
 def test_result_beyond_fidelity_changes_the_overall_verdict_only_if_strict() -> None:
     results = [_result(Status.PASS), _result(Status.UNKNOWN, beyond=True)]
-    assert overall(results, strict=False) is Status.PASS
-    assert overall(results, strict=True) is Status.UNKNOWN
+    assert verdict_of(results, strict=False) is Status.PASS
+    assert verdict_of(results, strict=True) is Status.UNKNOWN
 
 
 def test_run_without_any_pass_is_unknown() -> None:
-    assert overall([], strict=False) is Status.UNKNOWN
-    assert overall([_result(Status.UNKNOWN, beyond=True)], strict=False) is Status.UNKNOWN
+    assert verdict_of([], strict=False) is Status.UNKNOWN
+    assert verdict_of([_result(Status.UNKNOWN, beyond=True)], strict=False) is Status.UNKNOWN
 
 
 def test_overall_verdict_is_fail_before_unknown_before_pass() -> None:
-    assert overall([_result(Status.PASS), _result(Status.UNKNOWN), _result(Status.FAIL)], strict=False) is Status.FAIL
-    assert overall([_result(Status.PASS), _result(Status.UNKNOWN)], strict=False) is Status.UNKNOWN
+    assert (
+        verdict_of([_result(Status.PASS), _result(Status.UNKNOWN), _result(Status.FAIL)], strict=False) is Status.FAIL
+    )
+    assert verdict_of([_result(Status.PASS), _result(Status.UNKNOWN)], strict=False) is Status.UNKNOWN
 
 
 def test_exit_code_is_0_for_pass_1_for_fail_and_3_for_unknown() -> None:

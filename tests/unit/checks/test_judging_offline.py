@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.checks.judging import grouped, judge_history, judge_run, overall
+from sim.checks.closing import verdict_of
+from sim.checks.judging import grouped, judge_history, judge_run
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, ImageRow, Record
@@ -75,7 +76,7 @@ def run(tmp_path: Path) -> tuple[Path, Record]:
         sample_record(topology),
         scenarios=results,
         images=tuple(ImageRow.of(image) for image in IMAGES.values()),
-        verdict=overall(results, strict=False),
+        verdict=verdict_of(results, strict=False),
     )
     return tmp_path, write_run(tmp_path, record, (), {}, [SECRET], topology=topology)
 

@@ -15,8 +15,9 @@ from sim.backends.memory.images import fake_images
 from sim.checks import operations as ops
 from sim.checks.attempts import over_attempts
 from sim.checks.causes import INTERRUPTED
+from sim.checks.closing import counts
 from sim.checks.findings import Findings
-from sim.checks.judging import counts, judge
+from sim.checks.judging import judge
 from sim.history import Observation, Outcome
 from sim.record import ScenarioResult
 from sim.scenario import Evidence

@@ -10,7 +10,8 @@ import pytest
 from click.testing import CliRunner
 
 import sim.cli.runs.judge
-from sim.checks.judging import judge_history, judge_run, overall
+from sim.checks.closing import verdict_of
+from sim.checks.judging import judge_history, judge_run
 from sim.cli.runs.judge import judge
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
@@ -47,7 +48,7 @@ def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     sample = sample_record(topology)
     images = {row.component: row.resolved() for row in sample.images}
     results = judge_history(run / HISTORY_FILE, tuple(scenarios.values()), topology, "staging", images)
-    record = replace(sample, scenarios=results, verdict=overall(results, strict=False))
+    record = replace(sample, scenarios=results, verdict=verdict_of(results, strict=False))
     write_run(run, record, (), {}, (), topology=topology)
     point_latest(run.parent, run)
     return run

@@ -31,7 +31,7 @@ LARAVEL = load_topology(EXAMPLE / "topology.yaml")
 
 
 def test_a_file_that_only_extends_is_the_packaged_platform() -> None:
-    assert extended("") == load_topology()
+    assert extended("") == load_topology().model_copy(update={"promises": "ecommerce"})
 
 
 def test_a_key_without_a_value_removes_the_inherited_one() -> None:

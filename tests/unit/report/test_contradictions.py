@@ -9,7 +9,7 @@ from xml.etree import ElementTree as ET
 import pytest
 from rich.console import Console
 
-from sim.checks.judging import overall
+from sim.checks.closing import verdict_of
 from sim.record import Record
 from sim.report.html import render_html
 from sim.report.run.run_junit import render_junit
@@ -25,7 +25,7 @@ def _record(*, strict: bool, only_known: bool = False) -> Record:
     good = next(r for r in sample.scenarios if r.verdict is Status.PASS)
     known = replace(good, name="limits/mysql-stock", verdict=Status.FAIL, reason="killed", contradiction="C5")
     results = (known,) if only_known else (good, known)
-    return replace(sample, scenarios=results, strict=strict, verdict=overall(results, strict=strict))
+    return replace(sample, scenarios=results, strict=strict, verdict=verdict_of(results, strict=strict))
 
 
 @pytest.mark.parametrize(

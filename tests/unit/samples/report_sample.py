@@ -10,7 +10,7 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
-from sim.checks.judging import overall
+from sim.checks.closing import verdict_of
 from sim.history import Observation, Outcome
 from sim.record import ContradictionRow, Host, ImageRow, Record, ScenarioResult, ServerRow, StartupSpan
 from sim.topology.load import load_topology
@@ -159,7 +159,7 @@ def sample_record(topology: Topology) -> Record:
         host=Host(2, 24 * 2**30, "Linux 6.1.0-27-amd64", "Docker 20.10.24", "3.11.2"),
         images=_images(),
         scenarios=results,
-        verdict=overall(results, strict=False),
+        verdict=verdict_of(results, strict=False),
         stack="k3v9",
         platform=topology.name,
         version="0.1.0",

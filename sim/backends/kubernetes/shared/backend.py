@@ -16,6 +16,7 @@ from sim.backends.kubernetes.shared.limits import Limits
 from sim.backends.preparing import Say, StackOptions, TopologyFile, read_topology_file
 from sim.backends.stack_under_test import StackUnderTest
 from sim.record import KUBERNETES
+from sim.servers.kinds import KINDS
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan
 
@@ -72,7 +73,10 @@ class NamedContext(Backend):
         remit = self.remit(str(name), plan)
         for namespace, why in remit.consent.refused.items():
             say(f"skipped: the namespace {namespace}, because {why}")
-        return FoundStack(str(name), file, as_it_runs(plan, remit.consent))
+        running = as_it_runs(plan, remit.consent)
+        visible = {server.kind for server in plan.servers if server.namespace in remit.consent.namespaces}
+        expected = frozenset(kind for kind in visible if KINDS[kind].on_kubernetes == "overlay")
+        return FoundStack(str(name), file, running, expected - {server.kind for server in running.servers})
 
     @contextmanager
     def attach(self, found: FoundStack) -> Iterator[StackUnderTest]:

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from sim.checks.judging import overall
+from sim.checks.closing import verdict_of
 from sim.record import RECORD_FILE, Record, parse_record
 from sim.report.html import render_html
 from sim.report.run.answers import answers, changes
@@ -36,7 +36,7 @@ def _printed(record: Record, *, announced: bool = True, terminal: bool = False) 
 
 def _with(record: Record, name: str, **changed: Any) -> Record:
     results = tuple(replace(result, **changed) if result.name == name else result for result in record.scenarios)
-    return replace(record, scenarios=results, verdict=overall(results, strict=False))
+    return replace(record, scenarios=results, verdict=verdict_of(results, strict=False))
 
 
 @pytest.mark.parametrize("terminal", [False, True])
