@@ -210,7 +210,6 @@ class _Reader:
         rebuilding = [path for path, rule in zip(paths, rules, strict=True) if rule.get("action") == "rebuild"]
         for path, rule in zip(paths, rules, strict=True):
             actions = str(rule.get("action")).split("+")
-            ignored = (f"{'' if '/' in text.rstrip('/') else '**/'}{text}" for text in texts(rule.get("ignore")))
             rebuilt = (str(other.relative_to(path)) for other in rebuilding if other.is_relative_to(path))
             include = rule.get("include")
             if actions != ["rebuild"]:
@@ -218,7 +217,7 @@ class _Reader:
                     into=name,
                     path=path,
                     target=self._text(rule.get("target")) if "sync" in actions else "",
-                    ignore=(*ignored, *rebuilt),
+                    ignore=(*texts(rule.get("ignore")), *rebuilt),
                     include=(include,) if isinstance(include, str) else tuple(texts(include)),
                     restart="restart" in actions,
                     command=self._words(mapping(rule.get("exec")).get("command")),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, Final
 
 from sim.errors import Refused
@@ -14,6 +15,7 @@ from sim.servers.web import http_get
 _TRACE_ID: Final = re.compile(r"[0-9a-f]{1,32}")
 _NOT_FOUND: Final = 404
 _FAILED: Final = '{"error":"true"}'
+_ERROR_STATUS: Final = '{"span.status":"error"}'
 
 
 class JaegerServer:
@@ -36,9 +38,22 @@ class JaegerServer:
         return found[0] if found else None
 
     def find(self, service: str, *, failed: bool = False, most: int = 20) -> tuple[Trace, ...]:
-        asked = {"service": service, "limit": str(most), **({"tags": _FAILED} if failed else {})}
-        found = read_traces(http_get(self._endpoint(), "/api/traces", parameters=asked).json())
+        asked = {"service": service, "limit": str(most)}
+        found = self._failed(asked) if failed else self._search(asked)
         return tuple(sorted(found, key=lambda trace: trace.began_s, reverse=True))
+
+    def _failed(self, asked: Mapping[str, str]) -> tuple[Trace, ...]:
+        """Before 2.17, Jaeger's memory store reads ``error=true`` as false, and answers with spans that succeeded."""
+        found = self._search({**asked, "tags": _FAILED})
+        failed = tuple(trace for trace in found if any(span.error for span in trace.spans))
+        if failed and failed == found:
+            return failed
+        with suppress(Refused):  # the stand-in knows only the first query
+            return self._search({**asked, "tags": _ERROR_STATUS})
+        return failed
+
+    def _search(self, asked: Mapping[str, str]) -> tuple[Trace, ...]:
+        return read_traces(http_get(self._endpoint(), "/api/traces", parameters=asked).json())
 
 
 def read_traces(document: Mapping[str, Any]) -> tuple[Trace, ...]:

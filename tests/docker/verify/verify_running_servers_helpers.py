@@ -6,6 +6,7 @@ IN_A_SECRET = "opens-nothing-51c7"
 _MAKE_PASSWORD = "$(printf seed | sha256sum | cut -c1-24)"
 _ACL = "user default off\\nuser shop on #$(sha256sum </secret/shop | cut -c1-64) ~* +@all\\n"
 _START_REDIS = "exec redis-server /run/made/server.conf"
+_START_POSTGRES = "PGPORT=5544 PGDATA=/srv/pg exec docker-entrypoint.sh postgres"
 SERVERS = {
     # name: image, port, the script of an init container, and that of the server
     "sessions": (
@@ -36,7 +37,8 @@ SERVERS = {
         "shop/books:1",
         5544,
         "true",
-        f"PGPORT=5544 PGDATA=/srv/pg POSTGRES_PASSWORD={_MAKE_PASSWORD} exec docker-entrypoint.sh postgres",
+        # The entrypoint unsets POSTGRES_*, so only the other variable stays in the process.
+        f"export BOOKS_PASSWORD={_MAKE_PASSWORD}; POSTGRES_PASSWORD=$BOOKS_PASSWORD {_START_POSTGRES}",
     ),
 }
 

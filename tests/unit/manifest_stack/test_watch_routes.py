@@ -82,8 +82,10 @@ def test_the_rules_of_compose():
     service = {"image": "example.org/app", "build": ".", "develop": {"watch": rules}}
     watched = _now_watched({"sim.toml": _SETTINGS, "compose.yaml": yaml.safe_dump({"services": {"app": service}})})
     assert [route.sync.restart for route in watched.routes] == [True, True]
-    meanings = [_meaning(watched, f"src/{file}") for file in ("app.js", "package.json", "a/node_modules/b/c.js")]
+    meanings = [_meaning(watched, f"src/{file}") for file in ("app.js", "package.json", "node_modules/b/c.js")]
     assert meanings == [{"web:/code", "worker:/code"}, {"build"}, {"build"}]
+    # Compose anchors a pattern at the rule's path.
+    assert _meaning(watched, "src/a/node_modules/b/c.js") == {"web:/code", "worker:/code"}
 
 
 @pytest.mark.parametrize(

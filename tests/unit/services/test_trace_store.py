@@ -117,3 +117,18 @@ def test_full_store_drops_the_oldest_traces_as_a_whole(site: Site) -> None:
     kept = [int(trace.trace_id, 16) for trace in _client(site).find("api-gateway", most=100)]
     assert 5 < len(kept) < 30
     assert kept == list(range(30, 30 - len(kept), -1))
+
+
+def test_failed_traces_are_found_where_error_true_is_read_as_false(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Jaeger 2.15 answers that query with traces that succeeded, and finds the others by their status."""
+    assert [_send(site, request(1)), _send(site, request(2, error=True))] == [200, 200]
+    client, search = _client(site), JaegerServer._search
+    failed, succeeded = (
+        search(client, {"service": "api-gateway", "tags": '{"error":"true"}'}),
+        client.trace(f"{1:032x}"),
+    )
+    assert client.find("nobody", failed=True) == ()
+    for wrong in ((), (succeeded,)):
+        answers = {'{"error":"true"}': wrong, '{"span.status":"error"}': failed}
+        monkeypatch.setattr(JaegerServer, "_search", lambda _, asked, answers=answers: answers[asked["tags"]])
+        assert [trace.trace_id for trace in client.find("api-gateway", failed=True)] == [f"{2:032x}"]

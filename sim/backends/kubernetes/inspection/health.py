@@ -44,12 +44,20 @@ def holds_updates_back(controller: Object) -> bool:
     """Whether some pods keep an older template on purpose."""
     spec = controller["spec"]
     strategy = spec.get("updateStrategy") or {}
-    partition = (strategy.get("rollingUpdate") or {}).get("partition")
-    return bool(spec.get("paused") or strategy.get("type") == "OnDelete" or partition)
+    return bool(spec.get("paused") or strategy.get("type") == "OnDelete" or _partition(controller))
+
+
+def _partition(controller: Object) -> int:
+    strategy = controller["spec"].get("updateStrategy") or {}
+    return int((strategy.get("rollingUpdate") or {}).get("partition") or 0)
 
 
 def _rolled_out(live: Object, wanted: int, counts: Iterable[str]) -> bool:
-    counts = [count for count in counts if not (count.startswith("updated") and holds_updates_back(live))]
     status = live.get("status") or {}
     observed = status.get("observedGeneration", 0) >= live["metadata"]["generation"]
+    if holds_updates_back(live):
+        counts = [count for count in counts if not count.startswith("updated")]
+        # As kubectl does, wait for the pods of a StatefulSet whose ordinal is at least the partition.
+        if (partition := _partition(live)) and status.get("updatedReplicas", 0) < wanted - partition:
+            return False
     return observed and all(status.get(count, 0) == wanted for count in counts)

@@ -97,4 +97,5 @@ if ((EUID == 0)); then
   HOME=/var/lib/postgresql exec setpriv --reuid=postgres --regid=postgres --init-groups "$0" "$@"
 fi
 [[ -s $PGDATA/PG_VERSION ]] || set_up "$@"
+unset "${!POSTGRES_@}" # as the official image does, so the server's process does not show them
 exec "$@"

@@ -6,8 +6,10 @@ from sim.errors import Unreachable
 from sim.servers.endpoint import Exec
 
 # As ``rabbitmqctl eval``, which needs more than a second of CPU time; ``erl_call`` comes with Erlang and needs
-# milliseconds. It reads the cookie from a file in its home, which the process list does not show.
+# milliseconds. It reads the cookie from a file in its home, which the process list does not show. Erlang's installation
+# links only ``erl`` into the PATH, as in the official image, and leaves ``erl_call`` beside the link's target.
 _EVALUATE = r"""
+erl=$(command -v erl) && erl=$(readlink -f "$erl") && PATH=$PATH:${erl%/*}
 cookie=${RABBITMQ_ERLANG_COOKIE:-$(cat "$HOME/.erlang.cookie" 2> /dev/null)}
 if [ -z "$cookie" ] || ! command -v erl_call > /dev/null; then exec rabbitmqctl eval "$1"; fi
 node=${RABBITMQ_NODENAME:-rabbit}
