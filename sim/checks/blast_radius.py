@@ -178,7 +178,7 @@ def _check_unrecovered(kind: str, asked: Sequence[Observation], from_s: float, f
     """FAIL if requests continued until the recovery deadline, else UNKNOWN."""
     tried_s = max(o.t_s for o in asked) - from_s
     if tried_s >= RECOVERY_DEADLINE_S:
-        findings.late(f"{kind} did not recover within {RECOVERY_DEADLINE_S:g} s", from_s, from_s + tried_s)
+        findings.persists(f"{kind} did not recover within {RECOVERY_DEADLINE_S:g} s", from_s, from_s + tried_s)
     else:
         findings.inconclusive.append(f"{kind} did not recover, but was probed for only {tried_s:.1f} s")
 

@@ -203,7 +203,7 @@ def _check_recovery(
     if math.isfinite(measured.outage_s):
         return
     if until_s - from_s >= RECOVERY_DEADLINE_S:
-        findings.late(f"nothing was acknowledged again within {RECOVERY_DEADLINE_S:g} s", from_s, until_s)
+        findings.persists(f"nothing was acknowledged again within {RECOVERY_DEADLINE_S:g} s", from_s, until_s)
     else:
         findings.inconclusive.append(f"nothing was acknowledged again, tried for {until_s - from_s:.1f} s only")
 

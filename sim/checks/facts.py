@@ -139,7 +139,7 @@ class Fact:
         elif isinstance(problem, Inconclusive):
             findings.inconclusive.append(sentence)
         elif "gave_up_after_s" in detail:
-            findings.late_at(sentence, observation, detail["gave_up_after_s"])
+            findings.persists(sentence, observation.t_s - detail["gave_up_after_s"], observation.t_s)
         else:
             findings.failures.append(sentence)
 

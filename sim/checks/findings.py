@@ -3,6 +3,7 @@
 1. Lost, doubled or unreadable data is FAIL, whatever else happened (:meth:`Findings.data_fault`).
 2. A missed time limit is FAIL, unless the run was measured to wait for CPU or disk meanwhile, because of something
    outside it (:meth:`Findings.late`). The run's own load and limits, and a load that nobody measured, excuse nothing.
+   Nor does a busy machine excuse a state that outlasts it (:meth:`Findings.persists`).
 3. Failures before a change excuse only as many during it (:meth:`Findings.failed_during`).
 4. An attempt that such contention left undecided is repeated. One that failed stays failed
    (:mod:`sim.checks.attempts`).
@@ -25,6 +26,8 @@ _CIRCUIT_OPEN = 503
 SLOW_STATUSES = frozenset({0, _CIRCUIT_OPEN, 504})
 """How the gateway answers for a service that is only slow: not at all, with an open circuit breaker, or timed out."""
 _BY_CHANCE = 0.01
+_CALM_S = 10.0
+"""A shorter time on a calm machine may not be enough to catch up."""
 
 
 class DataFault(str):
@@ -71,6 +74,24 @@ class Findings:
     def late_at(self, line: str, ended: Observation, waited_s: float) -> None:
         """A wait was too long that ended with this observation."""
         self.late(line, ended.t_s - waited_s, ended.t_s)
+
+    def persists(self, line: str, from_s: float, to_s: float) -> None:
+        """A wait in that time of the history ended with the platform still in a wrong state."""
+        if self.outlasts_contention(from_s, to_s):
+            self.failures.append(line)
+        else:
+            self.late(line, from_s, to_s)
+
+    def outlasts_contention(self, from_s: float, to_s: float) -> bool:
+        """Whether the machine was measured to be calm in the second half of a wait.
+
+        Such a deadline is several times what a healthy server needs, so that half is enough by itself.
+        """
+        calm_s = (to_s - from_s) / 2
+        if self.contention is None or not _CALM_S <= calm_s < math.inf:
+            return False
+        second_half = self.contention.during(to_s - calm_s, to_s)
+        return bool(second_half.periods) and not second_half.shortage()
 
     def requests_failed(self, line: str, failed: Sequence[Observation]) -> None:
         """These requests failed. They count as late if some timed out, and slowness explains the others as well."""

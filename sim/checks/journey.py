@@ -187,7 +187,8 @@ def _is_excused(step: Step, answer: Observation, line: str, findings: Findings) 
     waited_s = step.within_s + answer.detail.get("latency_s", 0.0)
     awaits_an_effect = bool(step.within_s) and answer.detail.get("status", 0) < _SERVER_ERROR
     may_be_late = awaits_an_effect or may_have_timed_out(answer)
-    return may_be_late and findings.excuse(line, answer.t_s - waited_s, answer.t_s)
+    wait_s = answer.t_s - waited_s, answer.t_s
+    return may_be_late and not findings.outlasts_contention(*wait_s) and findings.excuse(line, *wait_s)
 
 
 def _check(step: Step, answer: Observation, memory: Mapping[str, Any]) -> tuple[str, str]:

@@ -206,21 +206,28 @@ def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> tupl
     verdict = _with_rig_faults(scenario, evidence, faults)
     if down := causes.servers_down(observations, causes.AFTER):
         lines = tuple(f"after the scenario, {line}" for line in down)
-        if verdict.status is Status.PASS or verdict.contradiction or causes.rig_left_a_fault(observations):
+        if verdict.status is Status.PASS or causes.rig_left_a_fault(observations):
             verdict = replace(verdict, evidence=(*verdict.evidence, *lines))
         else:
             cause, lines = causes.as_one_cause(down), (*lines, *(verdict.evidence or (verdict.reason,)))
             reason = f"{verdict.reason}; {cause}" if verdict.data_fault else cause
             return failed(reason, *lines, numbers=verdict.numbers), "" if verdict.data_fault else cause
-    verdict = _on_these_images(scenario, evidence, fidelity, verdict)
-    undecided = bool(faults) and verdict.status is Status.UNKNOWN and not verdict.beyond_fidelity
+    if faults or not _has_observed(evidence):  # no image explains that
+        verdict = replace(verdict, beyond_fidelity=False, contradiction="")
+    else:
+        verdict = _on_these_images(scenario, evidence, fidelity, verdict)
+    undecided = bool(faults) and verdict.status is Status.UNKNOWN
     blamed = _OWN_ERROR if causes.is_own_scenarios_error(observations) else "sim failed"
     return verdict, f"{blamed}: {faults[0].splitlines()[0]}" if undecided else ""
 
 
+def _has_observed(evidence: Evidence) -> bool:
+    return any(o.op not in {RIG_FAULT, SERVER_DOWN, ABSENT} for o in evidence.observations)
+
+
 def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[str]) -> Verdict:
     """A fault of the rig is listed first. It turns a PASS into UNKNOWN, and an interruption any FAIL but of data."""
-    if all(o.op in {RIG_FAULT, SERVER_DOWN, ABSENT} for o in evidence.observations):
+    if not _has_observed(evidence):
         if faults:
             return unknown(f"the scenario raised an error before recording anything: {faults[0]}", *faults)
         return unknown("no evidence: nothing was observed")
@@ -231,7 +238,9 @@ def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[st
     blamed = _OWN_ERROR if is_own_error else "sim failed during the scenario"
     # A scenario that was cut short lacks later observations, which must not count as a failure.
     is_cut_short = is_own_error or causes.was_interrupted(evidence.observations)
-    if verdict.status is Status.FAIL and (verdict.data_fault or not is_cut_short):
+    # A failure that would not count, because of a contradiction or a stand-in, must not hide the fault either.
+    is_set_aside = bool(verdict.contradiction) or _rests_on_a_stand_in(scenario, evidence)
+    if verdict.status is Status.FAIL and (verdict.data_fault or not (is_cut_short or is_set_aside)):
         return replace(verdict, evidence=(*(f"{blamed}: {f}" for f in faults), *verdict.evidence))
     lines = (*faults, f"the evaluation gave: {verdict.reason}")
     if verdict.status is Status.UNKNOWN:
@@ -239,11 +248,15 @@ def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[st
     return unknown(f"{blamed}: {faults[0]}", *lines)
 
 
+def _rests_on_a_stand_in(scenario: Scenario, evidence: Evidence) -> bool:
+    return scenario.product_claim and fidelity_of(scenario, evidence.images) is Fidelity.STAND_IN
+
+
 def _on_these_images(scenario: Scenario, evidence: Evidence, fidelity: Fidelity, verdict: Verdict) -> Verdict:
     missing = [kind for kind in scenario.rests_on if kind not in INSTRUMENTS and not _ran(kind, evidence.images)]
     if missing and verdict.status is Status.PASS:
         verdict = unknown(f"no image is on record for {', '.join(missing)}", f"the evaluation gave: {verdict.reason}")
-    if scenario.product_claim and fidelity is Fidelity.STAND_IN and not verdict.data_fault:
+    if _rests_on_a_stand_in(scenario, evidence) and not verdict.data_fault:
         return _beyond(scenario, evidence, verdict)
     if verdict.beyond_fidelity and (verdict.status is not Status.UNKNOWN or fidelity is Fidelity.DOCUMENTED):
         return replace(verdict, beyond_fidelity=False)

@@ -29,13 +29,18 @@ class Outage:
         return max(answered, default=self.from_s)
 
 
+def last_heal_s(seen: Iterable[Observation]) -> float:
+    """When the last healing began; before all times if there was none."""
+    return max((o.t_s for o in only(seen, ops.FAULT) if o.detail.get("phase") == HEAL), default=-math.inf)
+
+
 def check_came_back(heal: Observation, findings: Findings) -> None:
     """A server that was started again and does not serve has failed. Any other fault that stays is the rig's."""
     if heal.outcome is Outcome.OK:
         return
     line = f"{heal.target} did not recover: {heal.detail.get('evidence', '')}"
     if heal.detail.get("container") == "running":
-        findings.late(line, heal.t_s, heal.t_s + heal.detail.get("effect_after_s", 0.0))
+        findings.persists(line, heal.t_s, heal.t_s + heal.detail.get("effect_after_s", 0.0))
     elif "container" in heal.detail:
         findings.failures.append(line)
     else:

@@ -121,10 +121,12 @@ def release_line(observed: str, documented: ResolvedImage) -> str:
 
 
 def not_the_documented_image(evidence: Evidence, kind: str) -> str:
-    """Why this image cannot show facts about the documented product; empty when it is the documented one."""
+    """Why this image cannot show facts about the documented version; empty unless sim knows that it ran another."""
     image = evidence.images.get(kind)
     if image is None or image.fidelity is Fidelity.DOCUMENTED:
         return ""
+    if image.fidelity is Fidelity.SAME_SOFTWARE and is_documented_version(image.version, image):
+        return ""  # another build of the same version
     return f"{image.software} {image.version} ran, {image.documented} is documented"
 
 

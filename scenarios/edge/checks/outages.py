@@ -7,7 +7,7 @@ from typing import Any
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.outages import outages
+from sim.checks.outages import last_heal_s, outages
 from sim.checks.recovery import lasted
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
@@ -58,9 +58,11 @@ def judge_unhealthy_gateway(evidence: Evidence) -> Verdict:
     else:
         findings.inconclusive.append("the ingress was not asked which pods it uses")
     if True in found and not found[True].detail["up"]:
-        findings.late(f"{found[True].target} is healthy again and gets no requests")
+        line = f"{found[True].target} is healthy again and gets no requests"
+        findings.persists(line, last_heal_s(evidence.observations), found[True].t_s)
     elif after and after[-1].detail["by"] != GATEWAY:
-        findings.late(f"once the pod is healthy again, {after[-1].detail['by']} answers")
+        line = f"once the pod is healthy again, {after[-1].detail['by']} answers"
+        findings.persists(line, last_heal_s(evidence.observations), after[-1].t_s)
     elif not after:
         findings.inconclusive.append("no request was sent once the pod was healthy again")
     return findings.verdict(
@@ -181,7 +183,8 @@ def judge_killed(evidence: Evidence) -> Verdict:
     if not _of(evidence, AFTER):
         findings.inconclusive.append("no request was sent once the ingress controller ran again")
     elif found and visits[-1].detail["by"] != GATEWAY:
-        findings.late(f"the ingress controller runs again, and {visits[-1].detail['by']} answers")
+        line = f"the ingress controller runs again, and {visits[-1].detail['by']} answers"
+        findings.persists(line, last_heal_s(evidence.observations), visits[-1].t_s)
     elif found and back:
         findings.numbers["closed_ms"] = round((min(back) - found[0].from_s) * 1000, 1)
     return findings.verdict(lambda n: f"the platform could not be reached for {lasted(n['closed_ms'])}")

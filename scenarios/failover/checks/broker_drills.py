@@ -18,7 +18,7 @@ from sim.checks.findings import Findings
 from sim.checks.known_contradiction import as_known_contradiction
 from sim.checks.leadership import leader_at, leader_terms
 from sim.checks.ledger import Ledger, ledger, named, rpo_s
-from sim.checks.outages import Outage, outages
+from sim.checks.outages import Outage, last_heal_s, outages
 from sim.checks.recovery import RECOVERY_DEADLINE_S, lasted
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
@@ -243,7 +243,7 @@ def _check_leaders(seen: Sequence[Observation], outage: Outage, findings: Findin
     elif not during:
         findings.inconclusive.append("the leader was not observed while the killed node was down")
     elif during[-1].t_s - outage.from_s >= RECOVERY_DEADLINE_S - 1.0:
-        findings.late(
+        findings.persists(
             f"no new leader within {RECOVERY_DEADLINE_S:g} s: section 6 says election is automatic",
             outage.from_s,
             during[-1].t_s,
@@ -278,7 +278,8 @@ def _check_queue(seen: Sequence[Observation], documented_type: str, findings: Fi
     if after is None:
         findings.inconclusive.append("the queue's members were not seen again after the healing")
     elif after.outcome is not Outcome.OK:
-        findings.late(f"not all members are back: online {', '.join(after.detail.get('online', ())) or 'none'}")
+        online = ", ".join(after.detail.get("online", ())) or "none"
+        findings.persists(f"not all members are back: online {online}", last_heal_s(seen), after.t_s)
 
 
 def _check_control(seen: Sequence[Observation], lossy: str, findings: Findings) -> None:

@@ -141,7 +141,8 @@ def _check_outage(measured: Recovery, found: Sequence[Outage], tried_until_s: fl
     victim = failed_servers(found)
     tried_s = tried_until_s - found[0].from_s
     if measured.outage_s > RECOVERY_DEADLINE_S and tried_s >= RECOVERY_DEADLINE_S:
-        findings.late(
+        report = findings.late if math.isfinite(measured.outage_s) else findings.persists
+        report(
             f"no confirm again within {RECOVERY_DEADLINE_S:g} s of {found[0].name} of {victim}",
             found[0].from_s,
             tried_until_s,

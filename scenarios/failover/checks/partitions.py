@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.leadership import OPS, leader_at, leader_terms
-from sim.checks.outages import Outage, outages
+from sim.checks.outages import Outage, last_heal_s, outages
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.support.contention import Contention
@@ -33,7 +33,7 @@ LATE_S = 1.0
 def with_checks(judge: Callable[[Evidence], Verdict], *checks: Check) -> Callable[[Evidence], Verdict]:
     """Adds checks of the same history to a verdict; the worst result wins.
 
-    A FAIL stays marked as a known contradiction only if the additional checks pass.
+    It stays a known contradiction, or not provable on these images, only if the additional checks pass.
     """
 
     def judged(evidence: Evidence) -> Verdict:
@@ -47,7 +47,7 @@ def with_checks(judge: Callable[[Evidence], Verdict], *checks: Check) -> Callabl
             decisive.reason,
             (*more.evidence, *verdict.evidence),
             {**verdict.numbers, **more.numbers},
-            beyond_fidelity=verdict.beyond_fidelity,
+            beyond_fidelity=verdict.beyond_fidelity and more.status is Status.PASS,
             contradiction=verdict.contradiction if more.status is Status.PASS else "",
             data_fault=verdict.data_fault or more.data_fault,
         )
@@ -107,9 +107,13 @@ def check_membership(seen: Sequence[Observation], findings: Findings) -> None:
                 f"{o.target} did not report the running members: {o.detail.get('message', '')}"
             )
         elif o.detail.get("partitions"):
-            findings.late(f"{o.target} still sees a partition from {', '.join(o.detail['partitions'])}")
+            findings.persists(
+                f"{o.target} still sees a partition from {', '.join(o.detail['partitions'])}", last_heal_s(seen), o.t_s
+            )
         elif len(o.detail.get("running", ())) < int(o.detail.get("members", 0)):
-            findings.late(f"{o.target} sees only {', '.join(o.detail['running'])} running")
+            findings.persists(
+                f"{o.target} sees only {', '.join(o.detail['running'])} running", last_heal_s(seen), o.t_s
+            )
 
 
 def confirmed_before_heal(seen: Sequence[Observation], findings: Findings) -> None:

@@ -29,16 +29,18 @@ def check_restored(judge: Callable[[Evidence], Verdict]) -> Callable[[Evidence],
         for what, rest in seen.items():
             if rest.outcome is Outcome.FAILED:
                 line = f"{what} did not settle after the drill: {rest.detail.get('message', '')}"
-                findings.late_at(line, rest, rest.detail.get("took_s", 0.0))
+                findings.persists(line, rest.t_s - rest.detail.get("took_s", 0.0), rest.t_s)
         findings.inconclusive += [
             f"whether the {what} settled after the drill was not observed"
             for what in (SERVERS, CLUSTER, QUEUES)
             if what not in seen or seen[what].outcome is Outcome.INDETERMINATE
         ]
         lines = (*findings.failures, *findings.inconclusive, *verdict.evidence)
-        if verdict.status is Status.PASS and (findings.failures or findings.inconclusive):
+        # Neither a contradiction nor another version of a server says anything about what came afterwards.
+        lets_the_run_pass = verdict.status is Status.PASS or verdict.contradiction or verdict.beyond_fidelity
+        if lets_the_run_pass and (findings.failures or findings.inconclusive):
             status = Status.FAIL if findings.failures else Status.UNKNOWN
-            return replace(verdict, status=status, reason=lines[0], evidence=lines)
+            return Verdict(status, lines[0], lines, verdict.numbers)
         return replace(verdict, evidence=lines)
 
     return judged

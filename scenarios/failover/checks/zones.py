@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.checks.outages import last_heal_s
 from sim.history import Observation, Outcome, only
 from sim.topology.cluster import DisruptionBudget
 
@@ -31,7 +32,7 @@ def check_blast_radius(seen: Sequence[Observation], findings: Findings) -> None:
             findings.late(f"{probe.target}, of another zone, did not serve while the zone was lost")
     for probe in returned:
         if probe.outcome is not Outcome.OK:
-            findings.late(f"{probe.target} did not recover")
+            findings.persists(f"{probe.target} did not recover", last_heal_s(seen), probe.t_s)
 
 
 def budgets_kept(budgets: Mapping[str, DisruptionBudget]) -> Check:

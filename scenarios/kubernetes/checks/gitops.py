@@ -150,5 +150,5 @@ def judge_approval(evidence: Evidence) -> Verdict:
     if any(o.detail["step"] == DRIFTED_COMMITTED and o.detail["release"] != EDITED for o in variant):
         findings.notes.append("but any later commit reverts it without an approval; only a manual policy always waits")
     verdict = findings.verdict(lambda _: "a manual edit stays until somebody syncs")
-    only_unapproved = all(f"after {DRIFTED}:" in failure for failure in findings.failures)
+    only_unapproved = not findings.inconclusive and all(f"after {DRIFTED}:" in failure for failure in findings.failures)
     return as_known_contradiction(verdict, evidence.topology, _CONTRADICTION) if only_unapproved else verdict

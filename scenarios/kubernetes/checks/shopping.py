@@ -63,7 +63,7 @@ def _check_phase(evidence: Evidence, name: str, findings: Findings) -> Observati
     if phase.detail["gap"]:
         findings.late(f"after the {name}: {phase.detail['gap']}", phase.detail["began_s"], phase.t_s)
     if not phase.detail["sells_after"]:
-        findings.late(f"no checkout succeeded after the {name}", phase.detail["began_s"], phase.t_s)
+        findings.persists(f"no checkout succeeded after the {name}", phase.detail["began_s"], phase.t_s)
     findings.numbers["checkouts_in_phase"] = len(_checkouts(evidence, phase))
     findings.numbers["phase_s"] = round(phase.t_s - phase.detail["began_s"], 1)
     return phase

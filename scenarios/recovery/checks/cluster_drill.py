@@ -113,7 +113,7 @@ def _check_writes(
     elif len(acknowledged) < LEAST_WRITES:
         line = f"the remaining nodes acknowledged {len(acknowledged)} {promise.what} in {to_s - from_s:.0f} s"
         if to_s - from_s >= RECOVERY_DEADLINE_S and not acknowledged:
-            findings.late(line, from_s, to_s)
+            findings.persists(line, from_s, to_s)
         else:
             findings.inconclusive.append(line)
 
