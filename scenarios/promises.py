@@ -13,7 +13,7 @@ from sim.scenario import Scenario
 
 _OF_THE_BROKER = (
     *("conformance/broker-*", "failover/broker-*", "failover/consumer-*", "failover/shop-broker-*"),
-    *("failover/game-day", "throughput/broker*", "platform/service-trouble"),
+    *("failover/game-day", "throughput/broker-loss", "platform/service-trouble"),
 )
 _OF_THE_BUCKETS = (
     *("conformance/object-store-*", "isolation/buckets-*", "isolation/customers", "as-written/private-attachments"),

@@ -92,6 +92,8 @@ class Backend(ABC):
     """A run cannot have several of its stacks up."""
     partial_stacks: ClassVar[bool] = False
     """What a stack that is up lacks of its topology was left out on purpose, so scenarios judge the rest."""
+    depends_on_machine: ClassVar[frozenset[Capability]] = frozenset()
+    """Where it lacks one of these, the machine is the cause and not sim, so no run passes without their scenarios."""
 
     @abstractmethod
     def lacks(self, topology: Topology) -> Mapping[Capability, str]:

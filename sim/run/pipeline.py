@@ -148,7 +148,7 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
 
 def _promise_keys(chosen: Selection) -> list[str]:
     """All that the topology gives up, also where no selected scenario tests it."""
-    return [promise.key for promise in (*given_up(chosen.file.topology), *chosen.broken_promises)]
+    return [one.key for one in given_up(chosen.file.topology)] + [one.key for one in chosen.broken_promises]
 
 
 def _in_order(chosen: Sequence[Scenario], batches: Sequence[Batch]) -> tuple[Scenario, ...]:

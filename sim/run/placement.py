@@ -80,14 +80,15 @@ class Place:
         in_topology = gaps.skip(scenario)
         if in_topology and in_topology.is_promised:
             return in_topology
-        if self.incapable_of(scenario):
+        incapable = self.lacks.keys() & scenario.all_capabilities
+        if incapable - self.backend.depends_on_machine:
             return skipped(scenario, reason, NotChecked.NOT_ON_BACKEND)
         if in_topology:
             return in_topology
-        if self.running and needs & self.running.missing:
-            return skipped(scenario, reason, None, f"deploy {', '.join(sorted(needs & self.running.missing))}")
         if needs - self.possible_kinds:
             return skipped(scenario, reason, NotChecked.NOT_ON_BACKEND)
+        if incapable or (self.running and needs & self.running.missing):
+            return skipped(scenario, reason, None, "another machine" if incapable else "deploy what it lacks")
         # The topology has what it needs. The user chose an environment, a part of the stack, or no consent.
         return skipped(scenario, reason, NotChecked.LEFT_OUT)
 

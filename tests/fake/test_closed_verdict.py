@@ -15,9 +15,12 @@ from sim.cli.docs import docs
 from sim.cli.runs.drill import drill
 from sim.cli.runs.judge import judge
 from sim.cli.runs.run import run
+from sim.errors import BadInput
 from sim.not_checked import NotChecked
 from sim.record import Record, read_record
-from sim.topology.load import topology_text
+from sim.report.run.answers import answers
+from sim.run.expectation import Accepted, broken_promises
+from sim.topology.load import parse_topology, topology_text
 
 _QUICK = "conformance/cache-port"
 _NEEDS_REAL_IMAGES = "as-written/init-script"
@@ -93,6 +96,11 @@ def test_a_named_scenario_is_unknown_also_when_nothing_else_runs() -> None:
     assert _run(_NEEDS_REAL_IMAGES).exit_code == 3
 
 
+def test_a_pattern_of_which_nothing_applies_is_bad_input() -> None:
+    with pytest.raises(BadInput, match="None of the matching scenarios"):
+        _run("kubernetes/*")
+
+
 def test_one_broker_node_fails_the_promise_until_it_is_accepted() -> None:
     arguments = (*_topology(_ONE_NODE), _QUICK, "failover/broker-leader")
     done = _run(*arguments)
@@ -105,6 +113,18 @@ def test_one_broker_node_fails_the_promise_until_it_is_accepted() -> None:
 def test_a_drill_fails_the_promise_that_it_lacks() -> None:
     done = CliRunner().invoke(drill, ["broker-leader", "--runtime", "fake", *_topology(_ONE_NODE)])
     assert (done.exit_code, "broker.replicas" in done.stdout) == (1, True)
+
+
+def test_the_answer_of_a_group_agrees_with_the_verdict() -> None:
+    _run(*_topology(_ONE_NODE), "failover/cache-entries", "failover/broker-leader")
+    (failover,) = answers(_record())
+    assert (failover.verdict, failover.figures[-2:]) == ("FAIL", ("1 not run", "gives up broker.replicas"))
+
+
+def test_a_run_without_patterns_answers_for_every_promise() -> None:
+    topology = parse_topology("schema: 1\nextends: ecommerce\nspread: {overZones: false}", "own.yaml")
+    assert broken_promises(topology, (), (), Accepted(), whole=False) == ()
+    assert [one.key for one in broken_promises(topology, (), (), Accepted(), whole=True)] == ["spread.overZones"]
 
 
 def test_a_promise_that_no_selected_scenario_tests_is_left_out() -> None:
@@ -122,6 +142,7 @@ def test_public_attachments_fail_and_claim_no_correction(policy: str, code: int,
     buckets[1]["policy"] = policy
     done = _run(*_topology(f"objectStore: {json.dumps({'buckets': buckets})}"), "isolation/buckets-anonymous")
     assert (done.exit_code, _record().scenarios[0].corrections) == (code, corrections)
+    assert any(one.contradiction == "C3" for one in _record().departures) is bool(corrections)
 
 
 def test_an_own_service_leaves_promises_open_but_not_the_tests_of_its_stand_in() -> None:

@@ -38,6 +38,7 @@ class Containers(Backend):
     runtime = "docker"
     concurrent = True
     partial_stacks = True
+    depends_on_machine = frozenset({Capability.POWER_LOSS})
 
     def lacks(self, topology: Topology) -> Mapping[Capability, str]:
         if _may_have_loop_devices():

@@ -23,7 +23,7 @@ def reference_files() -> dict[str, str]:
         "sim-accepted.md": accepted_page(_editor(ACCEPTED, *_YAML)),
         TOPOLOGY: _json("sim topology", topology_schema()),
         PROJECT: _json("sim project settings", project_schema()),
-        ACCEPTED: _json("Findings accepted for sim verify", accepted_schema()),
+        ACCEPTED: _json("Findings accepted for sim verify and sim run", accepted_schema()),
     }
 
 

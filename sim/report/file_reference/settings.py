@@ -131,6 +131,19 @@ reason. sim prints a note for an entry that has expired or matches nothing.
 A run's last screen prints the entries that it lacks. `sim drill` reads the default file, and `sim judge` uses what the
 run has recorded.
 
+A skipped scenario needs no entry in these cases, unless you gave its exact name or `--strict`:
+
+| it is skipped because | `not_checked` in `record.json` |
+| --- | --- |
+| Your options leave it out: `--env`, `--only`, `--keep`, `--limits`, no `--disposable`. | `left-out` |
+| The topology neither has nor promises what it tests. | `not-in-topology`, `no-contradiction` |
+| It tests only a stand-in that your service replaces, as `contract/*` does. | `stand-in-replaced` |
+| sim cannot run it on this backend, or with services on a clustered server. | `not-on-backend`, `services-on-cluster` |
+| No scenario triggers an alert of yours. | `no-trigger` |
+
+Any other makes the run UNKNOWN: one whose image or loop device is not available, one whose server is missing from your
+cluster or Compose project, and one that would call your service through a contract that it does not implement.
+
 {editor}"""
 
 

@@ -57,7 +57,8 @@ def answers(record: Record) -> tuple[Answer, ...]:
         broken = [one for one in record.broken_promises if any(entry.name in one.scenarios for entry in asked)]
         verdict = verdict_of(results, asked, broken, strict=record.strict)
         if skipped := sum(one.name.startswith(f"{group}/") for one in open_skips(record)):
-            tally += f", {skipped} not run"
+            figures.append(f"{skipped} not run")
+        figures += (f"gives up {one.key}" for one in broken if not one.accepted)
         found.append(Answer(group, verdict, f"{tally}. {summary}".rstrip(), tuple(figures)))
     return tuple(found)
 

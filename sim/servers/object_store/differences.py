@@ -37,12 +37,12 @@ def declare_differences(draft: Draft) -> None:
 def _declare_buckets(draft: Draft, declare: Differences) -> None:
     buckets = draft.topology.object_store.buckets
     allowed = {"public-read": "s3:GetObject", "private": ""}
-    declare.correction(
-        "C3",
-        "anonymous clients cannot read a private bucket, or list any bucket",
-        "the setup Job allows both on every bucket",
-        *(f"anonymous {bucket.name}={allowed[bucket.policy]}" for bucket in buckets),
-    )
+    settings = [f"anonymous {bucket.name}={allowed[bucket.policy]}" for bucket in buckets]
+    if any(bucket.policy == "private" for bucket in buckets):
+        what = "anonymous clients cannot read a private bucket, or list any bucket"
+        declare.correction("C3", what, "the setup Job allows both on every bucket", *settings)
+    else:
+        declare.departure("anonymous clients cannot list any bucket", "the setup Job allows that", *settings)
     declare.departure(
         "buckets have the topology's versioning and lifecycle rules",
         "the document promises both, but its setup Job sets neither",

@@ -30,7 +30,7 @@ _TIMEOUT_S = 900
 def test_existing_scenarios_run_on_the_overlay_and_the_cluster_is_removed(tmp_path: Path) -> None:
     skip_without_cluster()
     done = subprocess.run(
-        [*SIM, "run", *_CHOSEN, "isolation/policy-dns", "--on", "kubernetes", "--report", str(tmp_path / "reports")],
+        [*SIM, "run", *_CHOSEN, "isolation/*-dns", "--on", "kubernetes", "--report", str(tmp_path / "reports")],
         env={**os.environ, "XDG_STATE_HOME": str(tmp_path / "state")},
         capture_output=True,
         text=True,
@@ -71,7 +71,7 @@ def test_scenarios_run_in_a_named_context_and_leave_nothing(tmp_path: Path) -> N
         sim("cluster", "kubectl", "label", "namespace", "e-commerce-dev", "sim.local/drills=allowed")
         context = sim("cluster", "kubectl", "config", "current-context")
         stranger = {"KUBECONFIG": sim("cluster", "kubeconfig"), "DOCKER_HOST": "unix:///no-engine.sock"}
-        run = ("run", *_CHOSEN, "failover/cache-entries", "--context", context)
+        run = ("run", *_CHOSEN, "failover/cache-entr*", "--context", context)
         assert "e-commerce-dev/redis" in sim(*run, "--dry-run", **stranger)
         sim(*run, "--report", str(tmp_path / "reports"), **stranger)
         left = sim("cluster", "kubectl", "get", "deployments,leases,networkpolicies", "-A", "-l", ROLE, "-o", "name")

@@ -25,7 +25,7 @@ CLAIMS = (
     "conformance/cache-*",
     "conformance/broker-quorum-by-default",
     "conformance/limits-redis",
-    "conformance/dns-unknown-names",
+    "conformance/dns-unknown-*",
 )
 
 

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from types import SimpleNamespace
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
@@ -13,7 +12,7 @@ from scenarios.platform.last_items import last_items
 from sim.backends.interface import FoundStack
 from sim.backends.preparing import StackOptions, TopologyFile
 from sim.backends.table import BACKENDS
-from sim.errors import BadInput
+from sim.not_checked import NotChecked
 from sim.record import LeftOut
 from sim.run.placement import assign, places_for
 from sim.run.selection import select
@@ -76,7 +75,7 @@ def test_a_stopped_jail_fails_and_stays_stopped() -> None:
 
 def _on_a_stack_with_auth(*patterns: str) -> tuple[tuple[Scenario, ...], tuple[LeftOut, ...]]:
     file = TopologyFile("", topology())
-    running = cast("FoundStack", SimpleNamespace(file=file, plan=plan(only=("auth",))))
+    running = FoundStack("part", file, plan(only=("auth",)))
     ((_, kept),), left_out = assign(
         select(SCENARIOS, patterns), places_for(BACKENDS["docker"], file, StackOptions(), running)
     )
@@ -90,17 +89,13 @@ def test_a_part_of_a_stack_is_judged_and_the_rest_left_out() -> None:
     reasons = {one.name: one.reason for one in left_out}
     assert reasons["contract/orders"] == "the stack lacks gateway, service orders"
     assert reasons["platform/auth"].endswith("of the services")
+    assert {one.not_checked for one in left_out} == {NotChecked.LEFT_OUT}
     assert len(kept) == 3
     for scenario in kept:
         result = FakePlatformRun(scenario, only=("auth",)).execute()
         assert result.verdict is Status.PASS, result.reason
         assert "on a stack without" in result.reason
         assert "orders-service-mysql" in result.evidence[-1]
-
-
-def test_nothing_to_try_on_a_part_of_a_stack_is_bad_input() -> None:
-    with pytest.raises(BadInput, match="None of the matching scenarios"):
-        _on_a_stack_with_auth("platform/auth")
 
 
 def test_checkouts_whose_answers_timed_out_are_settled_and_shown(monkeypatch: pytest.MonkeyPatch) -> None:

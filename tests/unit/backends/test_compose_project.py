@@ -15,6 +15,7 @@ from sim.backends.compose.stack import ComposeControl, ComposeStack
 from sim.backends.interface import FoundStack
 from sim.backends.preparing import StackOptions, TopologyFile
 from sim.errors import BadInput, RigError
+from sim.not_checked import NotChecked
 from sim.run.placement import assign, places_for
 from sim.servers.endpoint import Endpoint
 from sim.topology.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, image_label
@@ -161,5 +162,7 @@ def test_scenarios_that_a_project_cannot_support_are_left_out_with_the_reason(
         "isolation/edges": "a Compose project enforces no network policies",
         "conformance/prometheus-retention": "the Compose project lacks prometheus",
     }
-    with pytest.raises(BadInput, match="None of the matching"):
-        assign([SCENARIOS["isolation/edges"]], places)
+    assert [one.not_checked for one in left_out] == [NotChecked.NOT_ON_BACKEND, NotChecked.LEFT_OUT]
+    broken = FoundStack("shop", file, started[0], missing=frozenset({"prometheus"}))
+    _, left_out = assign([SCENARIOS[name] for name in names], places_for(Compose(), file, StackOptions(), broken))
+    assert [one.not_checked for one in left_out] == [NotChecked.NOT_ON_BACKEND, None]

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.checks.closing import verdict_of
+from sim.checks.closing import closed, verdict_of
 from sim.checks.judging import grouped, judge_history, judge_run
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
@@ -78,7 +78,7 @@ def run(tmp_path: Path) -> tuple[Path, Record]:
         images=tuple(ImageRow.of(image) for image in IMAGES.values()),
         verdict=verdict_of(results, strict=False),
     )
-    return tmp_path, write_run(tmp_path, record, (), {}, [SECRET], topology=topology)
+    return tmp_path, write_run(tmp_path, closed(record), (), {}, [SECRET], topology=topology)
 
 
 def test_judging_again_gives_the_same_record_byte_for_byte(run: tuple[Path, Record]) -> None:

@@ -149,7 +149,7 @@ def test_unsuitable_run_ticks_no_box(tmp_path: Path, one_manifest: tuple[str, st
 
 def test_box_without_any_run_stays_open(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
     state, why = _read_box(tmp_path / "none", *one_manifest)
-    assert (state, why.partition(":")[0]) == ("open", "0 of 3 scenarios passed")
+    assert (state, why.partition(":")[0]) == ("open", "0 passed, 3 not run")
 
 
 def test_manifests_tick_or_fail_a_box(tmp_path: Path, one_manifest: tuple[str, str]) -> None:

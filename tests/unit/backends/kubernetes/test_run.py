@@ -38,7 +38,7 @@ def _no_cluster(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
 
 def test_a_run_elsewhere_leaves_the_cluster_scenarios_out_and_passes(tmp_path: Path) -> None:
-    done = CliRunner().invoke(run, ["conformance/cache-port", "kubernetes/gitops-sync", "--runtime", "fake"])
+    done = CliRunner().invoke(run, ["conformance/cache-port", "kubernetes/gitops-sync*", "--runtime", "fake"])
     assert done.exit_code == 0, done.output
     (left_out,) = json.loads((tmp_path / "reports/latest/record.json").read_text())["left_out"]
     assert left_out["name"] == "kubernetes/gitops-sync"

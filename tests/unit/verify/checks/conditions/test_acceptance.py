@@ -46,3 +46,8 @@ def test_every_key_of_an_entry_must_match_and_only_a_failure_is_accepted(entry, 
 def test_an_incomplete_entry_is_refused(text):
     with pytest.raises(BadInput, match=r"sim-accepted\.yaml:\d"):
         parse_acceptances(text, "sim-accepted.yaml")
+
+
+def test_an_entry_for_sim_run_gets_no_note() -> None:
+    entries = parse_acceptances("- {rule: promise-given-up, reason: One node is enough.}", "file")
+    assert notes_on(entries, [], date(2030, 1, 1), all_steps=True) == []
