@@ -16,6 +16,7 @@ from click.testing import CliRunner, Result
 
 from sim.cli.verify.command import verify_manifests
 from sim.errors import BadInput, RigError
+from sim.not_checked import NotChecked
 from sim.result import Rule, Severity, Step
 from sim.support.redaction import GATE
 from sim.support.waiting_text import waiting_text
@@ -118,10 +119,12 @@ def test_a_cause_is_accepted_with_its_consequences(step_five: Callable[[Any], No
     step_five(lambda _: [DEAD_PORT.failed(service["subjects"][0], "Port 80 leads to port web.")])
     Path("sim-accepted.yaml").write_text("- {rule: service-port-unknown, reason: a sidecar}\n")
     assert _verify(_WRONG_PORT, only="1,5").return_value == 1
-    Path("sim-accepted.yaml").write_text(f"- {{cause: {service['key']}, reason: a sidecar}}\n")
+    no_cluster = "- {rule: not-verified, reason: this test starts no workload}"
+    Path("sim-accepted.yaml").write_text(f"- {{cause: {service['key']}, reason: a sidecar}}\n{no_cluster}")
     ran = _verify(_WRONG_PORT, only="1,5")
     assert (ran.return_value, "ERROR" in ran.stderr) == (0, False)
-    assert [each["cause"] for each in _document()["results"] if each["accepted"]] == [service["key"]] * 2
+    failures = [each for each in _document()["results"] if each["status"] == "FAIL"]
+    assert [each["cause"] for each in failures if each["accepted"]] == [service["key"]] * 2
     assert judge_folder(_LATEST).status is Status.PASS
 
 
@@ -251,7 +254,8 @@ def test_no_secret_reaches_any_file_and_text_stays_text(step_five: Callable[[Any
 
 
 @pytest.mark.parametrize(
-    "results", [[], [_LOST.unknown("a", "no writes")], [_LOST.unknown("a", "a stand-in", beyond_fidelity=True)]]
+    "results",
+    [[], [_LOST.unknown("a", "no writes")], [_LOST.unknown("a", "a stand-in", not_checked=NotChecked.NO_ACCESS)]],
 )
 def test_no_evidence_is_unknown(step_five: Callable[[Any], None], results: list[Any]) -> None:
     step_five(lambda _: results)

@@ -178,6 +178,18 @@ def test_checklist_of_one_phase_is_written_as_an_html_page(tmp_path: Path, one_m
     assert all(box.text in page.read_text(encoding="utf-8") for box in BOXES if box.phase is Phase.POST_DEPLOYMENT)
 
 
+def test_box_tells_scenarios_that_have_not_run_from_unknown_ones(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
+    _write_run(tmp_path, info=None, warning=Status.UNKNOWN)
+    state, why = _read_box(tmp_path, *one_manifest)
+    assert (state, why.partition(":")[0]) == ("open", "1 passed, 1 unknown, 1 not run")
+
+
+def test_box_of_a_promise_that_is_given_up_is_not_met(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
+    (tmp_path / "own.yaml").write_text("schema: 1\nextends: ecommerce\nmonitoring: {alertmanager: {replicas: 1}}")
+    state, why = _read_box(tmp_path, *one_manifest, "--topology", str(tmp_path / "own.yaml"))
+    assert (state, "monitoring.alertmanager.replicas" in why) == ("broken", True)
+
+
 def test_box_without_applicable_scenarios_stays_open() -> None:
     no_evidence = Evidence((), lambda _: (), (), datetime.now(UTC), timedelta(days=1))
     states = {tick(box, no_evidence).state for box in BOXES if isinstance(box.evidence, Runs)}
