@@ -120,7 +120,8 @@ reason. sim prints a note for an entry that has expired or matches nothing.
 ```
 
 ## Accepting an UNKNOWN
-The rule `not-verified` accepts that something [has no evidence](verify-reports.md#what-pass-covers), and never a failure.
+The rule `not-verified` accepts that something [has no evidence](verify-reports.md#what-pass-covers), and never
+a failure.
 The last screen prints the entry, and you add the reason. An entry for a rule that can fail accepts only its failures.
 
 ```yaml
