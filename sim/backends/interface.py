@@ -59,11 +59,12 @@ class NewStack:
 
 @dataclass(frozen=True, slots=True)
 class FoundStack:
-    """A stack that is up."""
+    """A stack that is up. ``missing``: the kinds of servers that it should have, and that no option has left out."""
 
     name: str
     file: TopologyFile
     plan: Plan
+    missing: frozenset[ServerKind] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +92,8 @@ class Backend(ABC):
     """A run cannot have several of its stacks up."""
     partial_stacks: ClassVar[bool] = False
     """What a stack that is up lacks of its topology was left out on purpose, so scenarios judge the rest."""
+    depends_on_machine: ClassVar[frozenset[Capability]] = frozenset()
+    """Where it lacks one of these, the machine is the cause and not sim, so no run passes without their scenarios."""
 
     @abstractmethod
     def lacks(self, topology: Topology) -> Mapping[Capability, str]:

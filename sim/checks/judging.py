@@ -17,6 +17,7 @@ from typing import SupportsFloat
 
 from sim.checks import causes
 from sim.checks.attempts import attempts_of, over_attempts, with_shortage
+from sim.checks.closing import closed
 from sim.checks.corrections import corrections_of
 from sim.checks.operations import ABSENT, RIG_FAULT, SERVER_DOWN
 from sim.checks.probe_delay import probe_delay_s
@@ -39,7 +40,7 @@ from sim.servers.kinds import KINDS
 from sim.topology.load import parse_topology
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
-from sim.verdict import Fidelity, Status, Verdict, failed, furthest, unknown, worst
+from sim.verdict import Fidelity, Status, Verdict, failed, furthest, unknown
 
 INSTRUMENTS = frozenset({"alert-sink", "certificate-monitor"})
 """Server kinds that only sim uses, to measure. The documentation names none of them, so they have no fidelity."""
@@ -115,35 +116,6 @@ def _ran(kind: str, images: Mapping[str, ResolvedImage]) -> tuple[ResolvedImage,
     return (images[component],) if component in images else ()
 
 
-def overall(results: Iterable[ScenarioResult], *, strict: bool) -> Status:
-    """The worst verdict among the results that count (see :func:`counts`); UNKNOWN when none counts.
-
-    A scenario that shows the damage of a contradiction has also seen its correction work, which counts as a pass.
-    """
-    verdicts = []
-    for result in results:
-        if counts(result, strict=strict):
-            verdicts.append(result.verdict)
-        elif result.shows_corrected_damage:
-            verdicts.append(Status.PASS)
-    return worst(verdicts)
-
-
-def run_verdict(record: Record) -> Status:
-    """:func:`overall`, but never PASS while a shard is missing."""
-    verdict = overall(record.scenarios, strict=record.strict)
-    return worst((verdict, Status.UNKNOWN)) if record.missing_shards else verdict
-
-
-def counts(result: ScenarioResult, *, strict: bool) -> bool:
-    """Whether the result affects the run's verdict; with ``strict`` every result does.
-
-    Otherwise two kinds do not: claims that the images here cannot prove, and failures caused by a known contradiction
-    in the documentation, which no platform built to it could avoid.
-    """
-    return strict or not (result.beyond_fidelity or result.contradiction)
-
-
 def exit_code(status: Status) -> int:
     return _EXIT_CODES[status]
 
@@ -211,7 +183,12 @@ def judge_run(
             judged[one.name] = replace(one, stack=known[one.name].stack, runtime=runtime, environment=environment)
     results = tuple(judged.get(r.name) or _unjudgeable(r) for r in record.scenarios)
     again = replace(record, scenarios=results, strict=record.strict if strict is None else strict)
-    return replace(again, verdict=run_verdict(again))
+    if record.entries:
+        return closed(again)
+    # An earlier release listed nothing, so only the history can tell of a scenario whose result is gone.
+    return closed(
+        again, (seen.scenario for seen in read_history(directory / HISTORY_FILE) if seen.scenario in scenarios)
+    )
 
 
 def same_result(recorded: ScenarioResult, again: ScenarioResult) -> bool:
@@ -229,21 +206,28 @@ def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> tupl
     verdict = _with_rig_faults(scenario, evidence, faults)
     if down := causes.servers_down(observations, causes.AFTER):
         lines = tuple(f"after the scenario, {line}" for line in down)
-        if verdict.status is Status.PASS or verdict.contradiction or causes.rig_left_a_fault(observations):
+        if verdict.status is Status.PASS or causes.rig_left_a_fault(observations):
             verdict = replace(verdict, evidence=(*verdict.evidence, *lines))
         else:
             cause, lines = causes.as_one_cause(down), (*lines, *(verdict.evidence or (verdict.reason,)))
             reason = f"{verdict.reason}; {cause}" if verdict.data_fault else cause
             return failed(reason, *lines, numbers=verdict.numbers), "" if verdict.data_fault else cause
-    verdict = _on_these_images(scenario, evidence, fidelity, verdict)
-    undecided = bool(faults) and verdict.status is Status.UNKNOWN and not verdict.beyond_fidelity
+    if faults or not _has_observed(evidence):  # no image explains that
+        verdict = replace(verdict, beyond_fidelity=False, contradiction="")
+    else:
+        verdict = _on_these_images(scenario, evidence, fidelity, verdict)
+    undecided = bool(faults) and verdict.status is Status.UNKNOWN
     blamed = _OWN_ERROR if causes.is_own_scenarios_error(observations) else "sim failed"
     return verdict, f"{blamed}: {faults[0].splitlines()[0]}" if undecided else ""
 
 
+def _has_observed(evidence: Evidence) -> bool:
+    return any(o.op not in {RIG_FAULT, SERVER_DOWN, ABSENT} for o in evidence.observations)
+
+
 def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[str]) -> Verdict:
     """A fault of the rig is listed first. It turns a PASS into UNKNOWN, and an interruption any FAIL but of data."""
-    if all(o.op in {RIG_FAULT, SERVER_DOWN, ABSENT} for o in evidence.observations):
+    if not _has_observed(evidence):
         if faults:
             return unknown(f"the scenario raised an error before recording anything: {faults[0]}", *faults)
         return unknown("no evidence: nothing was observed")
@@ -254,7 +238,9 @@ def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[st
     blamed = _OWN_ERROR if is_own_error else "sim failed during the scenario"
     # A scenario that was cut short lacks later observations, which must not count as a failure.
     is_cut_short = is_own_error or causes.was_interrupted(evidence.observations)
-    if verdict.status is Status.FAIL and (verdict.data_fault or not is_cut_short):
+    # A failure that would not count, because of a contradiction or a stand-in, must not hide the fault either.
+    is_set_aside = bool(verdict.contradiction) or _rests_on_a_stand_in(scenario, evidence)
+    if verdict.status is Status.FAIL and (verdict.data_fault or not (is_cut_short or is_set_aside)):
         return replace(verdict, evidence=(*(f"{blamed}: {f}" for f in faults), *verdict.evidence))
     lines = (*faults, f"the evaluation gave: {verdict.reason}")
     if verdict.status is Status.UNKNOWN:
@@ -262,11 +248,15 @@ def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[st
     return unknown(f"{blamed}: {faults[0]}", *lines)
 
 
+def _rests_on_a_stand_in(scenario: Scenario, evidence: Evidence) -> bool:
+    return scenario.product_claim and fidelity_of(scenario, evidence.images) is Fidelity.STAND_IN
+
+
 def _on_these_images(scenario: Scenario, evidence: Evidence, fidelity: Fidelity, verdict: Verdict) -> Verdict:
     missing = [kind for kind in scenario.rests_on if kind not in INSTRUMENTS and not _ran(kind, evidence.images)]
     if missing and verdict.status is Status.PASS:
         verdict = unknown(f"no image is on record for {', '.join(missing)}", f"the evaluation gave: {verdict.reason}")
-    if scenario.product_claim and fidelity is Fidelity.STAND_IN and not verdict.data_fault:
+    if _rests_on_a_stand_in(scenario, evidence) and not verdict.data_fault:
         return _beyond(scenario, evidence, verdict)
     if verdict.beyond_fidelity and (verdict.status is not Status.UNKNOWN or fidelity is Fidelity.DOCUMENTED):
         return replace(verdict, beyond_fidelity=False)

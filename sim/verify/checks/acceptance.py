@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import date
 
 from sim.acceptance import NOT_VERIFIED, Acceptance, matches
+from sim.checks.run_rules import RUN_RULES
 from sim.result import Result, unfinished
 from sim.verdict import Status
 from sim.verify.checks.outcome import no_evidence
@@ -71,6 +72,8 @@ def notes_on(
     notes = []
     for entry in entries:
         name = entry.cause or entry.rule
+        if name in RUN_RULES:  # sim run reads the same file
+            continue
         if entry.expired(today):
             notes.append(f"{entry.where}: the acceptance of {name} ended on {entry.until}")
         elif (all_steps or entry.rule in checked) and not any(covers(entry, result, cause_of) for result in results):

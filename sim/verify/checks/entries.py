@@ -22,7 +22,7 @@ NOT_VERIFIED = Rule(
     Severity.ERROR,
     "Something that you named was not verified",
     promise="All that you named was verified",
-    finds="A source, workload, journey, objective or scenario has no evidence, and no option of yours leaves it out. "
+    finds="A source, workload, journey or objective has no evidence, and no option of yours leaves it out. "
     "The result is UNKNOWN. In sim-accepted.yaml, this rule accepts every UNKNOWN of its `subject`, and no failure.",
     reason="A PASS would let something into production that nothing has tested.",
     mend="Use the option that the result names, or accept it with the lines that the report prints.",

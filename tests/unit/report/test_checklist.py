@@ -149,7 +149,7 @@ def test_unsuitable_run_ticks_no_box(tmp_path: Path, one_manifest: tuple[str, st
 
 def test_box_without_any_run_stays_open(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
     state, why = _read_box(tmp_path / "none", *one_manifest)
-    assert (state, why.partition(":")[0]) == ("open", "0 of 3 scenarios passed")
+    assert (state, why.partition(":")[0]) == ("open", "0 passed, 3 not run")
 
 
 def test_manifests_tick_or_fail_a_box(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
@@ -176,6 +176,18 @@ def test_checklist_of_one_phase_is_written_as_an_html_page(tmp_path: Path, one_m
     assert done.return_value == 3
     assert "Before production" not in done.output
     assert all(box.text in page.read_text(encoding="utf-8") for box in BOXES if box.phase is Phase.POST_DEPLOYMENT)
+
+
+def test_box_tells_scenarios_that_have_not_run_from_unknown_ones(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
+    _write_run(tmp_path, info=None, warning=Status.UNKNOWN)
+    state, why = _read_box(tmp_path, *one_manifest)
+    assert (state, why.partition(":")[0]) == ("open", "1 passed, 1 unknown, 1 not run")
+
+
+def test_box_of_a_promise_that_is_given_up_is_not_met(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
+    (tmp_path / "own.yaml").write_text("schema: 1\nextends: ecommerce\nmonitoring: {alertmanager: {replicas: 1}}")
+    state, why = _read_box(tmp_path, *one_manifest, "--topology", str(tmp_path / "own.yaml"))
+    assert (state, "monitoring.alertmanager.replicas" in why) == ("broken", True)
 
 
 def test_box_without_applicable_scenarios_stays_open() -> None:
