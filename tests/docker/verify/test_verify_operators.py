@@ -149,8 +149,7 @@ def test_what_the_operator_rejects_fails_and_what_does_not_start_is_unknown(tmp_
 
     assert {subject for _, subject, _ in _errors(report)} == {"impossible"}
     unknown = _results(report, "UNKNOWN")
-    assert unknown["does-not-start", "custom", ""]["beyond_fidelity"]
-    assert not unknown["does-not-start", "broken", ""]["beyond_fidelity"]
+    assert [unknown["does-not-start", name, ""]["not_checked"] for name in ("custom", "broken")] == [None, None]
     assert _results(report, "PASS").keys() >= {("does-not-start", "restored", ""), ("does-not-start", "pool", "")}
 
 

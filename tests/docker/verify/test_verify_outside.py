@@ -101,7 +101,7 @@ def test_what_comes_from_outside_is_supplied_and_a_typo_is_not(tmp_path: Path) -
         ("does-not-start", "misspelt"),
     }
     assert results["FAIL", "does-not-reconnect", "keeps"]["facts"]["drills"] == ["read-only failover"]
-    assert results["UNKNOWN", "does-not-start", "picky"]["beyond_fidelity"]
+    assert results["UNKNOWN", "does-not-start", "picky"]["entry"].endswith("/picky")
     assert results.keys() >= {
         ("PASS", "does-not-start", "query"),
         *(("PASS", "does-not-reconnect", name) for name in ("healthy", "cached", "queued")),
