@@ -112,12 +112,33 @@ class Brokers:
         while offset < end:
             before = offset
             with expecting_known_answers(self.server):
-                for batch in MemoryRecords(self._fetch(leader, topic, partition, offset)):
+                for batch in MemoryRecords(bytes(self._fetch(leader, topic, partition, offset).records or b"")):
                     if not batch.is_control_batch:
                         yield from (record for record in batch if record.offset >= before)
                     offset = batch.next_offset
             if offset == before:
                 raise Unreachable(f"{self.server} has not replicated the end of {topic}-{partition}.")
+
+    def undeliverable(self, topic: str, partition: int, start: int) -> int:
+        """Counts the offsets in one fetch from ``start`` that are markers of transactions, or aborted records.
+
+        A consumer that commits after each record never passes those at the end of a log.
+        """
+        answer = self.on_owner(
+            (topic, partition), lambda leader: self._fetch(leader, topic, partition, start, committed_only=True)
+        )
+        aborted = {(each.producer_id, each.first_offset) for each in answer.aborted_transactions or ()}
+        count = 0
+        with expecting_known_answers(self.server):
+            for batch in MemoryRecords(bytes(answer.records or b"")):
+                if not batch.is_transactional:
+                    continue
+                begun = {each for each in aborted if each[0] == batch.producer_id and each[1] <= batch.base_offset}
+                if batch.is_control_batch or begun:
+                    count += len(range(max(start, batch.base_offset), batch.next_offset))
+                if batch.is_control_batch:
+                    aborted -= begun
+        return count
 
     def close(self) -> None:
         for connection in self._connections.values():
@@ -143,11 +164,20 @@ class Brokers:
         check(self.server, answer.error_code)
         return int(answer.offset)
 
-    def _fetch(self, leader: Connection, topic: str, partition: int, offset: int) -> bytes:
+    def _fetch(
+        self, leader: Connection, topic: str, partition: int, offset: int, *, committed_only: bool = False
+    ) -> Any:
+        """With ``committed_only`` it does not wait: an open transaction may hold back all records."""
         of_topic = FetchRequest.FetchTopic
         wanted = of_topic.FetchPartition(partition=partition, fetch_offset=offset, partition_max_bytes=_FETCH_BYTES)
         topics = [of_topic(topic=topic, partitions=[wanted])]
-        request = FetchRequest(replica_id=_CONSUMER, max_wait_ms=_FETCH_WAIT_MS, min_bytes=1, topics=topics)
+        request = FetchRequest(
+            replica_id=_CONSUMER,
+            max_wait_ms=0 if committed_only else _FETCH_WAIT_MS,
+            min_bytes=1,
+            isolation_level=int(committed_only),
+            topics=topics,
+        )
         answer = leader.ask(request, 10).responses[0].partitions[0]
         check(self.server, answer.error_code)
-        return bytes(answer.records or b"")
+        return answer

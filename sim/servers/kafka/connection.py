@@ -69,6 +69,11 @@ class Connection:
         self.open()
         return self._exchange(request, min(version, self._versions.get(request.API_KEY, version)))
 
+    def knows(self, request: Any) -> bool:
+        """Whether the broker has this kind of request. Raises Unreachable or Refused."""
+        self.open()
+        return request.API_KEY in self._versions
+
     def close(self) -> None:
         if self._socket is not None:
             self._socket.close()

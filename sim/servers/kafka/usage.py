@@ -5,23 +5,20 @@ It joins no group, and commits no offset.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import closing
-from typing import Any
+from collections.abc import Iterator, Mapping
+from contextlib import closing, suppress
 
-from kafka.protocol.admin import DescribeGroupsRequest, ListGroupsRequest
-from kafka.protocol.consumer import OffsetFetchRequest
-from kafka.protocol.consumer.metadata import ConsumerProtocolSubscription
-
+from sim.errors import Refused
 from sim.servers.discovered.searching import words_of
 from sim.servers.discovered.usage import Backlog
 from sim.servers.discovered.usage_access import Contents, PodAccess, Rejections, UsageAccess
 from sim.servers.kafka.brokers import EARLIEST, LATEST, Brokers
-from sim.servers.kafka.connection import check
+from sim.servers.kafka.groups import Group, groups_of
 from sim.servers.ledger_store import SCRATCH
 
 _DEAD_LETTERS = frozenset({"dlq", "dlt", "dead", "deadletter", "retry", "error", "errors", "failed"})
 """In any other topic without a group, a record waits for nobody."""
+_SHORT_LAG = 1000
 
 
 def _logs(brokers: Brokers) -> Iterator[tuple[str, dict[int, range]]]:
@@ -34,44 +31,39 @@ def _logs(brokers: Brokers) -> Iterator[tuple[str, dict[int, range]]]:
         )
 
 
-def _groups(brokers: Brokers) -> Iterator[tuple[Any, dict[str, dict[int, int]]]]:
-    """Yields each with its topics and the offsets that it has committed there. Only its coordinator knows of it."""
-    for coordinator in brokers.everyone():
-        listed = coordinator.ask(ListGroupsRequest(), 2)
-        check(brokers.server, listed.error_code)
-        for name in (group.group_id for group in listed.groups if group.protocol_type in {"consumer", ""}):
-            (group,) = coordinator.ask(DescribeGroupsRequest(groups=[name]), 2).groups
-            fetched = coordinator.ask(OffsetFetchRequest(group_id=name, topics=None), 5)
-            check(brokers.server, group.error_code or fetched.error_code)
-            joined = filter(None, (member.member_metadata for member in group.members))
-            subscribed = (topic for each in joined for topic in ConsumerProtocolSubscription.decode(each).topics)
-            committed = {
-                topic.name: {each.partition_index: each.committed_offset for each in topic.partitions}
-                for topic in fetched.topics
-            }
-            yield group, {topic: {} for topic in subscribed} | committed
+def _waiting(brokers: Brokers, topic: str, log: Mapping[int, range], committed: Mapping[int, int]) -> int:
+    """The records after the committed offsets. Only of a short lag does it matter whether all offsets are records."""
+    waiting = 0
+    for partition, kept in log.items():
+        lag = range(max(kept.start, committed.get(partition, 0)), kept.stop)
+        undeliverable = 0
+        if 0 < len(lag) <= _SHORT_LAG:
+            with suppress(Refused):  # the account may describe a topic, but not read it
+                undeliverable = brokers.undeliverable(topic, partition, lag.start)
+        waiting += max(0, len(lag) - undeliverable)
+    return waiting
 
 
-def _backlog(topic: str, log: dict[int, range], group: Any, committed: dict[int, int]) -> Backlog:
+def _backlog(brokers: Brokers, topic: str, log: Mapping[int, range], group: Group | None) -> Backlog:
     return Backlog(
-        f"{topic} (group {group.group_id})" if group else topic,
-        waiting=sum(len(range(max(kept.start, committed.get(each, 0)), kept.stop)) for each, kept in log.items()),
+        f"{topic} (group {group.name})" if group else topic,
+        waiting=_waiting(brokers, topic, log, group.offsets[topic] if group else {}),
         in_flight=0,
-        consumers=len(group.members) if group else 0,
+        consumers=group.consumers if group else 0,
         position=sum(kept.stop for kept in log.values()),
         kind="topic",
-        is_rebalancing=bool(group) and group.group_state.endswith("Rebalance"),
+        is_rebalancing=bool(group and group.is_rebalancing),
     )
 
 
 def _backlogs(pod: PodAccess) -> Iterator[Backlog]:
     with closing(Brokers(pod.login)) as brokers:
-        groups = {group.group_id: (group, topics) for group, topics in _groups(brokers)}
+        groups = {group.name: group for group in groups_of(brokers)}
         for topic, log in _logs(brokers):
-            consuming = [(group, topics[topic]) for group, topics in groups.values() if topic in topics]
+            consuming = [group for group in groups.values() if topic in group.offsets]
             if not consuming and _DEAD_LETTERS.intersection(words_of(topic)):
-                yield _backlog(topic, log, None, {})
-            yield from (_backlog(topic, log, *each) for each in consuming)
+                yield _backlog(brokers, topic, log, None)
+            yield from (_backlog(brokers, topic, log, group) for group in consuming)
 
 
 def _contents(pod: PodAccess) -> Contents:
