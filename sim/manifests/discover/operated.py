@@ -68,9 +68,12 @@ def _ephemeral(spec: Plain, operator: Operator) -> FieldPath:
     """The field that says so; empty if its data is on PVCs."""
     if operator.persistent:
         return () if any(_fields(spec, operator.persistent)) else ("spec",)
-    dotted, _, wanted = operator.ephemeral.partition("=")
-    found = _fields(spec, dotted) if dotted else ()
-    return next((path for path, value in found if (value == wanted if wanted else value is not False)), ())
+    for sign in operator.ephemeral.split():
+        dotted, _, wanted = sign.partition("=")
+        for path, value in _fields(spec, dotted):
+            if value == wanted if wanted else value is not False:
+                return path
+    return ()
 
 
 def _fields(value: Plain, dotted: str, path: FieldPath = ("spec",)) -> Iterator[tuple[FieldPath, Plain]]:

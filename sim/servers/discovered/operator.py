@@ -23,7 +23,8 @@ class SecretAccount:
 class Operator:
     """Its paths are dotted, and begin below ``spec``.
 
-    Its data is on PVCs, unless it has the field ``ephemeral`` (``path`` or ``path=value``), or lacks ``persistent``.
+    Its data is on PVCs, unless it lacks ``persistent``, or has one of the fields in ``ephemeral``: ``path`` or
+    ``path=value``, separated by spaces.
     The later fields are for when the operator runs. Without them, sim goes by the pods and Services that it sees.
     """
 

@@ -19,6 +19,8 @@ from sim.topology.resolved_image import ResolvedImage
 _VOLUME = "/var/lib/kafka/data"
 _KAFKAS_DEFAULT, _APACHES_DEFAULT = "/tmp/kafka-logs", "/tmp/kraft-combined-logs"  # noqa: S108 - in its container
 """With any setting, apache/kafka drops all of its default configuration."""
+_CONTROLLERS_ADVERTISE_SINCE = (4, 5)
+"""Before it, apache/kafka exits on a controller that has KAFKA_ADVERTISED_LISTENERS."""
 
 
 def _data_directory(container: Container) -> DataDirectory:
@@ -39,7 +41,12 @@ def _data_directory(container: Container) -> DataDirectory:
 
 
 def _arguments(_build: ResolvedImage, reference: str) -> Mapping[str, str]:
-    return {"MAKER": "confluent" if parse_image(reference).name == "cp-kafka" else "apache"}
+    image = parse_image(reference)
+    if image.name == "cp-kafka":
+        return {"MAKER": "confluent"}
+    version = tuple(map(int, re.findall(r"\d+", image.line)))
+    is_earlier = bool(version) and version < _CONTROLLERS_ADVERTISE_SINCE
+    return {"MAKER": "apache"} if is_earlier else {"MAKER": "apache", "CONTROLLERS_ADVERTISE": "yes"}
 
 
 def _cannot_run(container: Container) -> str:
@@ -49,6 +56,11 @@ def _cannot_run(container: Container) -> str:
         r"(?<![\w-])(?:[cd]?ub|connect-(?:distributed|standalone|mirror-maker))\b", container.command_line
     )
     return f"sim's build of Kafka has no {lacking[0]}" if lacking else ""
+
+
+def _ephemeral_below(storage: str) -> str:
+    """Strimzi's storage is one volume, or a list of them with the type jbod."""
+    return f"{storage}.type=ephemeral {storage}.volumes.type=ephemeral"
 
 
 STORE = Store(
@@ -62,8 +74,8 @@ STORE = Store(
     programs=r"kafka-server-start|/docker/(?:run|launch)",
     is_companion=lambda container: items(container, "process.roles") == ["controller"],
     operators=(
-        Operator("kafka.strimzi.io", "Kafka", "kafka.replicas", "kafka.storage.type=ephemeral"),
-        Operator("kafka.strimzi.io", "KafkaNodePool", ephemeral="storage.type=ephemeral"),
+        Operator("kafka.strimzi.io", "Kafka", "kafka.replicas", _ephemeral_below("kafka.storage")),
+        Operator("kafka.strimzi.io", "KafkaNodePool", ephemeral=_ephemeral_below("storage")),
     ),
     listener=listeners.listener,
     credentials=listeners.credentials,

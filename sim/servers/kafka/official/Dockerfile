@@ -3,9 +3,11 @@ ARG BASE
 FROM ${BASE}
 USER root
 ARG MAKER
+ARG CONTROLLERS_ADVERTISE
 COPY common.sh apache.sh confluent.sh /usr/local/lib/kafka/
 # Both have a /bin/sh that knows more than Debian's. Commands may name the entrypoint of Apache's Java image.
 RUN ln -sf bash /bin/sh && cd /usr/local/lib/kafka && chmod 755 *.sh \
+ && if [ -n "${CONTROLLERS_ADVERTISE}" ]; then touch controllers-advertise; fi \
  && mkdir -p /etc/kafka/docker /etc/kafka/secrets /var/lib/kafka/data /var/log/kafka /mnt/shared/config \
  && cp -r /opt/kafka/config/* /etc/kafka/docker/ && cp ${MAKER}.sh /etc/kafka/docker/run \
  && if [ ${MAKER} = confluent ]; then mkdir -p /etc/confluent/docker && cp -r /opt/kafka/config/* /etc/kafka/ \

@@ -17,6 +17,9 @@ use_store() {
 derive_settings() {
   if [ "${KAFKA_PROCESS_ROLES-}" = controller ]; then
     [ -n "${KAFKA_ADVERTISED_LISTENERS-}" ] || unset KAFKA_ADVERTISED_LISTENERS
+    if [ -n "${KAFKA_ADVERTISED_LISTENERS-}" ] && [ ! -e /usr/local/lib/kafka/controllers-advertise ]; then
+      fail "In this version of the image, a KRaft controller must not have KAFKA_ADVERTISED_LISTENERS."
+    fi
   elif [ -z "${KAFKA_LISTENERS-}" ] && [ -n "${KAFKA_ADVERTISED_LISTENERS-}" ]; then
     export KAFKA_LISTENERS="$(sed -E 's#//[^:,]*:#//0.0.0.0:#g' <<< "$KAFKA_ADVERTISED_LISTENERS")"
   fi
