@@ -251,4 +251,6 @@ def _only_reads(host: HostReference, service_name: str, container: Container) ->
 def _finds_the_primary(container: Container, server: Server) -> bool:
     variables = "\n".join(f"{name}={text_of(value)}" for name, value in container.variables.items())
     clustering = server.store.clustering
+    if clustering.stays_with_its_seed(container):
+        return False
     return bool(_matches(clustering.monitor_sign, variables) or clustering.monitors(container, ""))

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.servers.discovered.container import Container, Value
+from sim.servers.discovered.login import Client
 
 Command = Callable[[Sequence[str]], tuple[int, str]]
 """Runs a program in the server's container: its exit code and output. Raises Unreachable."""
@@ -92,6 +93,15 @@ class Queues:
     """For one with too few."""
 
 
+@dataclass(frozen=True, slots=True)
+class Assumption:
+    """``what`` sim takes a client's library to do, where that ``applies_to`` a client that does not show it."""
+
+    applies_to: Callable[[Client], bool]
+    what: str
+    fix: str
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Clustering:
     follows: str = ""
@@ -102,6 +112,9 @@ class Clustering:
     """Of any container, also of one that is no server."""
     monitor_sign: str = ""
     """A regular expression for a client's variable, as ``NAME=value``, with which it finds the primary by itself."""
+    stays_with_its_seed: Callable[[Container], bool] = lambda _container: False
+    """Whether a client's library does not look for the primary, although it has the ``monitor_sign``."""
+    assumption: Assumption | None = None
     rejected_write: str = ""
     """One for the line that a replica logs when it rejects a write."""
     client_fix: str = ""

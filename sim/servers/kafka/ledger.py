@@ -16,7 +16,7 @@ from sim.servers.discovered.login import Login
 from sim.servers.discovered.tuning import SettingValues
 from sim.servers.kafka.brokers import LATEST, NO_TOPIC, Brokers
 from sim.servers.kafka.connection import TIMEOUT_S, Connection, check
-from sim.servers.kafka.tuning import ACKS, REPLICATION, REPORTED, acks_of
+from sim.servers.kafka.tuning import ACKS, REPLICATION, REPORTED, acks_of, reported_acks
 from sim.servers.kafka.usage import USAGE
 from sim.servers.ledger_store import SCRATCH, LedgerAccess
 from sim.servers.protocols.messaging_protocol import OperationResult
@@ -152,7 +152,7 @@ def _settings(login: Login) -> SettingValues:
         settings = brokers.settings(REPORTED)
         if REPLICATION in settings:  # as sim's topics have it
             settings[REPLICATION] = str(_replication_factor(brokers))
-    return {**dict(sorted(settings.items())), ACKS: "1" if acks_of(login.clients) == 1 else "all"}
+    return {**dict(sorted(settings.items())), ACKS: reported_acks(login.clients)}
 
 
 LEDGER = LedgerAccess(

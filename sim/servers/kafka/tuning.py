@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from sim.servers.discovered.clustering import Clustering
+from sim.servers.discovered.clustering import Assumption, Clustering
 from sim.servers.discovered.container import Container, text_of
 from sim.servers.discovered.login import Client
 from sim.servers.discovered.tuning import SettingValues, Tuning, Unsynced
@@ -16,7 +16,14 @@ ACKS = "acks"
 REPLICATION, IN_SYNC, UNCLEAN = "default.replication.factor", "min.insync.replicas", "unclean.leader.election.enable"
 _FLUSH = "log.flush.interval.messages"
 REPORTED = (REPLICATION, IN_SYNC, UNCLEAN, _FLUSH)
-_LEADER_ONLY = re.compile(r"""(?im)^[^#\n]*(?<![a-z])acks["']?[ \t]*[=:][ \t]*["']?(?:[01]|leader|none)\b""")
+_ACKS_ARE = r"""(?im)^[^#\n]*(?:(?<![a-z])|required)acks["']?[ \t]*[=:][ \t]*["']?"""
+_LEADER_ONLY = re.compile(
+    rf"{_ACKS_ARE}(?:[01]|leader|none|(?:wait_?for_?)?local|no_?response|require_?(?:one|none))\b"
+)
+_ALL_REPLICAS = re.compile(rf"{_ACKS_ARE}(?:-1|(?:wait_?for_?|require_?)?all)\b")
+_IDEMPOTENT = re.compile(r"""(?im)^[^#\n]*idempoten(?:ce|t)["']?[ \t]*[=:][ \t]*["']?true\b""")
+"""No library allows this without acks=all."""
+_SARAMA = re.compile(r"(?im)^[^#\n]*sarama")
 _UNSAFE = {
     ACKS: ("1", f"the producers' {ACKS} to all"),
     REPLICATION: ("1", f"{REPLICATION} to 3"),
@@ -29,14 +36,29 @@ _STALE_ADDRESSES = (
 )
 
 
+def _shown_acks(client: Client) -> int | None:
+    """What its variables, command and files show. Sarama, a library for Go, waits only for the leader by default."""
+    container = client.container
+    variables = (f"{name}={text_of(value)}" for name, value in container.variables.items())
+    text = "\n".join((container.command_line, *variables, *map(text_of, container.files.values())))
+    if _LEADER_ONLY.search(text):
+        return 1
+    if _ALL_REPLICAS.search(text) or _IDEMPOTENT.search(text):
+        return -1
+    return 1 if _SARAMA.search(text) else None
+
+
 def acks_of(clients: Sequence[Client]) -> int:
     """1 if an application waits for the leader at most, and otherwise -1, which means all replicas in sync."""
-    for container in (client.container for client in clients):
-        variables = (f"{name}={text_of(value)}" for name, value in container.variables.items())
-        text = "\n".join((container.command_line, *variables, *map(text_of, container.files.values())))
-        if _LEADER_ONLY.search(text):
-            return 1
-    return -1
+    return 1 if 1 in map(_shown_acks, clients) else -1
+
+
+def reported_acks(clients: Sequence[Client]) -> str:
+    """Those of the test writes, and whether all clients have shown them."""
+    shown = set(map(_shown_acks, clients))
+    if 1 in shown:
+        return "1"
+    return "all (assumed of its clients)" if None in shown else "all"
 
 
 def _configured(container: Container) -> SettingValues:
@@ -69,6 +91,11 @@ def _downtime_fix(settings: SettingValues) -> str:
 TUNING = Tuning(_configured, _unsynced, names=REPORTED, asked_by=acks_of)
 CLUSTERING = Clustering(
     manages_itself=r"controller[._]quorum[._]|zookeeper[._]connect",
+    assumption=Assumption(
+        lambda client: _shown_acks(client) is None,
+        "acks=all, which is the default of Java's client and of librdkafka, but not of Sarama",
+        "Make each producer wait for all replicas, and set that by a variable such as KAFKA_ACKS=all.",
+    ),
     lost_in_failover=_lost_in_failover,
     downtime_fix=_downtime_fix,
     election_s=18.0,  # a broker's session with ZooKeeper, or with KRaft after the controllers' own election

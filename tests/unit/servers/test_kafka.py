@@ -11,7 +11,7 @@ from sim.servers.discovered.inspection import Process
 from sim.servers.discovered.login import Client
 from sim.servers.discovered.store import ONLY_TLS
 from sim.servers.kafka.store import STORE
-from sim.servers.kafka.tuning import acks_of
+from sim.servers.kafka.tuning import acks_of, reported_acks
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
 from tests.unit.samples.stores_sample import server_of
@@ -84,6 +84,9 @@ def test_a_controller_alone_is_no_broker(roles, is_broker):
         ({"SPRING_KAFKA_PRODUCER_ACKS": "1"}, 1),
         ({"Kafka__Acks": "Leader"}, 1),
         ({"JAVA_OPTS": "-Dproducer.acks=0"}, 1),
+        ({"KAFKA_REQUIRED_ACKS": "WaitForLocal"}, 1),
+        ({"SARAMA_CLIENT_ID": "web"}, 1),
+        ({"SARAMA_REQUIRED_ACKS": "WaitForAll"}, -1),
         ({"KAFKA_ACKS": "-1"}, -1),
         ({"KAFKA_ACKS": "all", "MAX_CALLBACKS": "1", "PENDING_ACKS": "10"}, -1),
     ],
@@ -91,6 +94,33 @@ def test_a_controller_alone_is_no_broker(roles, is_broker):
 def test_test_writes_wait_for_no_more_than_an_application_does(variables, acks):
     (workload,) = inventory_of(deployment("shop", env=env(**variables))).workloads
     assert acks_of([Client(workload.containers[0], "")]) == acks
+
+
+@pytest.mark.parametrize(("variables", "reported"), [({"ACKS": "all"}, "all"), ({}, "all (assumed of its clients)")])
+def test_acks_that_no_client_shows_are_reported_as_assumed(variables, reported):
+    (workload,) = inventory_of(deployment("shop", env=env(**variables))).workloads
+    assert reported_acks([Client(workload.containers[0], "")]) == reported
+
+
+@pytest.mark.parametrize(
+    ("storage", "is_persistent"),
+    [
+        ({"type": "ephemeral"}, False),
+        ({"type": "jbod", "volumes": [{"type": "persistent-claim"}, {"type": "ephemeral"}]}, False),
+        ({"type": "jbod", "volumes": [{"type": "persistent-claim"}]}, True),
+        ({"type": "persistent-claim"}, True),
+    ],
+)
+def test_strimzis_storage_is_ephemeral_if_any_volume_is(storage, is_persistent):
+    for kind, spec in (("KafkaNodePool", {"storage": storage}), ("Kafka", {"kafka": {"storage": storage}})):
+        resource = {
+            "apiVersion": "kafka.strimzi.io/v1",
+            "kind": kind,
+            "metadata": {"name": "a", "namespace": "shop"},
+            "spec": spec,
+        }
+        (server,) = inventory_of(resource).operated
+        assert server.data.persistent is is_persistent
 
 
 @pytest.mark.parametrize(

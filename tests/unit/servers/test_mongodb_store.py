@@ -131,6 +131,13 @@ def test_only_a_client_that_stays_with_its_seed_writes_to_secondaries(variable, 
     assert bool(list(predict_replica_writes(inventory))) is is_found
 
 
+@pytest.mark.parametrize(("url", "is_found"), [("mongodb://all/shop", True), ("mongodb://all/?replicaSet=rs0", False)])
+def test_phps_driver_stays_with_its_seed(url, is_found):
+    over_all = service("shop", "all", 27017, {"app": "db"})
+    inventory = inventory_of(*_pods(args=_IN_A_SET), over_all, client("shop", MONGO_URL=url, PHP_MEMORY_LIMIT="1G"))
+    assert bool(list(predict_replica_writes(inventory))) is is_found
+
+
 @pytest.mark.parametrize(
     ("members", "arbiters", "is_found"), [(2, 0, True), (2, 1, False), (3, 0, False), (1, 0, False)]
 )
