@@ -56,7 +56,7 @@ def _raise_replicas(workload: Workload) -> str:
     if workload.id.kind == "Pod":
         return "make it a Deployment with replicas: 2"
     if workload.traits.is_autoscaled:
-        return "set its HPA's minReplicas to 2"
+        return "set its HPA's minReplicas to 2 (with KEDA, minReplicaCount)"
     return "set replicas to 2"
 
 

@@ -6,8 +6,8 @@ import math
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from sim.manifests.read.autoscalers import autoscalers
 from sim.manifests.read.objects import Objects
-from sim.manifests.read.values import mapping
 from sim.topology.marked_yaml import Plain
 
 
@@ -24,15 +24,7 @@ class Budget:
 
 def fewest_replicas(objects: Objects) -> dict[tuple[str, str, str], int]:
     """Namespace, kind and name of each workload that an autoscaler scales → the fewest replicas that it keeps."""
-    found = {}
-    for known, data in objects.items():
-        if known.kind == "HorizontalPodAutoscaler":
-            spec = mapping(data.get("spec"))
-            target = mapping(spec.get("scaleTargetRef"))
-            fewest = spec.get("minReplicas", 1)
-            scaled = (known.created_in, str(target.get("kind")), str(target.get("name")))
-            found[scaled] = fewest if isinstance(fewest, int) else 1
-    return found
+    return {autoscaler.target: autoscaler.fewest for autoscaler in autoscalers(objects)}
 
 
 def budget_over(spec: Mapping[str, Plain], pods: int) -> Budget:

@@ -8,10 +8,10 @@ from datetime import datetime
 from enum import StrEnum
 
 from sim.manifests.audit.answers import causes
+from sim.manifests.read.autoscalers import autoscalers
 from sim.manifests.target.stripping import Object
 from sim.support.settings.target_settings import NodePool
 from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
 
 ZONE = "topology.kubernetes.io/zone"
 
@@ -98,12 +98,8 @@ def workload_of(pod: Object) -> ObjectId:
 
 
 def hpa_bounds(objects: Mapping[ObjectId, Object]) -> dict[ObjectId, tuple[int, int]]:
-    """The fewest and the most replicas of each workload that an HPA scales."""
+    """The fewest and the most replicas of each workload that an HPA or KEDA scales. A later object counts."""
     bounds = {}
-    for known, data in objects.items():
-        if known.kind == "HorizontalPodAutoscaler":
-            fewest, most = at(data, "spec", "minReplicas") or 1, at(data, "spec", "maxReplicas")
-            kind, name = (str(at(data, "spec", "scaleTargetRef", key)) for key in ("kind", "name"))
-            if isinstance(fewest, int) and isinstance(most, int):
-                bounds[ObjectId(known.namespace, kind, name, "apps")] = fewest, most
+    for autoscaler in autoscalers(objects):
+        bounds[ObjectId(*autoscaler.target, "apps")] = autoscaler.fewest, autoscaler.most
     return bounds

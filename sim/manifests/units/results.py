@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from sim.manifests.read.autoscalers import scale_target
 from sim.manifests.read.placeholders import MADE_UP
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.weighing import Weighing
 from sim.result import Place, Result, Severity, Step
-from sim.topology.plain import at
 from sim.verdict import Status
 
 _NAMED_UNITS = 3
@@ -121,11 +121,10 @@ def _with_guessed_replicas(unit: Unit) -> set[str]:
     subjects = set()
     for object_id, paths in unit.manifests.beyond.guessed.items():
         fields = {str(path[-1]) for path in paths}
-        if any(field.lower().endswith("replicas") for field in fields):
+        if any(field.lower().endswith(("replicas", "replicacount")) for field in fields):
             subjects.add(str(object_id))
-        if "minReplicas" in fields:
-            scale_target = at(unit.inventory.objects.get(object_id), "spec", "scaleTargetRef")
-            target = object_id.created_in, at(scale_target, "kind"), at(scale_target, "name")
+        if fields & {"minReplicas", "minReplicaCount"}:
+            target = scale_target(object_id, unit.inventory.objects.get(object_id, {}))
             subjects |= {
                 str(candidate)
                 for candidate in unit.inventory.objects

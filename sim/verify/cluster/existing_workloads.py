@@ -9,11 +9,11 @@ from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.resources import SECRETS, Object, namespace_of
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Workload
+from sim.manifests.read.autoscalers import AUTOSCALERS
 from sim.topology.object_id import ObjectId
 from sim.verify.cluster.pod_sources import source_references
 from sim.verify.cluster.view import View
 
-_HPA = "HorizontalPodAutoscaler"
 _INJECTORS = ("vault.hashicorp.com/", "vault.security.banzaicloud.io/", "openbao.org/")
 
 
@@ -53,7 +53,7 @@ def find_workloads(inventory: Inventory, view: View, namespaces: Collection[str]
 
 def _with_live_specs(inventory: Inventory, view: View, workloads: Collection[Workload]) -> Inventory:
     """The inventory with the cluster's specs, and without HPAs: the replicas that count are those they have set."""
-    objects = {object_id: body for object_id, body in inventory.objects.items() if object_id.kind != _HPA}
+    objects = {object_id: body for object_id, body in inventory.objects.items() if object_id.kind not in AUTOSCALERS}
     for workload in workloads:
         if (live := view.controller(workload)) and live["kind"] == workload.id.kind:
             objects[workload.id] = {**objects[workload.id], "spec": live["spec"]}

@@ -27,6 +27,7 @@ from sim.verify.images import wanted_image
 
 _NOT_APPLIED = {
     "HorizontalPodAutoscaler": "its minReplicas run, since this machine's load differs from yours",
+    "ScaledObject": "its minReplicaCount run, and at least one pod, since this machine's load differs from yours",
     "CronJob": "it would start on its own schedule",
     "Application": "it would deploy what Git has, not these files",
     "ApplicationSet": "it would deploy what Git has, not these files",

@@ -234,6 +234,7 @@ def _concerns(
     by_kind = {
         "Service": object_id.name in services,
         "HorizontalPodAutoscaler": at(data, "spec", "scaleTargetRef", "name") == workload.name,
+        "ScaledObject": at(data, "spec", "scaleTargetRef", "name") == workload.name,
         "PersistentVolume": _mounts_a_pvc(workload),
         "StorageClass": _mounts_a_pvc(workload),
     }

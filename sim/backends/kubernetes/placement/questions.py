@@ -21,6 +21,7 @@ from sim.backends.kubernetes.resources import NODES, PODS, Object
 from sim.clock import SystemClock
 from sim.manifests.diff.updates import is_recreated
 from sim.manifests.pods import may_lead_to_pods
+from sim.manifests.read.autoscalers import SCALED_OBJECT
 from sim.manifests.target.model import Answer, Placement, Question, Target, hpa_bounds
 from sim.manifests.target.stripping import is_needed, stripped
 from sim.topology.object_id import ObjectId
@@ -58,7 +59,8 @@ def place(target: Target, objects: Mapping[ObjectId, Object], say: Callable[[str
         pools.create()
         plane.start(_CONTROLLERS)
         settling.start()
-        bounds = hpa_bounds({**target.objects, **new})
+        placed = {known: data for known, data in objects.items() if known not in placement.left_out}
+        bounds = hpa_bounds({**target.objects, **placed})
         release = Release(
             new=new, bounds=bounds, session=session, loader=loader, settling=settling, placement=placement, clock=clock
         )
@@ -94,8 +96,8 @@ def _ask_about_release(release: Release, pools: Pools) -> bool:
 
 
 def _why_not_placed(known: ObjectId, data: Object) -> str:
-    replicas = at(data, "spec", "maxReplicas") or at(data, "spec", "replicas")
-    if is_needed(known) and isinstance(replicas, int) and replicas > _MOST_REPLICAS:
+    replicas = at(data, "spec", "maxReplicas") or at(data, "spec", "maxReplicaCount") or at(data, "spec", "replicas")
+    if (is_needed(known) or known.kind == SCALED_OBJECT) and isinstance(replicas, int) and replicas > _MOST_REPLICAS:
         return f"it asks for more than {_MOST_REPLICAS:,} replicas"
     if known.kind not in WORKLOADS:
         return "an operator may create pods for it" if may_lead_to_pods(known) else ""

@@ -14,6 +14,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import node_bound_volume
 from sim.manifests.pods import label_values
+from sim.manifests.read.autoscalers import AUTOSCALERS, HPA, ScaleTarget, scale_target
 from sim.manifests.read.budgets import fewest_replicas
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import mapping, selector, texts
@@ -77,15 +78,8 @@ def _single_writer(audited: Audited) -> Iterator[Remark]:
                 yield Remark(workload.id, message, ("spec", "strategy"), facts=facts, fix=RECREATE)
 
 
-def _autoscalers(audited: Audited, *kinds: str) -> Iterator[tuple[ObjectId, Data, tuple[str, str, str]]]:
-    """Yields each autoscaler, with the namespace, kind and name of the target.
-
-    KEDA's ScaledObject may leave out the kind.
-    """
-    for known, data in audited.of(*kinds or ("HorizontalPodAutoscaler", "ScaledObject")):
-        kind = at(data, *_TARGET, "kind") or "Deployment"
-        name = at(data, *_TARGET, "name")
-        yield known, data, (known.created_in, str(kind), str(name))
+def _autoscalers(audited: Audited) -> Iterator[tuple[ObjectId, Data, ScaleTarget]]:
+    return ((known, data, scale_target(known, data)) for known, data in audited.of(*AUTOSCALERS))
 
 
 def _scale_target(audited: Audited) -> Iterator[Remark]:
@@ -107,11 +101,11 @@ def _scaled_twice(audited: Audited) -> Iterator[Remark]:
 
 def _scaling_metric(audited: Audited) -> Iterator[Remark]:
     ranges = LimitRanges(audited)
-    for known, data, target in _autoscalers(audited, "HorizontalPodAutoscaler"):
+    for known, data, target in _autoscalers(audited):
         workload = audited.workloads.get(target)
         if workload is None or at(workload.spec, "resources"):
             continue
-        for resource, only, path in _by_utilization(data):
+        for resource, only, path in (_by_utilization if known.kind == HPA else _by_kedas_triggers)(data):
             measured = [
                 container for container in workload.containers if not container.init and only in {"", container.name}
             ]
@@ -137,6 +131,14 @@ def _by_utilization(data: Data) -> Iterator[tuple[str, str, FieldPath]]:
         resource = mapping(metric.get("resource") or metric.get("containerResource"))
         if at(resource, "target", "type") == "Utilization":
             yield str(resource.get("name")), str(resource.get("container") or ""), path
+
+
+def _by_kedas_triggers(data: Data) -> Iterator[tuple[str, str, FieldPath]]:
+    """The same for a ScaledObject. Earlier versions of KEDA had the metric's type in ``metadata``."""
+    for path, trigger in members(data, (), "spec", "triggers"):
+        metric_type = trigger.get("metricType") or at(trigger, "metadata", "type")
+        if trigger.get("type") in ("cpu", "memory") and metric_type == "Utilization":
+            yield str(trigger["type"]), str(at(trigger, "metadata", "containerName") or ""), path
 
 
 def _fixed_replicas(audited: Audited) -> Iterator[Remark]:
@@ -246,8 +248,8 @@ RULES = (
         "metric-without-request",
         Severity.ERROR,
         "An HPA scales on a resource that has no request",
-        finds="A HorizontalPodAutoscaler has a `Utilization` target for CPU or memory, and a container of the pod "
-        "has no request, limit or LimitRange default for that resource.",
+        finds="A HorizontalPodAutoscaler or a KEDA ScaledObject has a `Utilization` target for CPU or memory, and a "
+        "container of the pod has no request, limit or LimitRange default for that resource.",
         reason="Utilization is a percentage of the request. One container without it makes the metric unknown for "
         "the whole pod, and the HPA does not scale on it.",
         mend="Set resources.requests for that resource in every container of the pod, sidecars included.",
@@ -304,7 +306,8 @@ RULES = (
         "replicas-reset",
         Severity.WARNING,
         "Both the manifest and an HPA set the replicas",
-        finds="A workload has `spec.replicas`, and is also the target of a HorizontalPodAutoscaler.",
+        finds="A workload has `spec.replicas`, and is also the target of a HorizontalPodAutoscaler or a KEDA "
+        "ScaledObject.",
         reason="Each apply scales the workload back to that number, also under peak load, until the HPA reacts.",
         mend="Remove spec.replicas from the workload; the HPA's minReplicas sets the minimum. The next apply can "
         "scale it to 1 until the HPA reacts.",

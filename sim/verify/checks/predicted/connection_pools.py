@@ -12,6 +12,7 @@ from sim.manifests.discover.connections.pools import Pool, pools_in
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
+from sim.manifests.read.autoscalers import AUTOSCALERS, autoscalers
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.discovered.capacity import ConnectionLimit
@@ -33,7 +34,7 @@ POOLS_EXCEED_LIMIT = Rule(
     reason='New pods get "too many connections" exactly when the load is highest and the HPA has scaled up.',
     mend="Lower the pool size, raise max_connections, or add a pooler such as PgBouncer or ProxySQL.",
 )
-_MAXIMUM_OF = {"HorizontalPodAutoscaler": ("maxReplicas", 1), "ScaledObject": ("maxReplicaCount", 100)}
+
 """The field of each kind of autoscaler, and its default."""
 
 
@@ -81,13 +82,9 @@ def connection_pool_results(inventory: Inventory) -> Iterator[Result]:
 
 def _demand(pool: Pool, inventory: Inventory) -> _Demand:
     workload = pool.workload
-    for scaler, data in inventory.of(*_MAXIMUM_OF):
-        kind, name = (at(data, "spec", "scaleTargetRef", key) for key in ("kind", "name"))
-        if (scaler.created_in, kind or "Deployment", name) == (workload.namespace, workload.id.kind, workload.name):
-            field, default = _MAXIMUM_OF[scaler.kind]
-            maximum = at(data, "spec", field)
-            pods = maximum if isinstance(maximum, int) else default
-            return _Demand(pool, pods, _surge(workload, pods, inventory), scaler)
+    for autoscaler in autoscalers(dict(inventory.of(*AUTOSCALERS))):
+        if autoscaler.target == (workload.namespace, workload.id.kind, workload.name):
+            return _Demand(pool, autoscaler.most, _surge(workload, autoscaler.most, inventory), autoscaler.id)
     return _Demand(pool, workload.replicas, _surge(workload, workload.replicas, inventory), None)
 
 
