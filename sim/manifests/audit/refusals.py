@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from sim.manifests.audit.answers import Answer, Asked, ServerAnswers, causes
 from sim.manifests.audit.audited import Audited
@@ -12,6 +13,7 @@ from sim.manifests.audit.rules.pod_security import POD_REFUSED
 from sim.manifests.audit.rules.quotas import QUOTA_EXCEEDED
 from sim.manifests.audit.rules.reading import REFUSED, SERVER_WARNING
 from sim.manifests.audit.rules.versions import NOT_SERVED
+from sim.manifests.audit.schema import has_field
 from sim.topology.validation.problems import spell_path
 
 
@@ -36,13 +38,27 @@ def with_answers(
         elif answer.subject not in explained:
             joined[REFUSED] += _remarks(answer, audited)
     joined[SERVER_WARNING] += (remark for answer in answers.warnings for remark in _remarks(answer, audited))
-    joined[REFUSED] = _without_effects_of_typos(joined[REFUSED])
+    refused = _without_effects_of_typos(joined[REFUSED])
+    joined[REFUSED] = [_unless_newer(remark, answers.version, audited) for remark in refused]
     return joined
+
+
+def _is_unknown_field(remark: Remark) -> bool:
+    """By the server's words."""
+    return bool(remark.path) and "".join(remark.facts.quotes).startswith("unknown field")
+
+
+def _unless_newer(remark: Remark, version: str, audited: Audited) -> Remark:
+    """The user's cluster may know a field that came after the version of sim's API server."""
+    if not (_is_unknown_field(remark) and has_field(audited.objects[remark.subject], remark.path)):
+        return remark
+    message = f"{remark.message}: it is newer than sim's API server, {version}"
+    return replace(remark, message=message, doubtful=True, fix="Check that your cluster's version has this field.")
 
 
 def _without_effects_of_typos(remarks: Sequence[Remark]) -> list[Remark]:
     """A misspelt key is an unknown field, and all that is required below the right one is missing, too."""
-    unknown = [remark for remark in remarks if remark.path and "".join(remark.facts.quotes).startswith("unknown field")]
+    unknown = [remark for remark in remarks if _is_unknown_field(remark)]
 
     def follows(remark: Remark) -> bool:
         absent = remark.facts.field.removeprefix(spell_path(remark.path)).lstrip(".").partition(".")[0]

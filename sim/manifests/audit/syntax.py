@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from sim.facts import Facts, Problem
 from sim.manifests.audit.remark import Remark
+from sim.manifests.audit.schema import remark_on, unknown_fields
 from sim.manifests.read.base64_values import base64_values, is_base64
 from sim.manifests.read.encrypted import is_unknown_value
 from sim.manifests.read.manifest_set import Manifest, ManifestSet
@@ -54,13 +55,31 @@ def check_syntax(found: ManifestSet) -> Syntax:
             _expect_containers(manifest)
         elif kind := _kind_meant_by(known):
             top.child("kind").refuse(f"{shown(known.kind)} is not a Kubernetes kind; did you mean '{kind}'?")
+        remarks = []
         for problem in top.document.problems:
             path = problem.path[len(top.path) :]
             facts = _facts_about(path, problem.message, manifest, is_served=is_served)
-            refused.append(Remark(known, f"{spell_path(path)}: {problem.message}", path, facts=facts))
+            remarks.append(Remark(known, f"{spell_path(path)}: {problem.message}", path, facts=facts))
         top.document.problems.clear()  # the members of a List share their document
+        refused += _with_unknown_fields(remarks, manifest)
         refused += _not_base64(manifest)
     return Syntax(policies, refused)
+
+
+def _with_unknown_fields(remarks: list[Remark], manifest: Manifest) -> list[Remark]:
+    """Each mistake once: the readers above know some unknown fields, and they miss the field that a typo stands for."""
+    reported = {remark.path for remark in remarks}
+    for field in unknown_fields(manifest.data):
+        if field.path not in reported:
+            meant = (*field.path[:-1], field.meant)
+            if not field.is_null:
+                remarks = [remark for remark in remarks if not _is_missing_at(remark, meant)]
+            remarks.append(remark_on(manifest.id, field))
+    return remarks
+
+
+def _is_missing_at(remark: Remark, path: FieldPath) -> bool:
+    return remark.facts.problem is Problem.FIELD_MISSING and remark.path[: len(path)] == path
 
 
 def _not_base64(manifest: Manifest) -> Iterator[Remark]:

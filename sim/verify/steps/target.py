@@ -12,6 +12,7 @@ from sim.result import Origin, Result
 from sim.verify.checks.accepted.target.applied import Applied, not_checked
 from sim.verify.checks.accepted.target.changes import change_results, rejection_results
 from sim.verify.checks.accepted.target.fit import ASKED_OF_A_SERVER, fit_results
+from sim.verify.checks.accepted.target.memory import memory_results
 from sim.verify.context import Verification
 from sim.verify.report.pictures.target import description_of, target_picture
 
@@ -25,6 +26,7 @@ def target_results(context: Verification, target: Target) -> Iterator[Result]:
     if len(units) > 1 or len(context.units) > 1:
         context.note(f"placed on the target: {', '.join(unit.name for unit in units)}")
     yield from change_results(target, applied)
+    yield from memory_results(target, applied)
     if context.server is False:
         for rule in ASKED_OF_A_SERVER:
             yield not_checked(rule, NotChecked.LEFT_OUT, "no API server was asked (--no-server)")

@@ -24,7 +24,10 @@ _VERSIONS = {
     "AppProject": "argoproj.io/v1alpha1",
     "TrafficSplit": "split.smi-spec.io/v1alpha2",
     "Rollout": "argoproj.io/v1alpha1",
-    "HTTPRoute": "gateway.networking.k8s.io/v1",
+    **dict.fromkeys(
+        ("Gateway", "ReferenceGrant", "HTTPRoute", "GRPCRoute", "TLSRoute", "TCPRoute", "UDPRoute"),
+        "gateway.networking.k8s.io/v1",
+    ),
 }
 
 
@@ -47,6 +50,22 @@ def workload(
 
 def service(name: str, port: str = "name: web, port: 80, targetPort: 8080") -> str:
     return manifest("Service", name, f"spec: {{selector: {{app: {name}}}, ports: [{{{port}}}]}}", labels=f"app: {name}")
+
+
+def gateway(listener: str = "name: http, port: 80, protocol: HTTP", namespace: str = "shop") -> str:
+    return manifest("Gateway", "edge", f"spec: {{gatewayClassName: a, listeners: [{{{listener}}}]}}", namespace)
+
+
+def route(
+    parent: str = "name: edge", *, backend: str = "", more: str = "", kind: str = "HTTPRoute", namespace: str = "shop"
+) -> str:
+    rules = f"rules: [{{backendRefs: [{{{backend}}}]}}], " if backend else ""
+    return manifest(kind, "web", f"spec: {{parentRefs: [{{{parent}}}], {rules}{more}}}", namespace)
+
+
+def grant(kind: str = "HTTPRoute", to: str = "kind: Service", namespace: str = "shop") -> str:
+    body = f"spec: {{from: [{{kind: {kind}, namespace: infra}}], to: [{{{to}}}]}}"
+    return manifest("ReferenceGrant", "infra", body, namespace)
 
 
 def _policy(name: str, app: str, rest: str) -> str:
@@ -167,6 +186,19 @@ MISTAKES = [
         "warning",
         "Service cart",
         manifest("HTTPRoute", "a", "spec: {rules: [{backendRefs: [{name: cart}]}]}"),
+    ),
+    ("route-not-accepted", "error", "the name https", gateway() + route("name: edge, sectionName: https")),
+    (
+        "reference-grant-missing",
+        "error",
+        "use Service web",
+        _SERVED + gateway(namespace="infra") + route(backend="name: web, namespace: shop, port: 80", namespace="infra"),
+    ),
+    (
+        "variable-not-text",
+        "error",
+        "not valid UTF-8",
+        manifest("Secret", "a", "data: {KEY: n/5B}") + workload("web", "envFrom: [{secretRef: {name: a}}]"),
     ),
     (
         "monitor-without-target",

@@ -14,6 +14,7 @@ from sim.cli.verify.command import verify_manifests
 URL = "https://git.example.com/team/deploy.git"
 GUESS = "a setting that sim chose"
 IN_GIT = {".git/config": f'[remote "origin"]\n\turl = {URL}\n', ".git/HEAD": "ref: refs/heads/main\n"}
+PROBE = {"tcpSocket": {"port": 80}}
 
 
 def made(version, kind, name, namespace=None, **rest):
@@ -34,7 +35,7 @@ def service(name, namespace=None, target="http", app=None):
 
 
 def app(name, namespace=None, target="http", selects=None):
-    return deployment(name, namespace) + service(name, namespace, target, selects)
+    return deployment(name, namespace, readinessProbe=PROBE) + service(name, namespace, target, selects)
 
 
 def kustomization(*resources, **more):

@@ -25,7 +25,8 @@ REFUSED = Rule(
     finds="A file is not valid YAML, or a strict server-side dry run rejects an object: an unknown field, a wrong "
     "type, an invalid quantity, a volumeMount without a volume. A duplicate key in a plain file is a warning, "
     "because kubectl uses the last value. Without an API server, only YAML, names, labels, selectors, ports, "
-    "base64 and NetworkPolicies are checked, and the rule never counts as passed.",
+    "base64, NetworkPolicies and the field names of Kubernetes' own kinds are checked, and the rule never counts as "
+    "passed. A field that may be newer than sim is a warning.",
     reason="`kubectl apply` applies the other objects and fails on this one, which leaves the release half deployed.",
     mend="Correct the reported field; `kubectl explain KIND.FIELD` shows its name and type.",
     check=lambda audited: audited.syntax.refused,

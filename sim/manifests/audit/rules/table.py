@@ -8,6 +8,7 @@ from sim.manifests.audit.rules import (
     custom_resources,
     data,
     erlang_cookie,
+    gateways,
     hosts,
     monitoring,
     permissions,
@@ -19,14 +20,15 @@ from sim.manifests.audit.rules import (
     reading,
     references,
     services,
+    variables,
     versions,
 )
 
 GROUPS = {
     "Reading and the API server": (*reading.RULES, *versions.RULES),
     "Admission": (*pod_security.RULES, *quotas.RULES),
-    "Services, routes and ports": (*services.RULES, *ports.RULES),
-    "References": (*references.RULES, *custom_resources.RULES),
+    "Services, routes and ports": (*services.RULES, *gateways.RULES, *ports.RULES),
+    "References": (*references.RULES, *variables.RULES, *custom_resources.RULES),
     "NetworkPolicies and host names": (*policies.RULES, *hosts.RULES, *monitoring.RULES),
     "Availability": (*budgets.RULES, *availability.RULES, *probes.RULES, *erlang_cookie.RULES),
     "Data, secrets and permissions": (*data.RULES, *permissions.RULES),

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from sim.facts import Facts
-from sim.manifests.discover.connections.dependencies import is_program
+from sim.manifests.discover.connections.dependencies import is_program, main_container
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.probes import probe_number
 from sim.result import Result, Rule, Severity, Step
+from sim.topology.plain import at
 
 EARLY_TRAFFIC = Rule(
     "traffic-before-ready",
@@ -21,6 +22,18 @@ EARLY_TRAFFIC = Rule(
     "waits 10 s or more. It is an error if requests to a new, Ready pod fail in a drill; with one replica, a warning.",
     reason="Each rollout sends requests to pods that are still starting, and stops the old pods meanwhile.",
     mend="Add a readinessProbe that passes only once the application can serve requests.",
+)
+PROBE_MISSING = Rule(
+    "readiness-probe-missing",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "The pods of a Service have no readiness probe",
+    promise="The pods of each Service have a readiness probe",
+    finds="A Service with a cluster IP selects long-running pods without a readiness probe, a startup probe or a "
+    "readiness gate. A server with a single pod is left out: no other pod could answer in its place.",
+    reason="A pod is Ready as soon as its process starts. The Service sends it requests before it listens, and a "
+    "rollout replaces working pods with ones that never do.",
+    mend="Add a readinessProbe on the port that the Service targets: httpGet on a health path, or else tcpSocket.",
 )
 _SLOW_START_THRESHOLD_S = 10
 
@@ -43,6 +56,37 @@ def predict_early_traffic(inventory: Inventory) -> Iterator[Result]:
                 place=inventory.locate(workload.id, *container.path, "livenessProbe"),
                 facts=Facts.about(delay_s, replicas_of=[workload.id]),
             )
+
+
+def missing_probes(inventory: Inventory) -> Iterator[Result]:
+    """One finding for each workload, unless ``predict_early_traffic`` says more about it."""
+    reported = {result.subject for result in predict_early_traffic(inventory)}
+    for service in inventory.services:
+        if service.headless or at(inventory.objects.get(service.id), "spec", "publishNotReadyAddresses"):
+            continue
+        for workload in service.workloads:
+            if str(workload.id) in reported or not _needs_a_probe(workload, inventory):
+                continue
+            # Also with a wrong targetPort, or correcting that would bring a new finding.
+            has_ports = any(container.ports for container in workload.containers)
+            if any(port.protocol == "TCP" and (has_ports or port.target_in(workload)) for port in service.ports):
+                reported.add(str(workload.id))
+                yield PROBE_MISSING.failed(
+                    workload.id,
+                    f"Service {service.id.name} sends requests to its pods as soon as they have started",
+                    place=inventory.locate(workload.id, *main_container(workload).path),
+                )
+
+
+def _needs_a_probe(workload: Workload, inventory: Inventory) -> bool:
+    """An operator gives its pods probes of its own."""
+    if workload.id.kind not in {"Deployment", "StatefulSet", "DaemonSet"} or workload.created_for:
+        return False
+    if not workload.replicas or all(container.init for container in workload.containers):
+        return False
+    if _waits_for_a_probe(workload) or workload.spec.get("readinessGates"):
+        return False
+    return workload.replicas > 1 or is_program(workload, inventory)
 
 
 def _waits_for_a_probe(workload: Workload) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.unit.samples.audit_mistakes import MISTAKES, manifest, service, workload
+from tests.unit.samples.audit_mistakes import MISTAKES, grant, manifest, service, workload
 from tests.unit.verify.advice.following import Case, Ways
 from tests.unit.verify.advice.workloads import (
     ON_PVC,
@@ -74,6 +74,9 @@ _WAYS: dict[tuple[str, str], Ways] = {
     ("selects-job", "Job shop/migrate get a share"): {"labels that the selector does not match": _OTHER_LABELS},
     ("selects-job", "count as available"): {"labels that the selector does not match": _OTHER_LABELS},
     ("backend-missing", "Service cart"): {"a Service in the route's own": f"+ {workload('cart')}{service('cart')}"},
+    ("route-not-accepted", "the name https"): {"Set sectionName": "https => http", "omit": ", sectionName: https => "},
+    ("reference-grant-missing", "use Service web"): {"Add a ReferenceGrant": f"+ {grant()}"},
+    ("variable-not-text", "not valid UTF-8"): {"in stringData": "data: {KEY: n/5B} => stringData: {KEY: 9ffe41}"},
     ("monitor-without-target", "no Service"): {"Match the Service's metadata.labels": "{app: web} => {app: db}"},
     ("headless-service-missing", "Service peers"): {"clusterIP: None": f"+ {headless('peers', 'db')}"},
     ("backend-port-unknown", "no port 8080, only 80 (web)"): {

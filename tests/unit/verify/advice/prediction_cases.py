@@ -37,6 +37,20 @@ def _secret_in_place_of(variable: str, value: str) -> str:
 
 PREDICTION_CASES = (
     Case(
+        "readiness-probe-missing",
+        "an application",
+        workload("web") + service("web"),
+        {"Add a readinessProbe": in_container("readinessProbe: {tcpSocket: {port: 8080}}")},
+    ),
+    Case(
+        "client-default-assumed",
+        "acks=all",
+        workload("db", "image: 'apache/kafka:4.1.0'", spec="replicas: 3", kind="StatefulSet")
+        + service("db", "port: 9092")
+        + workload("web", env(KAFKA_BROKERS="db:9092")),
+        {"KAFKA_ACKS=all": "env: [ => env: [{name: KAFKA_ACKS, value: all}, "},
+    ),
+    Case(
         "client-password-differs",
         "MySQL",
         _MYSQL + _client(DB_USER="till", DB_PASSWORD="other-one"),

@@ -61,7 +61,7 @@ _NOT_FOLLOWED = {
     "it is an option of the command": "source-unavailable",
     "the edit depends on the target": "target-no-room target-rollout-stalls target-hpa-maximum target-node-loss "
     "target-zone-loss target-preemption target-replicas-lowered target-rejects target-host-taken target-class-missing "
-    "target-api-missing",
+    "target-api-missing target-memory-overcommitted",
     "it changes sim.toml": "setting-unusable",
     "it changes a chart, and only Helm renders one": "value-ignored helm-value-without-effect rendering-restarts-pods",
 }

@@ -60,6 +60,19 @@ PREEMPTS = Rule(
     reason="Another workload loses pods because of this deployment, and may find no room for new ones.",
     mend="Add nodes, or give your pods a PriorityClass with preemptionPolicy Never.",
 )
+MAX_OVERCOMMIT = 1.1
+OVERCOMMITTED = Rule(
+    "target-memory-overcommitted",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "Memory limits exceed the target's nodes",
+    finds=f"With the manifests applied, the memory limits of all pods are more than {MAX_OVERCOMMIT:.0%} of the nodes' "
+    "allocatable memory, or those of one pod are of the largest node's. A container without a limit counts with its "
+    "request.",
+    reason="The scheduler counts only requests. When pods grow towards their limits, a node runs out of memory, and "
+    "pods that are within their limits are evicted or OOMKilled.",
+    mend="Bring resources.requests.memory and resources.limits.memory closer to what the pods use, or add nodes.",
+)
 LOWERS_REPLICAS = Rule(
     "target-replicas-lowered",
     Step.ACCEPTED,
