@@ -1,32 +1,35 @@
-"""``sim audit``: what in a folder of Kubernetes manifests would break in a cluster."""
+"""``sim audit``: step 1 of ``sim verify``, with a shorter output and no report folder."""
 
 from __future__ import annotations
 
 import tempfile
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
 import click
 
+from sim.acceptance import acceptances_of
 from sim.cli import options
-from sim.cli.api_server import api_server, manifest_options, settings_option
+from sim.cli.api_server import manifest_options, settings_option
 from sim.cli.output_file import write_output
 from sim.cli.terminal.echoing import echo_text, text_columns
-from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
-from sim.manifests.audit.audit import Audit, audit_manifests, audit_units, with_findings
-from sim.manifests.audit.model import Severity
-from sim.manifests.read.charts import ChartOptions
-from sim.manifests.units.finding import Unit, find_units, has_manifests
+from sim.cli.verify.command import EXIT_CODES, request_of, verification_of
+from sim.cli.verify.options import VerifyOptions, options_of
+from sim.cli.verify.output import showing_progress
+from sim.cli.verify.plan import Plan, make_plan, plan_without_settings, with_project_defaults
+from sim.errors import BadInput
+from sim.manifests.audit.model import Audit
+from sim.manifests.units.finding import has_manifests
 from sim.report.audit import WRITERS, audit_text
-from sim.report.redacted_results import redacted_results
-from sim.support.redaction import GATE
+from sim.result import Result
 from sim.support.settings.project import find_project
-from sim.topology.load import PACKAGED
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
+from sim.verdict import Status
+from sim.verify.pipeline import verify
+from sim.verify.report.audit import audit_of
 from sim.verify.sources import Sources
 
 _FILE = click.Path(path_type=Path, dir_okay=False)
@@ -38,7 +41,7 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
 @settings_option
 @options.topology_option
 @options.environment_option
-@click.option("--strict", is_flag=True, help="Warnings fail, too.")
+@click.option("--strict", is_flag=True, help="Warnings fail, too, and what was not checked is UNKNOWN.")
 @click.option("--all", "whole", is_flag=True, help="List every finding, not the first few of each rule.")
 @options.json_option
 @click.option("--sarif", type=_FILE, metavar="FILE", help="Write SARIF, too, which code hosts show beside the lines.")
@@ -63,21 +66,33 @@ def audit(
 
     Name a deployment of sim.toml, or kustomizations, Helm charts, folders and files that are deployed together; - reads
     a pipe. The default is that of sim.toml, else the current folder if it has manifests, else the documented platform.
-    Exit code 1 means that errors were found. 'sim docs RULE' explains a rule.
+    Rules and exit code are those of 'sim verify --only 1'. 'sim docs RULE' explains a rule.
     """
     if paths and options.names_topology():
         raise BadInput("PATH and --topology name two platforms.", next_step="give one of them")
     project = find_project()
-    if not paths and not options.names_topology() and not environment:
-        paths = list(project.deployments)[:1] or (["."] if has_manifests(Path()) else [])
-    if values and not paths:
+    is_documented = not paths and bool(options.names_topology() or environment)
+    if not paths and not is_documented and not project.deployments and not project.verify:
+        paths = ["."] if has_manifests(Path()) else []
+        is_documented = not paths
+    if values and is_documented:
         raise BadInput("Values are given, but no Helm chart.", next_step="name the chart's folder")
-    if paths:
-        sources = Sources(values=values, release=release, namespace=namespace, settings=settings)
-        found = audit_with_server(sources.with_arguments(paths, project).all_units(), server=server)
+    chosen = replace(
+        options_of("--only", "1"),
+        paths=tuple(paths),
+        values=values,
+        release=release,
+        namespace=namespace,
+        settings=settings,
+        server=server,
+        strict=strict,
+        no_topology=topology_path is None,  # no rule of step 1 needs sim's own, which is slow to load
+    )
+    if is_documented:
+        status, found = _audit_topology(chosen, topology_path, environment)
     else:
-        found = _audit_topology(topology_path, environment, server=server)
-    found = _redacted(found)
+        chosen = with_project_defaults(chosen)
+        status, found = _run_step_one(chosen, make_plan(chosen))
     for form, path in (("sarif", sarif), ("junit", junit)):
         if path is not None:
             write_output(path, WRITERS[form](found))
@@ -85,30 +100,37 @@ def audit(
         click.echo(WRITERS["json"](found))
     else:
         echo_text(audit_text(found, whole=whole, columns=text_columns()))
-    failed = found.count(Severity.ERROR) or (strict and found.count(Severity.WARNING))
-    if failed:
-        return EXIT_PLATFORM_FAILED
-    undecided = [result for result in found.unavailable if strict or not result.not_checked]
-    return EXIT_UNKNOWN if not found.objects or undecided else EXIT_PASS
+    return EXIT_CODES[status]
 
 
-def _redacted(found: Audit) -> Audit:
-    return replace(
-        found,
-        findings=redacted_results(found.findings),
-        unavailable=redacted_results(found.unavailable),
-        notes=tuple(map(GATE.redact, found.notes)),
-    )
+def _run_step_one(chosen: VerifyOptions, plan: Plan, in_source: Sequence[Result] = ()) -> tuple[Status, Audit]:
+    """Runs the pipeline of ``sim verify``, and returns its verdict and what it has found."""
+    with _folder_for_tracebacks() as folder, showing_progress() as progress:
+        # Only a server or a target takes long enough for progress to be worth a line.
+        is_slow = chosen.server or (plan.live.target and chosen.server is None)
+        context = verification_of(chosen, plan, folder, progress if is_slow else lambda _text: None)
+        context = replace(context, hooks=replace(context.hooks, findings_in_source=lambda _unit: in_source))
+        report = verify(context, replace(request_of(chosen, plan, None), saves=False), None)
+    if report.interrupted:
+        raise KeyboardInterrupt
+    return report.status, audit_of(report, plan.units, context.state.server_version)
 
 
-def audit_with_server(units: Sequence[Unit], *, server: bool | None) -> Audit:
-    """Audits the units. With None, an API server is asked if its image is present."""
-    with api_server(wanted=server if any(unit.manifests.read for unit in units) else False) as (api, why_not):
-        if api is None:
-            return audit_units(units, None, why_not)
-        from sim.backends.kubernetes.dry_run.objects import dry_run  # noqa: PLC0415 - slow to load
+@contextmanager
+def _folder_for_tracebacks() -> Iterator[Path]:
+    """It stays only if a step has written into it, after an internal error."""
+    folder = Path(tempfile.mkdtemp(prefix="sim-audit-"))
+    try:
+        yield folder
+    finally:
+        with suppress(OSError):
+            folder.rmdir()
 
-        return audit_units(units, partial(dry_run, api))
+
+def audit_manifests(root: Path, base: Path) -> Audit:
+    """Audits one path without an API server, settings or accepted findings. Raises BadInput."""
+    plan = plan_without_settings(Sources(paths=(root,), base=base))
+    return _run_step_one(options_of("--only", "1", "--no-server"), plan)[1]
 
 
 def audit_rendered(topology_path: Path | None, environment: EnvironmentName) -> tuple[Audit, Audit]:
@@ -117,15 +139,19 @@ def audit_rendered(topology_path: Path | None, environment: EnvironmentName) -> 
         return audit_manifests(overlay, root), audit_manifests(applications, root)
 
 
-def _audit_topology(topology_path: Path | None, environment: EnvironmentName, *, server: bool | None) -> Audit:
+def _audit_topology(
+    chosen: VerifyOptions, topology_path: Path | None, environment: EnvironmentName
+) -> tuple[Status, Audit]:
     from sim.backends.preparing import read_topology_file  # noqa: PLC0415 - slow to load, and a PATH needs none of it
     from sim.manifests.audit.topology_budgets import budget_findings  # noqa: PLC0415
+    from sim.topology.load import PACKAGED  # noqa: PLC0415
 
-    with _temporary_manifests(topology_path, environment) as (root, overlay, _):
-        found = audit_with_server(find_units([overlay], ChartOptions(), "", root), server=server)
     file = read_topology_file(topology_path)
-    chosen = file.topology.environments[chosen_environment(file.topology, environment)]
-    return with_findings(found, list(budget_findings(file.topology, chosen, file.text, str(topology_path or PACKAGED))))
+    documented = file.topology.environments[chosen_environment(file.topology, environment)]
+    in_source = list(budget_findings(file.topology, documented, file.text, str(topology_path or PACKAGED)))
+    with _temporary_manifests(topology_path, environment) as (root, overlay, _):
+        plan = plan_without_settings(Sources(paths=(overlay,), base=root), acceptances_of(None, find_project()))
+        return _run_step_one(chosen, plan, in_source)
 
 
 @contextmanager

@@ -11,7 +11,6 @@ from sim.report.explanation import docs_command
 from sim.report.findings_text import FindingsText
 from sim.report.groups import grouped
 from sim.report.junit import Case, Ending, Suite, write_junit
-from sim.report.labels import with_place
 from sim.report.printable import one_line
 from sim.report.sarif import sarif_result, write_sarif
 from sim.result import Result, Rule, Severity
@@ -26,7 +25,8 @@ def audit_text(audit: Audit, *, whole: bool = False, columns: int = 80) -> str:
     groups = grouped([finding for finding in audit.findings if whole or finding.severity is not Severity.NOTE])
     for group in groups:
         text.group(group, group.word)
-    text.listing("Not checked", [*map(with_place, audit.unavailable), *_not_checked(audit)])
+    text.listing("Unknown", list(_undecided(audit)))
+    text.listing("Not checked", [*map(_in_one_line, audit.unavailable), *_not_checked(audit)])
     text.listing("Notes", audit.notes)
     if groups:
         text.add(f"To explain a rule: {docs_command(groups[0].rule.name)}", dim=True)
@@ -36,27 +36,47 @@ def audit_text(audit: Audit, *, whole: bool = False, columns: int = 80) -> str:
     return str(text)
 
 
+def _undecided(audit: Audit) -> Iterator[str]:
+    yield from dict.fromkeys(map(_in_one_line, audit.undecided))
+
+
+def _in_one_line(result: Result) -> str:
+    """A result that is no finding may lack a place and a subject."""
+    line = ": ".join(filter(None, (str(result.place), result.subject, result.message)))
+    return f"{line.removesuffix('.')}. Try: {result.mend}" if result.mend else line
+
+
 def _not_checked(audit: Audit) -> Iterator[str]:
+    undecided = {result.rule for result in audit.undecided}
     names: dict[str, list[str]] = defaultdict(list)
     for rule, why in audit.not_checked.items():
-        names[why].append(rule.name)
+        if rule not in undecided:
+            names[why].append(rule.name)
     for why, rules in names.items():
         yield (f"{', '.join(rules) if len(rules) <= _NAMED_RULES else f'{len(rules)} rules'}: {why}")
 
 
 def _summary(audit: Audit) -> str:
-    errors, warnings = (counted(audit.count(severity), severity) for severity in (Severity.ERROR, Severity.WARNING))
-    passed = len(audit.judged) - len({finding.rule for finding in audit.findings})
+    errors = counted(audit.count(Severity.CRITICAL) + audit.count(Severity.ERROR), Severity.ERROR)
+    warnings = counted(audit.count(Severity.WARNING), Severity.WARNING)
+    passed = len(audit.judged) - len({finding.rule for finding in (*audit.findings, *audit.accepted)})
     rules = f"{passed} of {len(audit.judged) + len(audit.not_checked)} rules passed"
     rules += f", {len(audit.not_checked)} not checked" if audit.not_checked else ""
     server = f"; API server {audit.server}" if audit.server else ""
     notes = f", {counted(count, 'note')}" if (count := audit.count(Severity.NOTE)) else ""
+    notes += f", {len(audit.accepted)} accepted" if audit.accepted else ""
+    notes += f", {len(audit.undecided)} unknown" if audit.undecided else ""
     return f"{counted(audit.objects, 'object')}: {errors}, {warnings}{notes}; {rules}{server}"
 
 
 def _message(finding: Result) -> str:
     """With the next step, where that is not its rule's."""
     return finding.message if finding.mend == finding.rule.mend else f"{finding.message}. Try: {finding.mend}"
+
+
+def _gaps(audit: Audit) -> Iterator[str]:
+    yield from (f"unknown: {line}" for line in _undecided(audit))
+    yield from (f"not checked: {_in_one_line(result)}" for result in audit.unavailable)
 
 
 def _junit(audit: Audit) -> str:
@@ -69,7 +89,7 @@ def _junit(audit: Audit) -> str:
             lines.append(f"Explain: {docs_command(rule.name)}")
         name = f"{rule.name}: {rule.title}"
         text = "\n".join(lines)
-        if any(each.severity is Severity.ERROR for each in own):
+        if any(each.severity.is_error for each in own):
             return Case("manifests", name, Ending.FAILURE, lines[0], text)
         if rule in audit.not_checked:
             return Case("manifests", name, Ending.SKIPPED, f"not checked: {audit.not_checked[rule]}")
@@ -84,9 +104,7 @@ def _sarif(audit: Audit) -> str:
         {"level": "note", "message": {"text": f"not checked: {why}"}, "associatedRule": {"id": rule.name}}
         for rule, why in audit.not_checked.items()
     ]
-    not_checked += (
-        {"level": "note", "message": {"text": f"not checked: {with_place(each)}"}} for each in audit.unavailable
-    )
+    not_checked += ({"level": "note", "message": {"text": line}} for line in _gaps(audit))
     return write_sarif("sim audit", (*audit.judged, *audit.not_checked), results, not_checked)
 
 
@@ -110,7 +128,7 @@ def _json(found: Audit) -> str:
         "not_checked": {rule.name: why for rule, why in found.not_checked.items()},
         "server": found.server or None,
         "findings": findings,
-        "notes": [*found.notes, *(f"not checked: {with_place(each)}" for each in found.unavailable)],
+        "notes": [*found.notes, *_gaps(found)],
     }
     return json.dumps(document, indent=2, ensure_ascii=False)
 

@@ -13,7 +13,8 @@ from sim.checks.merging import ShardFolder
 from sim.errors import RigError
 from sim.history import read_history
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE, Record
-from sim.report.write import log_path, new_run_directory, point_latest, write_run
+from sim.report.folders import new_run_directory, point_latest
+from sim.report.write import log_path, write_run
 from sim.topology.model import Topology
 
 

@@ -1,20 +1,17 @@
-"""Writes each run's report into a new folder, and points the link ``latest`` to the newest.
+"""Writes a run's report into its folder.
 
 Every file is written under a temporary name and then renamed, so that readers never see an incomplete file.
 """
 
 from __future__ import annotations
 
-import contextlib
 import os
-import uuid
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from datetime import UTC, datetime
 from pathlib import Path
 from urllib.parse import quote
 
-from sim.errors import BadInput, RigError
+from sim.errors import RigError
 from sim.history import Observation, read_history
 from sim.record import HISTORY_FILE, RECORD_FILE, Record
 from sim.report.html import render_html
@@ -27,28 +24,6 @@ from sim.topology.model import Topology
 PAGE_FILE = "index.html"
 JUNIT_FILE = "junit.xml"
 LOGS_FOLDER = "logs"
-LATEST = "latest"
-
-_MOST_RUNS_A_SECOND = 1000
-
-
-def new_run_directory(reports_dir: Path, now: datetime) -> Path:
-    """Creates and returns a new folder whose name sorts by time. ``now`` must have a time zone."""
-    stamp = now.astimezone(UTC).strftime("%Y%m%dT%H%M%SZ")
-    try:
-        reports_dir.mkdir(parents=True, exist_ok=True)
-        for attempt in range(_MOST_RUNS_A_SECOND):
-            directory = reports_dir / (f"{stamp}-{attempt:03d}" if attempt else stamp)
-            # Creating the folder is the lock: of two runs in the same second, one gets this name and the other the
-            # next.
-            with contextlib.suppress(FileExistsError):
-                directory.mkdir()
-                return directory
-    except OSError as error:
-        raise BadInput(
-            f"{reports_dir} cannot hold reports ({error.strerror}).", next_step="give a writable folder with --report"
-        ) from error
-    raise RigError(f"{reports_dir} already holds {_MOST_RUNS_A_SECOND} runs of {stamp}.")
 
 
 def write_run(
@@ -91,36 +66,6 @@ def write_run(
 def log_path(server: str) -> str:
     """The path of a server's log within the run's folder. The name is quoted, so that the path cannot leave it."""
     return f"{LOGS_FOLDER}/{quote(server, safe='')}.log"
-
-
-def point_latest(reports_dir: Path, run_dir: Path) -> None:
-    """Points ``latest`` to ``run_dir`` atomically. Without symlink support it is a text file with the folder's name."""
-    pointer = reports_dir / LATEST
-    beside = reports_dir / f".{LATEST}-{uuid.uuid4().hex}"
-    try:
-        try:
-            beside.symlink_to(run_dir.name, target_is_directory=True)
-        except (OSError, NotImplementedError):
-            beside.write_text(f"{run_dir.name}\n", encoding="utf-8")
-        os.replace(beside, pointer)  # noqa: PTH105 - its atomicity is the point
-    except OSError as error:
-        beside.unlink(missing_ok=True)
-        raise RigError(
-            f"{pointer} could not be pointed to {run_dir.name} ({error.strerror}).",
-            next_step=f"remove {pointer}: sim creates this link itself",
-        ) from error
-
-
-def find_run(path: Path) -> Path:
-    """The folder of a run, also through a ``latest`` that is a text file. Raises BadInput for anything else."""
-    if path.is_file() and path.name == LATEST:
-        name = path.read_text(encoding="utf-8", errors="replace").strip()
-        path = path.parent / Path(name).name
-    if not path.is_dir():
-        raise BadInput(
-            f"{path} is not a run's folder.", next_step="give a folder that `sim run` wrote, such as reports/latest"
-        )
-    return path
 
 
 def _write(path: Path, text: str) -> None:

@@ -38,7 +38,8 @@ from sim.record import (
     Shard,
     StartupSpan,
 )
-from sim.report.write import point_latest, write_run
+from sim.report.folders import point_latest
+from sim.report.write import write_run
 from sim.run.attempts import images_of
 from sim.run.lanes import Step
 from sim.run.live_verdict import LiveVerdict, VerdictUpdate

@@ -16,7 +16,8 @@ from sim.backends.table import BACKENDS
 from sim.errors import BadInput
 from sim.not_checked import NotChecked
 from sim.record import BrokenPromise, LeftOut, Record, Shard
-from sim.report.write import PAGE_FILE, new_run_directory
+from sim.report.folders import new_run_directory
+from sim.report.write import PAGE_FILE
 from sim.run.batches import Batch, Division, divide
 from sim.run.execution import Keep, Output, Run
 from sim.run.expectation import Accepted, broken_promises, entries_of

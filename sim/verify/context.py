@@ -45,6 +45,8 @@ class Hooks:
     """Is called once the images are there, with those that run in place of others."""
     predict_upgrade: Callable[[Unit], Iterable[Result]] = lambda _unit: ()
     """What step 1 foresees of a unit's upgrade, where there is an old side."""
+    findings_in_source: Callable[[Unit], Iterable[Result]] = lambda _unit: ()
+    """What is wrong in the topology that a unit was rendered from, and shows in no manifest."""
     after_last_step: Callable[[], None] = lambda: None
     """Is called while the cluster is still there."""
     settle_values: Callable[[Verification, Earlier], None] = lambda _context, _earlier: None
@@ -72,6 +74,8 @@ class RunState:
     supplies: list[tuple[Unit, Supplies]] = field(default_factory=list, repr=False)
     """For :attr:`Verification.supplies`: those that have been worked out."""
     target: TargetPicture | None = None
+    server_version: str = ""
+    """That of the API server which step 1 has asked."""
     evidence: Callable[[], Evidence] | None = None
     """Returns what the live steps have seen so far; None until one of them has a cluster."""
     copy: int = FIRST_COPY

@@ -55,6 +55,8 @@ class Request:
     tracks_inputs: bool
     """False on a machine where sim's nodes cannot run: no later run could build on this one."""
     fix: bool
+    saves: bool = True
+    """Whether the folder gets what ``sim judge`` needs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,14 +78,14 @@ class _Outcome:
     interrupted: bool
 
 
-def verify(context: Verification, request: Request, tell: Callable[[Report], None]) -> Report:
+def verify(context: Verification, request: Request, tell: Callable[[Report], None] | None) -> Report:
     """Runs the steps and returns their report, free of secrets. After Ctrl-C it has what was found until then.
 
     ``tell`` gets the report so far whenever there may be more in it. It lacks the old side, which is verified last.
     """
     prepared = _prepare(context, request, tell)
     outcome = _run(prepared)
-    report = _conclude(prepared, outcome)
+    report = _conclude(prepared, outcome, saves=request.saves)
     if request.fix and not report.interrupted:
         from sim.verify.fixes.fix import with_fixes  # noqa: PLC0415 - only --fix needs its libraries
 
@@ -91,7 +93,7 @@ def verify(context: Verification, request: Request, tell: Callable[[Report], Non
     return report
 
 
-def _prepare(context: Verification, request: Request, tell: Callable[[Report], None]) -> _Prepared:
+def _prepare(context: Verification, request: Request, tell: Callable[[Report], None] | None) -> _Prepared:
     """Narrows the run for ``--since``, reads the old side for ``--against``, and sets the hooks. Raises BadInput."""
     guessed = {unit.name: Guessed.of(unit) for unit in context.units}
     asked = asked_of(context, has_chosen_units=bool(request.sources.units))
@@ -107,7 +109,9 @@ def _prepare(context: Verification, request: Request, tell: Callable[[Report], N
             context = narrowed.applied_to(context)
             context.state.replacements += narrowed.replacements
             saved = replace(saved, heading=replace(saved.heading, since=narrowed.since), carried=narrowed.carried)
-    hooks = replace(context.hooks, on_results=_reporting_hook(replace(saved, asked=None), tell))
+    hooks = context.hooks
+    if tell:
+        hooks = replace(hooks, on_results=_reporting_hook(replace(saved, asked=None), tell))
     comparison = None
     if request.baseline:
         comparison = Comparison.of(context, request.baseline)
@@ -137,7 +141,7 @@ def _run(prepared: _Prepared) -> _Outcome:
     return _Outcome(redacted, old_runs, interrupted)
 
 
-def _conclude(prepared: _Prepared, outcome: _Outcome) -> Report:
+def _conclude(prepared: _Prepared, outcome: _Outcome, *, saves: bool) -> Report:
     """Saves what ``sim judge`` and ``--since`` need, and returns the report. Raises RigError."""
     context = prepared.context
     today = _today()
@@ -158,7 +162,8 @@ def _conclude(prepared: _Prepared, outcome: _Outcome) -> Report:
         why_no_inputs=GATE.redact(why_no_inputs),
     )
     try:
-        save(context.folder, saved, evidence, context.topology_text)
+        if saves:
+            save(context.folder, saved, evidence, context.topology_text)
     except OSError as error:
         raise RigError(
             f"the report could not be written to {context.folder} ({error.strerror}).", next_step="free some disk space"

@@ -10,7 +10,7 @@ import click
 
 from sim.errors import BadInput
 from sim.record import RECORD_FILE, read_record
-from sim.report.write import find_run
+from sim.report.folders import find_run
 from sim.run.durations import MEASURED_FILE, Measured
 from sim.scenarios import SCENARIOS
 from tests.recordings.archive import RECORDINGS, SUFFIX, read_archive, read_run, recorded_names, write_archive

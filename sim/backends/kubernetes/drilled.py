@@ -12,8 +12,6 @@ from typing import TYPE_CHECKING, Protocol
 from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
 from sim.backends.images.reference import repository_of, short_reference
-from sim.backends.kubernetes.api import JSON_PATCH, NOT_FOUND, KubernetesApi
-from sim.backends.kubernetes.inspection.written_files import FileReader
 from sim.backends.kubernetes.permissions import Disruption
 from sim.backends.kubernetes.resources import NODES, Object, Resource, name_of, namespace_of, uid_of
 from sim.errors import Refused
@@ -21,6 +19,8 @@ from sim.servers.endpoint import Endpoint
 from sim.verdict import Fidelity
 
 if TYPE_CHECKING:
+    from sim.backends.kubernetes.api import KubernetesApi
+    from sim.backends.kubernetes.inspection.written_files import FileReader
     from sim.backends.kubernetes.nodes.pods import ControlGroup
     from sim.backends.kubernetes.processes import ProcessReader
     from sim.backends.power_loss import Canary
@@ -240,6 +240,8 @@ class DrilledCluster(Protocol):
 
 def apply_undo(api: KubernetesApi, undo: Undo) -> bool:
     """False where the object is gone or was changed since. Raises SimError."""
+    from sim.backends.kubernetes.api import JSON_PATCH, NOT_FOUND  # noqa: PLC0415 - step 1 needs no HTTP library
+
     try:
         api.request("PATCH", undo.path, list(undo.patch), headers={"Content-Type": JSON_PATCH})
     except Refused as error:

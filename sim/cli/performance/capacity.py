@@ -19,7 +19,7 @@ from sim.checks.capacity.stations import deployments
 from sim.cli import options
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
 from sim.report.capacity import document, lines, milliseconds, percent, rate, sources, verdict
-from sim.report.write import LATEST, find_run
+from sim.report.folders import LATEST, find_run
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
 

@@ -15,7 +15,7 @@ from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say
 from sim.clock import SystemClock
 from sim.errors import BadInput
-from sim.report.write import new_run_directory
+from sim.report.folders import new_run_directory
 from sim.run.execution import Run
 from sim.run.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
 from sim.run.selection import select

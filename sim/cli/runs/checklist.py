@@ -12,12 +12,11 @@ import click
 from sim.backends.preparing import StackOptions, available_kinds, planner, read_topology_file
 from sim.checks.comparison.runs import Repeat, run_folders
 from sim.cli import options
-from sim.cli.audit import audit_rendered
+from sim.cli.audit import audit_manifests, audit_rendered
 from sim.cli.output_file import write_output
 from sim.cli.runs.known_scenarios import known_scenarios
 from sim.cli.terminal.spinner import say
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
-from sim.manifests.audit.audit import audit_manifests
 from sim.manifests.render.documented import documented_images
 from sim.record import RECORD_FILE, TOPOLOGY_FILE, read_record
 from sim.report.checklist.boxes import BOXES, Phase

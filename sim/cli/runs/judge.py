@@ -15,9 +15,10 @@ from sim.checks.judging import exit_code, judge_run, same_result
 from sim.checks.merging import ShardFolder, check_mergeable, merge
 from sim.cli.runs.known_scenarios import known_scenarios, scenarios_option
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, ScenarioResult, plain, read_record, read_text
+from sim.report.folders import find_run
 from sim.report.merged import write_merged
 from sim.report.terminal import print_record
-from sim.report.write import PAGE_FILE, find_run
+from sim.report.write import PAGE_FILE
 from sim.scenario import Scenario
 from sim.scenarios import scenarios_for
 from sim.topology.load import parse_topology

@@ -13,8 +13,8 @@ import click
 from sim.checks.judging import exit_code
 from sim.cli.verify.output import print_report
 from sim.errors import EXIT_INTERRUPTED, BadInput, RigError
+from sim.report.folders import new_run_directory, point_latest
 from sim.report.printable import one_line
-from sim.report.write import new_run_directory, point_latest
 from sim.result import Result
 from sim.verdict import Status
 from sim.verify.report.formats.document import JSON_FILE, render_json, stored_steps

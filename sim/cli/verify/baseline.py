@@ -7,7 +7,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from sim.errors import BadInput
-from sim.report.write import find_run
+from sim.report.folders import find_run
 from sim.support.settings.project import find_project
 from sim.verify.report.formats.document import JSON_FILE, stored_steps
 from sim.verify.sources import Sources

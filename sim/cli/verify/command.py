@@ -21,7 +21,7 @@ from sim.cli.verify.output import kept_cluster_text, print_report, showing_progr
 from sim.cli.verify.plan import Plan, make_plan, with_project_defaults
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN
 from sim.manifests.discover.inventory import Inventory
-from sim.report.write import new_run_directory, point_latest
+from sim.report.folders import new_run_directory, point_latest
 from sim.verdict import Status
 from sim.verify.context import Hooks, RunState, Verification
 from sim.verify.images import notes_on_unmatched
@@ -30,8 +30,9 @@ from sim.verify.pipeline import Request, verify
 from sim.verify.report import write
 from sim.verify.report.formats.document import JSON_FILE
 from sim.verify.report.model import Report
+from sim.verify.upgrade.baseline import Baseline
 
-_EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
+EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
 Progress = Callable[[str], None]
 
 
@@ -96,7 +97,7 @@ def verify_manifests(**arguments: Any) -> int:
     _present(options, plan, finished)
     if finished.report.interrupted:
         raise KeyboardInterrupt
-    return _EXIT_CODES[finished.report.status]
+    return EXIT_CODES[finished.report.status]
 
 
 def _with_chosen_cluster(options: VerifyOptions, plan: Plan, progress: Progress) -> LiveOptions | None:
@@ -123,18 +124,8 @@ def _run(options: VerifyOptions, plan: Plan, progress: Progress) -> _Finished:
         baseline_of(options.against, plan.sources, deploys=plan.live.capabilities.deploys_workloads) as baseline,
         _report_folder(options.reports) as folder,
     ):
-        context = _verification(options, plan, folder, progress)
-        request = Request(
-            sources=plan.sources,
-            command=plan.command,
-            strict=options.strict,
-            why_no_topology=plan.compared.why_not,
-            acceptances=plan.acceptances,
-            baseline=baseline,
-            since=plan.since,
-            tracks_inputs=not plan.kind_advice,
-            fix=options.fix,
-        )
+        context = verification_of(options, plan, folder, progress)
+        request = request_of(options, plan, baseline)
         report = verify(context, request, telling_news(is_comparing=baseline is not None))
         return _Finished(report, folder, write.write_report(report, folder), context.state.kept_cluster)
 
@@ -156,7 +147,21 @@ def _present(options: VerifyOptions, plan: Plan, finished: _Finished) -> None:
         write_output(path, finished.files[COPIES[form]])
 
 
-def _verification(options: VerifyOptions, plan: Plan, folder: Path, progress: Progress) -> Verification:
+def request_of(options: VerifyOptions, plan: Plan, baseline: Baseline | None) -> Request:
+    return Request(
+        sources=plan.sources,
+        command=plan.command,
+        strict=options.strict,
+        why_no_topology=plan.compared.why_not,
+        acceptances=plan.acceptances,
+        baseline=baseline,
+        since=plan.since,
+        tracks_inputs=not plan.kind_advice,
+        fix=options.fix,
+    )
+
+
+def verification_of(options: VerifyOptions, plan: Plan, folder: Path, progress: Progress) -> Verification:
     compared = plan.compared
     local_command = plan.sources.command()
     if compared.topology is None:

@@ -233,3 +233,9 @@ def verify_options(command: options.Command) -> options.Command:
     for option in reversed(_OPTIONS):
         command = option(command)
     return command
+
+
+def options_of(*arguments: str) -> VerifyOptions:
+    """The options that ``sim verify`` has with these arguments."""
+    command = click.command()(verify_options(lambda: None))
+    return VerifyOptions(**command.make_context("verify", list(arguments)).params)

@@ -34,7 +34,8 @@ def say_units(units: Sequence[Unit], steps: Sequence[Step]) -> None:
     if len(units) == 1 and not units[0].guesses:
         return
     later_steps = ", and the others on the first" if has_live_step(steps) else ""
-    say(f"{len(units)} units. Steps 1 and 2 run on each{later_steps}:" if len(units) > 1 else "1 unit:")
+    static_steps = "Step 1 runs" if list(steps) == [Step.ACCEPTED] else "Steps 1 and 2 run"
+    say(f"{len(units)} units. {static_steps} on each{later_steps}:" if len(units) > 1 else "1 unit:")
     rows = unit_rows(units)
     for row in rows[:_LISTED_UNITS]:
         say(wrapped(one_line(str(row))))

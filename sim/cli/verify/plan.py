@@ -114,6 +114,23 @@ def make_plan(options: VerifyOptions) -> Plan:
     )
 
 
+def plan_without_settings(sources: Sources, acceptances: tuple[Acceptance, ...] = ()) -> Plan:
+    """Step 1 of manifests that ``sim.toml`` is not about, such as those that sim has rendered. Raises BadInput."""
+    units = sources.read()
+    _refuse_unusable(sources, units[0], "")
+    return Plan(
+        sources=sources,
+        units=units,
+        steps=(Step.ACCEPTED,),
+        compared=Compared(),
+        live=LiveOptions(),
+        acceptances=acceptances,
+        since=None,
+        command=Command(),
+        kind_advice="",
+    )
+
+
 def project_of(path: Path) -> Project:
     """The settings that describe the manifests: those of the current folder, or else those beside ``path``.
 

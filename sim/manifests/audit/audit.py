@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from pathlib import Path
 
 from sim import result
-from sim.errors import BadInput
 from sim.facts import Facts
 from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audited import Audited
@@ -17,60 +15,15 @@ from sim.manifests.audit.model import Audit, Remark, Rule, Severity
 from sim.manifests.audit.refusals import with_answers
 from sim.manifests.audit.rules.reading import REFUSED, RULE_OF_CAUSE, SERVER_WARNING
 from sim.manifests.audit.rules.table import RULES
-from sim.manifests.read.charts import ChartOptions
+from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import Cause, ManifestSet, Unread
-from sim.manifests.units.finding import Unit, find_units
-from sim.manifests.units.guesses import Guessed, survey_of, without_guessed_errors
-from sim.manifests.units.results import across
 from sim.result import Details, Origin, Place, Result
 from sim.verdict import Status
 
-__all__ = ["REFUSED", "RULES", "Audit", "audit_manifests", "audit_set", "audit_units", "auditor_of", "with_findings"]
+__all__ = ["REFUSED", "RULES", "Audit", "audit_set", "auditor_of", "in_order", "rank_of"]
 
 NOT_ASKED = "no API server was asked"
 _RANKS = {rule.name: rank for rank, rule in enumerate(RULES)}
-
-
-def audit_manifests(root: Path, base: Path) -> Audit:
-    """Audit one path without an API server. Raises BadInput as ``audit_units`` does."""
-    return audit_units(find_units([root], ChartOptions(), "", base))
-
-
-def audit_units(
-    units: Sequence[Unit], ask: Callable[[ManifestSet], ServerAnswers] | None = None, why_not: str = NOT_ASKED
-) -> Audit:
-    """Like ``audit_set``, for each on its own. Raises BadInput if there is nothing to audit."""
-    sets = [unit.manifests for unit in units]
-    base = units[0].base
-    if not any(manifests.read or manifests.unread for manifests in sets):
-        raise BadInput(
-            f"{', '.join(map(str, sets[0].paths))}: no Kubernetes objects.",
-            evidence="; ".join(sets[0].notes),
-            next_step="name a folder of manifests",
-        )
-    audits = [
-        audit_set(manifests, base, ask(manifests) if ask and manifests.read else None, why_not) for manifests in sets
-    ]
-    results = across([(unit, (*audit.findings, *audit.unavailable)) for unit, audit in zip(units, audits, strict=True)])
-    results = without_guessed_errors(results, {unit.name: Guessed.of(unit) for unit in units})
-    findings = _in_order(result for result in results if result.status is Status.FAIL)
-    failed = {finding.rule for finding in findings}
-    read = [audit for audit in audits if audit.objects] or audits
-    not_checked = {rule: why for audit in read for rule, why in audit.not_checked.items() if rule not in failed}
-    undecided = (result.rule for result in results if result.status is Status.UNKNOWN and result.rule.can_fail)
-    not_checked |= {rule: "its errors rest on a guess" for rule in undecided if rule not in failed}
-    notes = [survey_of([unit.name for unit in units], results)] if units[0].is_found else []
-    object_ids = {object_id for manifests in sets for object_id in manifests.objects}
-    return replace(
-        audits[0],
-        kinds=Counter(object_id.kind for object_id in object_ids),
-        judged=tuple(rule for rule in RULES if rule not in not_checked),
-        findings=findings,
-        notes=tuple(dict.fromkeys((*notes, *(note for audit in audits for note in audit.notes)))),
-        not_checked=not_checked,
-        server=next(filter(None, (audit.server for audit in audits)), ""),
-        unavailable=[result for result in results if result.status is Status.UNKNOWN],
-    )
 
 
 def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = None, why_not: str = NOT_ASKED) -> Audit:
@@ -78,9 +31,11 @@ def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = No
     return auditor_of(found, base)(answers, why_not)
 
 
-def auditor_of(found: ManifestSet, base: Path) -> Callable[[ServerAnswers | None, str], Audit]:
+def auditor_of(
+    found: ManifestSet, base: Path, inventory: Inventory | None = None
+) -> Callable[[ServerAnswers | None, str], Audit]:
     """Returns ``audit_set`` for before and after an API server has answered. The rules run only once."""
-    audited = Audited(found)
+    audited = Audited(found, inventory)
     remarks = {rule: list(dict.fromkeys(rule.check(audited))) if rule.check else [] for rule in RULES}
     return partial(_audit, audited, base, remarks)
 
@@ -109,16 +64,12 @@ def _audit(
         base=base,
         kinds=Counter(known.kind for known in found.objects),
         judged=tuple(rule for rule in RULES if rule not in not_checked and rule not in undecided),
-        findings=_in_order(findings),
+        findings=in_order(_distinct(findings)),
         notes=notes,
         not_checked=not_checked,
         server=answers.version if answers else "",
         unavailable=[result for result in unread if result.status is Status.UNKNOWN],
     )
-
-
-def with_findings(audit: Audit, more: Sequence[Result]) -> Audit:
-    return replace(audit, findings=_in_order([*audit.findings, *more]))
 
 
 def _not_checked(found: ManifestSet, answers: ServerAnswers | None, why_not: str) -> Iterator[tuple[Rule, str]]:
@@ -165,10 +116,15 @@ def _severity(rule: Rule, remark: Remark) -> Severity:
     return Severity.NOTE if remark.expected and not severity.is_error else severity
 
 
-def _in_order(findings: Iterable[Result]) -> list[Result]:
-    """Sorts the findings: each once, and errors first."""
-    distinct = {(*finding.key, finding.facts, finding.place, finding.units): finding for finding in findings}
-    return sorted(
-        distinct.values(),
-        key=lambda finding: (finding.severity.rank, _RANKS[finding.rule.name], finding.place.file, finding.place.line),
-    )
+def rank_of(rule: result.Rule) -> int:
+    """Its place in the table. The other rules of step 1 follow."""
+    return _RANKS.get(rule.name, len(_RANKS))
+
+
+def in_order(findings: Iterable[Result]) -> list[Result]:
+    """Sorts the findings, errors first."""
+    return sorted(findings, key=lambda finding: (finding.severity.rank, rank_of(finding.rule), finding.place))
+
+
+def _distinct(findings: Iterable[Result]) -> Iterable[Result]:
+    return {(*finding.key, finding.facts, finding.place): finding for finding in findings}.values()

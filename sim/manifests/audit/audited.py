@@ -13,7 +13,7 @@ from sim.manifests.audit.remark import Remark
 from sim.manifests.audit.syntax import Syntax, check_syntax
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.inventory import discover
+from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.pods import Pods
 from sim.manifests.read.chart_values import document_in
@@ -36,9 +36,9 @@ def members(value: Plain | Data, path: FieldPath, *keys: str) -> Iterator[tuple[
 
 
 class Audited:
-    def __init__(self, found: ManifestSet) -> None:
+    def __init__(self, found: ManifestSet, inventory: Inventory | None = None) -> None:
         self.found, self.objects = found, found.objects
-        self.inventory = discover(self.objects)
+        self.inventory = inventory or discover(self.objects)
         self.pods = Pods(self.objects, self.inventory.workloads, found.beyond)
         self._generators = PolicyGenerators(self.objects)
         self._by_kind: dict[str, list[tuple[ObjectId, Data]]] = defaultdict(list)

@@ -44,6 +44,7 @@ class Audit:
     ``kinds`` counts the objects. ``server`` is the version of the API server, if one was asked.
     A rule is either in ``judged``, or in ``not_checked`` with the reason. Only one in ``judged`` has findings.
     Their files are relative to ``base`` if they are below it. ``unavailable``: what is deployed, but could not be read.
+    A whole step 1 also has ``undecided`` results, which make it UNKNOWN, and ``accepted`` ones.
     """
 
     root: Path
@@ -55,6 +56,8 @@ class Audit:
     not_checked: Mapping[result.Rule, str] = field(default_factory=dict)
     server: str = ""
     unavailable: Sequence[Result] = ()
+    undecided: Sequence[Result] = ()
+    accepted: Sequence[Result] = ()
 
     @property
     def objects(self) -> int:

@@ -11,11 +11,17 @@ from sim.support.gated_output import write_gated
 from sim.verify.report.formats.document import JSON_FILE, render_json
 from sim.verify.report.formats.junit import render_junit
 from sim.verify.report.formats.markdown import render_markdown
-from sim.verify.report.formats.page import render_page
 from sim.verify.report.formats.sarif import render_sarif
 from sim.verify.report.journey_drafts import DRAFTS_FILE
 from sim.verify.report.model import Report
 from sim.verify.report.supplied import SUPPLY_FILE
+
+
+def _render_page(report: Report) -> str:
+    from sim.verify.report.formats.page import render_page  # noqa: PLC0415 - slow to load, and sim audit writes none
+
+    return render_page(report)
+
 
 PAGE_FILE = "index.html"
 JUNIT_FILE = "junit.xml"
@@ -25,7 +31,7 @@ WRITERS: Mapping[str, tuple[str, Callable[[Report], str]]] = {
     "junit": (JUNIT_FILE, render_junit),
     "sarif": (SARIF_FILE, render_sarif),
     "markdown": (MARKDOWN_FILE, render_markdown),
-    "html": (PAGE_FILE, render_page),
+    "html": (PAGE_FILE, _render_page),
 }
 """Each format, by the name of its option: its file in the report's folder, and its writer."""
 

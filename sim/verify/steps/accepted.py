@@ -17,6 +17,7 @@ from sim.manifests.units.results import across
 from sim.not_checked import NotChecked
 from sim.result import Origin, Result, Step, has_live_step
 from sim.support.settings.supply_settings import SupplySettings
+from sim.verdict import Status
 from sim.verify.checks.accepted.accounts import account_results
 from sim.verify.checks.accepted.chart_values import chart_value_results
 from sim.verify.checks.accepted.jobs import job_results
@@ -41,7 +42,7 @@ class _Checked:
     @classmethod
     def of(cls, context: Verification, unit: Unit) -> _Checked:
         others = () if _is_empty(context, unit) else tuple(_results_beside_audit(context, unit))
-        return cls(unit, auditor_of(unit.manifests, unit.base), others)
+        return cls(unit, auditor_of(unit.manifests, unit.base, unit.inventory), others)
 
 
 @dataclass(slots=True)
@@ -115,9 +116,10 @@ def _results(context: Verification, checked: _Checked, asked: _Asked) -> Iterato
     audit = checked.audit(answers, asked.why_not)
     yield from (*audit.findings, *audit.unavailable)
     context.state.notes += audit.notes
+    context.state.server_version = context.state.server_version or audit.server
     if _is_empty(context, checked.unit):
         return
-    failed = {finding.rule for finding in audit.findings}
+    failed = {finding.rule for finding in (*audit.findings, *checked.others) if finding.status is Status.FAIL}
     for rule in audit.judged:
         if rule not in failed:
             yield rule.passed("", f"Not found: {rule.title[0].lower()}{rule.title[1:]}")
@@ -153,6 +155,7 @@ def _results_beside_audit(context: Verification, unit: Unit) -> Iterator[Result]
     yield from job_results(unit.inventory)
     yield from (result for predict in PREDICTIONS for result in predict(unit.inventory))
     yield from context.hooks.predict_upgrade(unit)
+    yield from context.hooks.findings_in_source(unit)
     yield from chart_value_results(unit.manifests, unit.values, unit.base)
     yield from rendering_results(unit.manifests, unit.base)
 

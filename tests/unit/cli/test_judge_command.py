@@ -16,7 +16,8 @@ from sim.cli.runs.judge import judge
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE
-from sim.report.write import point_latest, write_run
+from sim.report.folders import point_latest
+from sim.report.write import write_run
 from sim.scenario import Evidence, Scenario
 from sim.topology.load import load_topology, topology_text
 from sim.verdict import Verdict, failed, passed

@@ -12,8 +12,9 @@ from click.testing import CliRunner
 
 from sim.cli.audit import audit
 from sim.errors import BadInput
-from sim.manifests.audit.audit import RULES, Audit, audit_manifests
+from sim.manifests.audit.audit import RULES, Audit
 from tests.unit.samples.audit_mistakes import MISTAKES
+from tests.unit.samples.auditing import audit_manifests
 
 _RBAC = "rbac.authorization.k8s.io"
 _CLAIM = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
@@ -37,6 +38,7 @@ def _valid_objects() -> dict[str, dict]:
         "ports": [{"name": "http", "containerPort": 80}],
         "resources": {"requests": {"cpu": "100m", "memory": "1Gi"}, "limits": {"memory": "1Gi"}},
         "securityContext": security,
+        "readinessProbe": {"tcpSocket": {"port": 80}},
         "envFrom": [{"configMapRef": {"name": "settings"}}, {"secretRef": {"name": "password"}}],
     }
     labels = {"app": "web"}
@@ -220,7 +222,7 @@ def test_folder_with_manifests_of_two_environments_is_audited_one_by_one(tmp_pat
         folder.mkdir()
         (folder / "a.yaml").write_text(yaml.safe_dump(_object("v1", "ConfigMap", "settings", data={"a": value})))
     found = audit_manifests(tmp_path, tmp_path)
-    assert (found.findings, found.notes[0].endswith("no error in production, staging")) == ([], True)
+    assert (found.findings, "of the 2 units" in found.notes[0]) == ([], True)
 
 
 @pytest.mark.parametrize(

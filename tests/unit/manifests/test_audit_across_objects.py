@@ -13,7 +13,7 @@ from click.testing import CliRunner
 
 from sim.cli.audit import audit
 from sim.manifests.audit.answers import Answer, Asked, ServerAnswers, causes
-from sim.manifests.audit.audit import REFUSED, Audit, audit_manifests, audit_set
+from sim.manifests.audit.audit import REFUSED, Audit, audit_set
 from sim.manifests.audit.topology_budgets import budget_findings
 from sim.manifests.read.paths import read_paths
 from sim.report.audit import audit_text
@@ -22,6 +22,7 @@ from sim.topology.object_id import ObjectId
 from sim.topology.policy.label_index import LabelIndex
 from sim.topology.policy.objects import LabelSelector, Operator, Requirement
 from tests.unit.samples.audit_mistakes import CORRECT, MISTAKES, manifest, service, workload
+from tests.unit.samples.auditing import audit_manifests
 
 _WEB = ObjectId("shop", "Deployment", "web", "apps")
 
@@ -90,7 +91,7 @@ def test_overlays_are_audited_one_by_one_beside_one_that_does_not_build(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for name, text in {
-        "one": workload("web") + service("web"),
+        "one": workload("web", "readinessProbe: {tcpSocket: {port: 8080}}") + service("web"),
         "two": service("web", "port: 81"),
         "broken": "",
     }.items():
@@ -117,7 +118,7 @@ def test_rule_is_not_passed_without_evidence(tmp_path: Path) -> None:
         in _audit(tmp_path, workload("web"), ServerAnswers("v1", unchecked={_WEB: "why"})).not_checked[REFUSED]
     )
     (tmp_path / "app.yaml").write_text("apiVersion: v1\nkind: Service\nspec: [")
-    assert audit_manifests(tmp_path, tmp_path).judged == (REFUSED,)
+    assert audit_manifests(tmp_path, tmp_path).judged == [REFUSED]
 
 
 def test_server_has_the_last_word_on_an_object_and_its_pods(tmp_path: Path) -> None:

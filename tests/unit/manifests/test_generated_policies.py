@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.manifests.audit.audit import audit_manifests
 from tests.unit.samples.audit_mistakes import manifest, service, workload
+from tests.unit.samples.auditing import audit_manifests
 
 _BLOCKED = (
     workload("web", "env: [{name: DB_HOST, value: 'db:80'}]")

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from sim.manifests.audit.audit import audit_manifests
 from sim.manifests.read.values import amount
 from sim.topology.marked_yaml import Plain
 from sim.topology.quantities import parse_cpu_cores, parse_duration_s, parse_memory_bytes
 from tests.unit.samples.audit_mistakes import manifest, workload
+from tests.unit.samples.auditing import audit_manifests
 
 
 @pytest.mark.parametrize(

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from sim.manifests.audit.audit import audit_manifests
 from sim.verify.deployment.service_ports import _attempts
 from tests.unit.samples.audit_mistakes import manifest, service, workload
+from tests.unit.samples.auditing import audit_manifests
 from tests.unit.samples.verifications.verify_sample import inventory_of
 
 _WORKING = "name: web, port: 80, targetPort: http"

@@ -11,7 +11,8 @@ import pytest
 
 from sim.errors import BadInput, RigError
 from sim.record import read_record
-from sim.report.write import find_run, log_path, new_run_directory, point_latest, write_run
+from sim.report.folders import find_run, new_run_directory, point_latest
+from sim.report.write import log_path, write_run
 from tests.unit.samples.report_sample import sample_record, sample_topology
 
 NOW = datetime(2026, 11, 3, 9, 15, 2, tzinfo=UTC)

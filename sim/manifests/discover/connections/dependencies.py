@@ -6,10 +6,10 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from sim.manifests.discover.connections.addresses import addresses_in
-from sim.manifests.discover.connections.hosts import by_name, is_in_cluster, resolve
+from sim.manifests.discover.connections.hosts import Services, by_name, is_in_cluster, resolve
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Workload
+from sim.manifests.discover.model import Service, Workload
 from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.values import texts
 from sim.servers.discovered.container import Container, parse_image, text_of
@@ -53,7 +53,7 @@ def named_in(text: str, workload: Workload, container: Container, inventory: Inv
     variables = set(_VARIABLE.findall(text))
     own = (host for host in inventory.hosts if (host.workload.id, host.container) == (workload.id, container.name))
     found = {target.id for host in own if host.variable in variables for target in host.targets}
-    return (found | _hosts_in([text], workload, inventory)) - {workload.id}
+    return (found | _hosts_in([text], workload, by_name(inventory.services), inventory.services)) - {workload.id}
 
 
 def probe_text(container: Container, probe: str) -> str:
@@ -79,10 +79,12 @@ def with_scripts(command: str, container: Container) -> str:
 
 
 def dependencies(inventory: Inventory) -> dict[ObjectId, set[ObjectId]]:
-    found = {workload.id: _hosts_in(_texts(workload), workload, inventory) for workload in inventory.workloads}
+    named = by_name(inventory.services)
+    outside = [service for service in inventory.services if service.outside_names]
+    found = {workload.id: _hosts_in(_texts(workload), workload, named, outside) for workload in inventory.workloads}
     for host in inventory.hosts:
         found[host.workload.id] |= {target.id for target in host.targets}
-    return {known: named - {known} for known, named in found.items()}
+    return {known: needed - {known} for known, needed in found.items()}
 
 
 def likely_dependencies(inventory: Inventory, cron_jobs: Collection[ObjectId] = ()) -> dict[ObjectId, set[ObjectId]]:
@@ -157,15 +159,14 @@ def _texts(workload: Workload) -> Iterable[str]:
         yield from (variable.text or "" for variable in container.variables.values())
 
 
-def _hosts_in(written: Iterable[str], workload: Workload, inventory: Inventory) -> set[ObjectId]:
+def _hosts_in(written: Iterable[str], workload: Workload, named: Services, outside: Iterable[Service]) -> set[ObjectId]:
     parts = list(written)
     text = "\n\0".join(parts)
     hosts = {address.host for part in parts for address in addresses_in(part) if address.host}
     hosts.update(before or after for before, after in _AS_A_HOST.findall(text))
-    named = by_name(inventory.services) if hosts else {}
     services = [resolve(host, workload.namespace, named) for host in hosts]
     # The name of a host outside is no ordinary word, so it counts wherever it stands.
-    for service in inventory.services:
+    for service in outside:
         is_named = any(_has_name(text, name) for name in service.outside_names)
         if is_named:
             services.append(service)

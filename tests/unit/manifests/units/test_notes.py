@@ -146,7 +146,7 @@ def test_only_a_warning_fails_with_strict(environment, fails):
     found = verified(_environments(environment), ".", "--strict")
     assert (found.report["verdict"] == "FAIL") is fails
     assert ("<failure" in next(LATEST.glob("*.xml")).read_text()) is fails
-    assert _sim(audit, ".", "--no-server", "--strict")[0] == int(fails)
+    assert _sim(audit, ".", "--no-server", "--strict")[0] == found.exit_code
 
 
 def test_the_audit_lists_a_note_with_all():

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from sim.facts import NO_FACTS, Facts, Problem
-from sim.manifests.audit.audit import audit_manifests
 from sim.not_checked import NotChecked
 from sim.result import Origin, Result, Rule, Severity, Step
 from sim.verdict import Fidelity
@@ -21,6 +20,7 @@ from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.recovery import NO_RETURN
 from sim.verify.earlier_releases import with_facts
+from tests.unit.samples.auditing import audit_manifests
 from tests.unit.samples.repositories import deployment
 
 _DB = "Deployment shop/db"

@@ -10,7 +10,7 @@ import click
 import pytest
 
 from sim.facts import Facts, Problem
-from sim.manifests.audit.audit import RULES, audit_manifests
+from sim.manifests.audit.audit import RULES
 from sim.report.groups import Alike
 from sim.result import Place, Result, Severity, Step, StepRun, unfinished
 from sim.verify.causes.edits import RULE_ORDER
@@ -34,6 +34,7 @@ from sim.verify.report.model import Against, Report
 from sim.verify.report.repeat_command import Command
 from sim.verify.report.rows import ServerRow
 from tests.bench.manifests.causes import large_report
+from tests.unit.samples.auditing import audit_manifests
 
 _WEB, _DB, _POLICY = "Deployment shop/web", "Deployment shop/db", "NetworkPolicy shop/open"
 _AUDIT = {rule.name: rule for rule in RULES}

@@ -7,13 +7,13 @@ from dataclasses import replace
 import pytest
 
 from sim.facts import Facts, Problem
-from sim.manifests.audit.audit import audit_manifests
 from sim.result import Result, Rule, Severity, Step
 from sim.verify.causes.links import LINKS
 from sim.verify.causes.tracer import Tracer
 from sim.verify.checks.isolated.host_names import UNREACHABLE
 from sim.verify.checks.starts.service_ports import DEAD_PORT
 from sim.verify.checks.starts.workloads import NOT_STARTED
+from tests.unit.samples.auditing import audit_manifests
 from tests.unit.samples.repositories import deployment, made, service
 
 _WEB = "Deployment web"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.manifests.audit.audit import audit_units
+from sim.manifests.audit.audit import audit_set
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.support.redaction import GATE
 from tests.unit.samples.verifications.verify_live_sample import deployment, made
@@ -17,7 +17,7 @@ def secret(name, *keys, namespace="shop", kind="Secret"):
 
 
 def severities(folder, *objects):
-    findings = audit_units([unit_of(folder, *objects)]).findings
+    findings = audit_set(unit_of(folder, *objects).manifests, folder).findings
     return [each.severity.value for each in findings if each.rule.name == "reference-missing"]
 
 

@@ -10,7 +10,6 @@ import yaml
 from sim.checks import operations as ledger
 from sim.facts import Problem
 from sim.history import Outcome
-from sim.manifests.audit.audit import audit_manifests
 from sim.manifests.audit.storage_advice import persistence_fix
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.subjects import Subjects
@@ -20,6 +19,7 @@ from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.events import operations as ops
 from sim.verify.report.causes import cause_keys, causes_of
 from sim.verify.saved.inventory import Places, reduced
+from tests.unit.samples.auditing import audit_manifests
 from tests.unit.samples.verifications.verify_live_sample import NOT_READY, Object, deployment, inventory_of, made, seen
 from tests.unit.verify.checks.survives.clients_helpers import SERVICE, STORE, WEB, request, stuck, turn
 from tests.unit.verify.checks.survives.survives_helpers import with_ledger
