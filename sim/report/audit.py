@@ -6,6 +6,7 @@ import json
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
 
+from sim import acceptance
 from sim.manifests.audit.model import Audit
 from sim.report.explanation import docs_command
 from sim.report.findings_text import FindingsText
@@ -38,6 +39,8 @@ def audit_text(audit: Audit, *, whole: bool = False, columns: int = 80) -> str:
 
 def _undecided(audit: Audit) -> Iterator[str]:
     yield from dict.fromkeys(map(_in_one_line, audit.undecided))
+    for entry in dict.fromkeys(result.entry for result in audit.undecided if result.entry):
+        yield f"or accept it in {acceptance.FILE}: rule {acceptance.NOT_VERIFIED}, subject {json.dumps(entry)}"
 
 
 def _in_one_line(result: Result) -> str:

@@ -10,6 +10,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import amount
 from sim.manifests.target.model import Target, workload_of
 from sim.manifests.target.stripping import in_target
+from sim.not_checked import NotChecked
 from sim.result import Result
 from sim.support.wording import counted
 from sim.topology.marked_yaml import Plain
@@ -38,7 +39,11 @@ def memory_results(target: Target, applied: Applied) -> Iterator[Result]:
     nodes = _node_sizes(target)
     workloads = _lasting_workloads(applied)
     if not nodes or not workloads:
-        yield not_checked(OVERCOMMITTED, "There is no node with a known size, or no long-running pod to place on one.")
+        yield not_checked(
+            OVERCOMMITTED,
+            NotChecked.NOTHING_TO_TEST,
+            "There is no node with a known size, or no long-running pod to place on one.",
+        )
         return
     own = [(workload, _memory_of(dict(workload.spec), _pods_of(workload, len(nodes)))) for workload in workloads]
     total = sum((memory for _, memory in own), _Memory())
@@ -54,7 +59,9 @@ def memory_results(target: Target, applied: Applied) -> Iterator[Result]:
     if failures:
         yield from failures
     elif target.of("Node") and not target.lists("Pod"):
-        yield not_checked(OVERCOMMITTED, "The target has no pods, so the limits on its nodes are not known.")
+        yield not_checked(
+            OVERCOMMITTED, NotChecked.NO_ACCESS, "The target has no pods, so the limits on its nodes are not known."
+        )
     else:
         yield OVERCOMMITTED.passed("", f"The memory limits are {total.limit_bytes / available_bytes:.0%} of the nodes.")
 
