@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from sim.manifests.read.objects import Objects
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at, mapping
@@ -35,7 +34,7 @@ def scale_target(known: ObjectId, data: Mapping[str, Plain]) -> ScaleTarget:
     return known.created_in, _KEDAS_KINDS.get(kind, kind) if known.kind == SCALED_OBJECT else kind, name
 
 
-def autoscalers(objects: Objects) -> Iterator[Autoscaler]:
+def autoscalers(objects: Mapping[ObjectId, Mapping[str, Plain]]) -> Iterator[Autoscaler]:
     """Yields those that set a workload's replicas. A ScaledObject that is paused without a number leaves them alone."""
     for known, data in objects.items():
         if known.kind == HPA:

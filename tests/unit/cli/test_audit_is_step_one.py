@@ -14,7 +14,7 @@ from tests.unit.verify.advice.prediction_cases import PREDICTION_CASES
 _HEALTHY = workload("web", "readinessProbe: {tcpSocket: {port: 8080}}") + service("web")
 _WRONG_PASSWORD = next(case.manifests for case in PREDICTION_CASES if case.rule == "client-password-differs")
 _ACCEPTED = "- {rule: client-password-differs, subject: '*', reason: the image has its own%s}\n"
-_WITH_REMOTE_BASE = "resources: [app.yaml, https://git.example.com/team/base]"
+_NOT_PULLED = [{"name": "db", "version": "1.0.0", "repository": "oci://example.invalid/charts"}]
 _DEPLOYMENT = '[deployments.live]\npaths = ["k8s"]\n'
 _NODE = manifest("Node", "one", "status: {allocatable: {cpu: '2', memory: 4Gi, pods: '110'}}", namespace="")
 _ON_TARGET = {
@@ -39,7 +39,7 @@ _EXIT_CODES = {
     "no object": ({"k8s/app.yaml": "a: b"}, ["k8s"], 2),
     "no such path": ({}, ["k8s"], 2),
     "broken YAML": ({"k8s/app.yaml": f"{_HEALTHY}---\nkind: ["}, ["k8s"], 1),
-    "an unread source": ({"k8s/app.yaml": _HEALTHY, "k8s/kustomization.yaml": _WITH_REMOTE_BASE}, ["k8s"], 3),
+    "an unread source": (chart("web", app("web"), dependencies=_NOT_PULLED), ["web"], 3),
     "a guess": (chart("charts/web", app("web", target="htp")), ["."], 3),
     "the default deployment": ({"sim.toml": _DEPLOYMENT, "k8s/app.yaml": _HEALTHY, "old.yaml": service("a")}, [], 0),
     "the default paths": ({"sim.toml": 'verify = ["k8s"]', "k8s/app.yaml": _HEALTHY, "old.yaml": service("a")}, [], 0),
