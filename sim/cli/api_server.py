@@ -1,4 +1,4 @@
-"""The options that ``sim audit`` and ``sim diff`` share, and the API server that both ask."""
+"""The options that ``sim audit`` and ``sim diff`` share, and the API server that ``sim diff`` asks."""
 
 from __future__ import annotations
 

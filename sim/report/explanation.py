@@ -21,8 +21,8 @@ _HEAD = """\
 
 Written by `sim render audit-rules`; do not edit. `sim docs RULE` prints one rule.
 
-[`sim audit`](audit.md) checks the rules under the headings that begin with "Audit".
-[`sim verify`](../guides/verify.md) checks those in its step 1, and all the others.
+[`sim verify`](../guides/verify.md) checks them all. [`sim audit`](audit.md) checks those of its step 1, which include
+the rules under the headings that begin with "Audit".
 
 | Severity | Meaning | Exit code |
 | --- | --- | --- |

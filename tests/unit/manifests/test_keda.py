@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
+from sim.manifests.read.autoscalers import HPA
 from sim.manifests.target.model import hpa_bounds
 from sim.topology.object_id import ObjectId
+from sim.verify.checks.documented.platform import availability_differences
 from sim.verify.deployment.adaptations import Supply, adapt
 from tests.unit.samples.audit_mistakes import manifest, workload
 from tests.unit.verify.advice.following import inventory_in, step_1
@@ -58,3 +62,17 @@ def test_the_live_steps_and_the_target_have_its_bounds(tmp_path, scaled, bounds)
 )
 def test_the_rules_about_hpas_hold_for_it(tmp_path, text, rules):
     assert [result.rule.name for result in step_1(tmp_path, text)] == rules
+
+
+@pytest.mark.parametrize(("fewest", "status"), [(2, "PASS"), (1, "FAIL")])
+def test_it_stands_for_a_documented_hpa(tmp_path, fewest, status):
+    documented = "minReplicas: 2, maxReplicas: 4, targetCPUUtilizationPercentage: 70, scaleTargetRef: {name: web}"
+    trigger = "triggers: [{type: cpu, metricType: Utilization, metadata: {value: '70'}}]"
+    sides = SimpleNamespace(
+        documented=inventory_in(tmp_path, workload("web") + manifest(HPA, "web", f"spec: {{{documented}}}")),
+        found=inventory_in(
+            tmp_path, workload("web") + _scaled(f"minReplicaCount: {fewest}, maxReplicaCount: 4, {trigger}")
+        ),
+    )
+    pair = SimpleNamespace(**{side: SimpleNamespace(workload=own.workloads[0]) for side, own in vars(sides).items()})
+    assert [result.status for result in availability_differences(pair, sides)] == [status]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
 from typing import NamedTuple
 
 from sim.facts import Facts
@@ -12,6 +13,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.scaling import replica_obstacle
+from sim.manifests.read.autoscalers import SCALED_OBJECT, autoscalers
 from sim.manifests.read.budgets import budget_over
 from sim.manifests.read.values import entries, mapping, selector
 from sim.result import Place, Result, Severity
@@ -156,7 +158,22 @@ def _specs(inventory: Inventory, kind: str, namespace: str) -> Iterator[_Object]
 
 def _autoscaler(inventory: Inventory, workload: Workload) -> _Object | None:
     hpas = _specs(inventory, "HorizontalPodAutoscaler", workload.namespace)
+    hpas = chain(hpas, _hpas_of_keda(inventory, workload.namespace))
     return next((hpa for hpa in hpas if at(hpa.spec, "scaleTargetRef", "name") == workload.name), None)
+
+
+def _hpas_of_keda(inventory: Inventory, namespace: str) -> Iterator[_Object]:
+    """Yields each ScaledObject with the spec of the HPA that KEDA makes of it."""
+    for scaled in autoscalers(dict(inventory.of(SCALED_OBJECT))):
+        if scaled.id.created_in != namespace:
+            continue
+        metrics: list[Plain] = []
+        for trigger in entries(at(inventory.objects[scaled.id], "spec", "triggers")):
+            if at(trigger, "type") in ("cpu", "memory"):
+                target: Plain = {"averageUtilization": at(trigger, "metadata", "value")}
+                metrics.append({"resource": {"name": at(trigger, "type"), "target": target}})
+        bounds: dict[str, Plain] = {"minReplicas": scaled.fewest, "maxReplicas": scaled.most}
+        yield _Object(scaled.id, {**bounds, "scaleTargetRef": {"name": scaled.target[2]}, "metrics": metrics})
 
 
 def _budget(inventory: Inventory, workload: Workload) -> _Object | None:
