@@ -209,13 +209,13 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
     errors = ManifestErrors(file)
     entries = frozenset({file})
     text = read_text(file, errors)
-    if text is None and file != named and (what := _why_no_manifest(file, named)):
-        return _encrypted(file) if what == _ENCRYPTED and named is None else ManifestSet([file], (), notes=[what])
+    if file != named and (what := _why_no_manifest(file, text, named)) is not None:
+        if what == _ENCRYPTED and named is None:
+            return _encrypted(file)
+        return ManifestSet([file], (), notes=[what] if what else [])
     if text is None:
         failures = [Unread(Cause.INVALID, Location(file, at.line), why) for _, at, why in errors.found]
         return ManifestSet([file], (), failures, entries=entries)
-    if file != named and not may_be_manifest(text):
-        return ManifestSet([file], (), notes=[_OTHER_DOCUMENTS] if _CONTENT.search(text) else [])
     parsed = parse_objects(text, prepare).within_limit(file)
     if named not in {None, file} and is_patch(file, text, parsed):
         return ManifestSet([file], (), notes=[_PATCHES])
@@ -237,21 +237,28 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
     return ManifestSet([file], manifests, failures, [_OTHER_DOCUMENTS] if parsed.others else [], entries=entries)
 
 
-def _why_no_manifest(file: Path, named: Path | None) -> str:
-    """Says what a file is that is no text, or too large. Empty if somebody may apply it as it is."""
+def _why_no_manifest(file: Path, text: str | None, named: Path | None) -> str | None:
+    """Says what else the file is: "" if it is empty, and None if somebody may apply it as it is.
+
+    It has no ``text`` if it cannot be decoded, or is too large.
+    """
+    if text is not None and may_be_manifest(text):
+        return None
     is_deployed = named is None
     if not file.is_file():  # ``kubectl apply -f FOLDER`` fails on a broken link in that folder
-        return "" if is_deployed or file.parent == named else _OTHER_DOCUMENTS
+        return None if is_deployed or file.parent == named else _OTHER_DOCUMENTS
     try:
         with file.open("rb") as opened:
             beginning = opened.read(_SAMPLED_BYTES)
     except OSError:
-        return ""
-    if beginning.startswith(_SIGNS_OF_ENCRYPTION):
+        return None
+    if beginning.startswith(_SIGNS_OF_ENCRYPTION):  # also with a text: short ciphertext is often valid UTF-16
         return _ENCRYPTED
-    text = beginning.replace(b"\0", b"").decode("ascii", "replace")
-    is_something_else = _CONTENT.search(text) and not may_be_manifest(text)
-    return _OTHER_DOCUMENTS if is_something_else and not is_deployed else ""
+    if text is not None:
+        return _OTHER_DOCUMENTS if _CONTENT.search(text) else ""
+    legible = beginning.replace(b"\0", b"").decode("ascii", "replace")
+    is_something_else = _CONTENT.search(legible) and not may_be_manifest(legible)
+    return _OTHER_DOCUMENTS if is_something_else and not is_deployed else None
 
 
 def _locate(file: Path, written: Parsed, path: FieldPath) -> Location:
