@@ -47,7 +47,8 @@ def run(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., int]:
 
 
 def test_scenarios_run_on_it_or_are_left_out_with_its_reason(run: Callable[..., int]) -> None:
-    assert run("conformance/cache-port", "failover/cache-entries") == 0
+    assert run("conformance/cache-port", "failover/cache-entries") == 3, "it was asked for by its name"
+    assert run("conformance/cache-port", "failover/cache-entrie*") == 0
     record = read_record(Path("reports/latest") / RECORD_FILE)
     assert (record.runtime, [(r.name, r.verdict) for r in record.scenarios]) == (
         "read-only",

@@ -18,6 +18,7 @@ from sim.scenario import Evidence
 from sim.servers.planning.pods import build_plan
 from sim.topology.model import Topology
 from sim.topology.plan.zones import zones
+from sim.topology.promises import given_up
 from tests.unit.samples.report_sample import sample_record
 from tests.unit.samples.topologies.plan_sample import SUBNET, images
 
@@ -31,6 +32,7 @@ def derive_everything(topology: Topology) -> None:
     platform_diagram(topology, sample_record(topology))
     zones(planned, topology.spread)
     documented_images(topology)
+    given_up(topology)
     for budget in budgets(topology).values():
         budget.allows_eviction(1, ready=False)
     # A result that an earlier test left in the cache would be returned without reading the autoscaler's fields.
