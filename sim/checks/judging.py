@@ -165,6 +165,7 @@ def judge_run(
     """Judge a finished run again from its files alone.
 
     ``strict`` None uses the run's own setting. ``added`` returns the scenarios that only the run's topology defines.
+    A scenario that neither has, such as one that a later release has removed, keeps its recorded result.
     """
     record = read_record(directory / RECORD_FILE)
     topology_path = directory / TOPOLOGY_FILE
@@ -181,7 +182,7 @@ def judge_run(
         images = {row.component: row.resolved() for row in rows}
         for one in judge_history(directory / HISTORY_FILE, batch, topology, environment or record.environment, images):
             judged[one.name] = replace(one, stack=known[one.name].stack, runtime=runtime, environment=environment)
-    results = tuple(judged.get(r.name) or _unjudgeable(r) for r in record.scenarios)
+    results = tuple(judged.get(recorded.name, recorded) for recorded in record.scenarios)
     again = replace(record, scenarios=results, strict=record.strict if strict is None else strict)
     if record.entries:
         return closed(again)
@@ -299,21 +300,6 @@ def _beyond(scenario: Scenario, evidence: Evidence, verdict: Verdict) -> Verdict
         (f"on the stand-in: {verdict.status}: {verdict.reason}", *verdict.evidence),
         verdict.numbers,
         beyond_fidelity=True,
-    )
-
-
-def _unjudgeable(recorded: ScenarioResult) -> ScenarioResult:
-    return replace(
-        recorded,
-        verdict=Status.UNKNOWN,
-        reason="this version of sim has no scenario of that name",
-        evidence=(
-            f"recorded: {recorded.verdict}: {recorded.reason}",
-            "load your own with --scenarios DIR",
-        ),
-        numbers={},
-        beyond_fidelity=False,
-        contradiction="",
     )
 
 

@@ -49,15 +49,16 @@ def test_documented_example_can_be_listed_run_and_judged(folder: Path, tmp_path:
     assert _sim("judge", reports / "latest", "--scenarios", folder).exit_code == 0
 
 
-def test_judging_without_the_scenario_folder_is_unknown_and_names_the_option(
+def test_judging_without_the_scenario_folder_keeps_the_verdict_and_names_the_option(
     folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     reports = tmp_path / "reports"
     assert _sim("run", "shop", "--scenarios", folder, "--runtime", "fake", "--report", reports).exit_code == 0
     monkeypatch.setenv(FOLDERS_VARIABLE, "")
     judged = _sim("judge", reports / "latest", "--json")
-    assert judged.exit_code == 3
-    assert "--scenarios" in json.dumps(json.loads(judged.output)["scenarios"])
+    assert judged.exit_code == 0
+    assert json.loads(judged.output)["as_recorded"] == ["shop/pictures-as-messages"]
+    assert "--scenarios" in _sim("judge", reports / "latest").output
 
 
 def test_user_scenarios_run_with_several_jobs(folder: Path, tmp_path: Path) -> None:

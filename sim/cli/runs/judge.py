@@ -21,6 +21,7 @@ from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
 from sim.scenario import Scenario
 from sim.scenarios import scenarios_for
+from sim.support.wording import some
 from sim.topology.load import parse_topology
 
 _NAMED = 3
@@ -84,6 +85,7 @@ def judge(
     ]
     changes = [change for pair in zip(recorded, judged, strict=True) for change in differences(*pair)]
     reworded = [entry for pair in zip(recorded, judged, strict=True) for entry in rewordings(*pair)]
+    not_judged = [name for run, record in zip(runs, recorded, strict=True) for name in _unknown_in(run, record, known)]
     again, before = judged[0], recorded[0].verdict
     page = runs[0] / PAGE_FILE if (runs[0] / PAGE_FILE).exists() else None
     if shards:
@@ -104,6 +106,7 @@ def judge(
             "broken_promises": plain(again.broken_promises),
             "differences": changes,
             "reworded": reworded,
+            "as_recorded": not_judged,
         }
         if again.shards:
             document |= {
@@ -113,7 +116,21 @@ def judge(
         click.echo(json.dumps(document, sort_keys=True, indent=2, ensure_ascii=False))
     else:
         _print(again, page, changes, reworded)
+        if not_judged:
+            click.echo(
+                f"As recorded, because sim has no scenario of that name: {some(not_judged, _NAMED)}."
+                " Load your own with --scenarios DIR."
+            )
     context.exit(exit_code(again.verdict))
+
+
+def _unknown_in(run: Path, record: Record, known: Mapping[str, Scenario]) -> list[str]:
+    """The run's scenarios that are neither known nor defined by its topology."""
+    names = [result.name for result in record.scenarios if result.name not in known]
+    if not names:
+        return []
+    of_its_topology = scenarios_for(parse_topology(read_text(run / TOPOLOGY_FILE), str(run / TOPOLOGY_FILE)))
+    return [name for name in names if name not in of_its_topology]
 
 
 def _without_unfinished(runs: Sequence[Path]) -> list[Path]:

@@ -35,7 +35,8 @@ def rule_groups() -> Mapping[str, tuple[Rule, ...]]:
     return {heading: tuple(rules) for heading, rules in groups.items()}
 
 
-def rules_by_name() -> dict[str, Rule]:
+@cache
+def rules_by_name() -> Mapping[str, Rule]:
     return {rule.name: rule for rules in rule_groups().values() for rule in rules}
 
 

@@ -1,17 +1,33 @@
-"""Keeps the verdict of a report that a release before 0.8 has stored. Its run had no list of entries to close."""
+"""Keeps the verdicts of a report that an earlier release has stored."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
 from sim.not_checked import NotChecked
-from sim.result import Result, StepRun
+from sim.result import Result, Step, StepRun
 from sim.verify.checks.outcome import no_evidence
+from sim.verify.checks.rules import rules_by_name
+
+
+def with_removed_rules(runs: Sequence[StepRun], recorded: Sequence[StepRun]) -> list[StepRun]:
+    """The steps with the recorded results of each rule that no longer exists, so that no check has given them."""
+    judged = {result.rule.name for run in runs for result in run.results}
+    removed: dict[Step, list[Result]] = defaultdict(list)
+    for run in recorded:
+        for result in run.results:
+            if not result.carried_from and result.rule.name not in judged and result.rule.name not in rules_by_name():
+                removed[run.step].append(result)
+    return [replace(run, results=(*run.results, *removed[run.step])) for run in runs]
 
 
 def as_recorded(runs: Sequence[StepRun], recorded: Sequence[StepRun]) -> list[StepRun]:
-    """The steps as today's checks judge them, but each UNKNOWN counts as it did in the ``recorded`` ones."""
+    """The steps as today's checks judge them, but each UNKNOWN counts as it did in the ``recorded`` ones.
+
+    It is for a release before 0.8, whose run had no list of entries to close.
+    """
     recorded_results = {run.step: run.results for run in recorded}
     return [_step_as_recorded(run, recorded_results.get(run.step, ())) for run in runs]
 

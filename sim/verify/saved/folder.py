@@ -41,7 +41,7 @@ from sim.verify.report.model import Against, Report
 from sim.verify.report.pictures.measured import measured_in
 from sim.verify.report.supplied import settling_lines, with_users
 from sim.verify.saved.carried import Carried
-from sim.verify.saved.earlier_verdicts import as_recorded
+from sim.verify.saved.earlier_verdicts import as_recorded, with_removed_rules
 from sim.verify.saved.inputs import Inputs
 from sim.verify.saved.inventory import Places, from_document, to_document
 
@@ -257,8 +257,11 @@ def read_folder(folder: Path) -> tuple[Saved, list[StepRun], Evidence | None]:
             saved = _with_facts(saved)
         evidence = _evidence(folder, document["inventory"], saved) if document["inventory"] else None
         runs = [judged_again(run, saved, evidence) for run in saved.steps]
-        if saved.asked is None and (folder / JSON_FILE).is_file():
-            runs = as_recorded(runs, stored_steps(folder / JSON_FILE))
+        if (folder / JSON_FILE).is_file():
+            recorded = stored_steps(folder / JSON_FILE)
+            runs = with_removed_rules(runs, recorded)
+            if saved.asked is None:
+                runs = as_recorded(runs, recorded)
         return saved, runs, evidence
 
 
